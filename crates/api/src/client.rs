@@ -6,8 +6,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use fasti_core::command::{
-    ConflictCursor, CountConflicts, PlanRead, PolicyRange, PolicyView, ReadPlan, ReadScope,
-    Request, StatusView, StatusWithoutConflicts,
+    ConflictCursor, CountConflicts, PlanPolicyCalendar, PlanRead, PolicyOutline, PolicyRange,
+    PolicyView, ReadPlan, ReadScope, Request, StatusView, StatusWithoutConflicts,
 };
 use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
 use fasti_core::{CommandError, Disk, Reply};
@@ -113,6 +113,16 @@ impl Client {
     pub async fn policies(&self, range: PolicyRange) -> Result<Page<PolicyView>, CommandError> {
         let (items, next) = self.read_planned(ReadScope::Range(range), ReadPlan::policies).await?;
         Ok(Page { items, next })
+    }
+
+    /// Outlines of these policies and their predecessors, regardless of the viewer.
+    pub(crate) async fn policy_outlines(
+        &self,
+        ids: Vec<String>,
+    ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
+        let plan = self.ask(PlanPolicyCalendar { ids }).await?;
+        let storage = Arc::clone(&self.services().storage);
+        self.aside(move || plan.outlines(&snapshot(&*storage)?)).await?
     }
 
     /// The node's status. Its conflicts are counted last, so they reflect at least the entries of its frontier.

@@ -13,10 +13,10 @@ use fasti_core::command::{
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, MutexGuard};
 
 pub use self::item::{Duty, DutyKind};
-use self::policies::{PolicyDuties, is_local};
+use self::policies::{PolicyIndex, is_local};
 use crate::{Client, Handle};
 
 /// The sections of a list, in order. A cursor is a section and a position in it.
@@ -68,7 +68,7 @@ impl Assignee {
 /// Computes duties, and caches the part that requires reading every policy.
 #[derive(Default)]
 pub struct Duties {
-    policies: Mutex<PolicyDuties>,
+    policies: Mutex<PolicyIndex>,
 }
 
 impl Duties {
@@ -91,17 +91,7 @@ impl Duties {
             return Ok(page.finish());
         };
         if page.resume(REVISIONS).is_some() {
-            let mut policies = self.policies.lock().await;
-            policies.refresh(&Client::new(handle, Viewer::Office), &own).await?;
-            for duty in policies.sign_offs.iter().filter(|_| assignee.signs_off) {
-                let due = duty.due.as_deref().unwrap_or_default();
-                page.add(SIGN_OFFS, &format!("{due}{}", duty.id), duty.clone());
-            }
-            for (duty, authors) in &policies.revisions {
-                if assignee.answers_for(authors) && !assignee.dismissed.contains(&duty.id) {
-                    page.add(REVISIONS, &duty.id, duty.clone());
-                }
-            }
+            add_indexed(&*self.index(handle).await?, assignee, &own, &mut page);
         }
         if role == PersonRole::Operator {
             for subscription in client.ask(Subscriptions {}).await? {
@@ -127,6 +117,44 @@ impl Duties {
             next = conflicts.next;
         }
         Ok(page.finish())
+    }
+
+    /// The current index. Concurrent requests share one update.
+    pub(crate) async fn index(
+        &self,
+        handle: &Handle,
+    ) -> Result<MutexGuard<'_, PolicyIndex>, CommandError> {
+        let mut index = self.policies.lock().await;
+        index.refresh(&Client::new(handle, Viewer::Office)).await?;
+        Ok(index)
+    }
+}
+
+fn add_indexed(
+    index: &PolicyIndex,
+    assignee: &Assignee,
+    own: &MemberView,
+    page: &mut Collector<'_>,
+) {
+    if assignee.signs_off && own.roles != [Role::Auditor] {
+        let mut all = Vec::from_iter(index.policies.values().flat_map(|policy| &policy.sign_offs));
+        all.sort_by_key(|&duty| (&duty.due, &duty.id));
+        for duty in all {
+            if page.has_room() {
+                let due = duty.due.as_deref().unwrap_or_default();
+                page.add(SIGN_OFFS, &format!("{due}{}", duty.id), duty.clone());
+            }
+        }
+    }
+    for (duty, authors) in index.policies.values().filter_map(|policy| policy.revision.as_deref()) {
+        let local = authors.iter().filter(|by| is_local(own, by.office, &by.name));
+        let authors = Vec::from_iter(local.map(|by| by.person.clone()));
+        if !authors.is_empty()
+            && assignee.answers_for(&authors)
+            && !assignee.dismissed.contains(&duty.id)
+        {
+            page.add(REVISIONS, &duty.id, duty.clone());
+        }
     }
 }
 

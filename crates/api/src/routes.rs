@@ -19,7 +19,7 @@ use crate::http::operation::{Doc, Input as _, Operation, Output, Success, descri
 use crate::http::problem::Problem;
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::{attempts, automerge, documents, duties, people, tokens};
+use crate::v1::{attempts, automerge, documents, duties, people, policy_spans, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
     events, export, faults, feeds, idempotency, import, level, login, me, members, offices,
@@ -132,6 +132,7 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/policies/{id}/documents"      documents::{list, LIST};
         EDITOR   post   "/v1/documents"                    documents::{upload, UPLOAD};
         READER   get    "/v1/documents/{sha256}"           documents::{download, DOWNLOAD};
+        READER   get    "/v1/policy-spans"                 policy_spans::{list, LIST};
         READER   get    "/v1/policy-settings"              timeline::{settings, SETTINGS};
         OPERATOR patch  "/v1/policy-settings"              timeline::{edit_settings, EDIT_SETTINGS};
         OPERATOR put    "/v1/four-eyes"                    policies::{four_eyes, FOUR_EYES};

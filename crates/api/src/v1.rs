@@ -32,6 +32,7 @@ pub(crate) mod peer_addresses;
 pub(crate) mod people;
 pub(crate) mod person_erasures;
 pub(crate) mod policies;
+pub(crate) mod policy_spans;
 pub(crate) mod privacy;
 pub(crate) mod probes;
 pub(crate) mod publish;

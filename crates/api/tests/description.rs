@@ -212,6 +212,7 @@ fn timeline(tour: &mut Tour) {
     tour.ask("PUT /v1/level", json!({ "level": 3, "force": true }));
     tour.ask("PATCH /v1/policy-settings", json!({ "time_zone": "America/Denver" }));
     tour.get("/v1/policy-settings");
+    tour.get("/v1/policy-spans?from=2020-01-01&to=2090-01-01");
     let uploaded = crate::documents::upload(&tour.node, "rules.txt", "abc");
     tour.seen.extend(check("POST", "/v1/documents?name=rules.txt", &uploaded));
     tour.get(&format!("/v1/documents/{}", uploaded.json()["sha256"].as_str().unwrap()));

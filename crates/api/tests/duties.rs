@@ -83,7 +83,7 @@ fn sign_offs_go_to_the_responsible_users_or_else_to_approvers() {
     office.publish("C", elsewhere);
     assert_eq!(all(), ["", "", "sign_off B, sign_off A"]);
     let first = office.first();
-    assert_eq!([&first["due"], &first["link"]], ["2020-02-01", "/#/policies/B"]);
+    assert_eq!([&first["due"], &first["link"]], ["2020-02-01", "/#/policies/B/sign-off/original"]);
     assert!(first["days_left"].as_i64().unwrap() < 0);
 
     let named = json!({ "responsible": true });

@@ -37,6 +37,7 @@ const LISTS: &[(&str, &str, &str)] = &[
     ("/v1/conflicts", "/v1/conflicts?", "conflicts"),
     ("/v1/policies", "/v1/policies?", "policies"),
     ("/v1/policies", "/v1/policies?from=2036-03-01&to=2036-05-01&", "policies"),
+    ("/v1/policy-spans", "/v1/policy-spans?from=2036-03-01&to=2036-05-01&", "spans"),
     ("/v1/report", "/v1/report?", "policies"),
     ("/v1/resources", "/v1/resources?", "resources"),
     (

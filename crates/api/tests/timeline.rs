@@ -166,9 +166,86 @@ fn reports_show_late_retracted_and_missed_sign_offs() {
     assert_eq!(counts(), [0, 1, 3, 2, 0]);
     publish(&node, "A", json!({ "end_date": "2020-12-31" }));
     assert_eq!(counts(), [1, 1, 0, 0, 2]);
-    let wording = format!("signed version {}", signed["version"].as_str().unwrap());
+    let wording = format!("signed version 2 [{}]", signed["version"].as_str().unwrap());
     assert_reported(&node, &["LATE", "MISSED", "RETRACTED", "Too early", &wording]);
     assert_eq!(get(&node, "/v1/report").json()["policies"][0]["compliance"]["standing"], "ended");
+}
+
+#[test]
+fn reports_show_changed_paragraphs_labels_and_version_numbers() {
+    let node = start();
+    let text = |meals: u32, hotels: u32| {
+        let preamble = "Whereas. ".repeat(50);
+        format!("{preamble}\n\n## Meals\n\nUp to ${meals}.\n\n## Hotels\n\nUp to ${hotels}.")
+    };
+    publish(
+        &node,
+        "A",
+        json!({ "start_date": "2020-01-01", "title": "Travel", "description": text(50, 50) }),
+    );
+    publish(
+        &node,
+        "A",
+        json!({ "fasti:from": "2021-01-01", "description": text(75, 50), "fasti:implement_by": "2021-02-01", "fasti:offices": ["Denver"] }),
+    );
+    publish(&node, "A", json!({ "fasti:from": "2022-01-01", "description": text(75, 90) }));
+    decide(&node, "A/approve");
+    publish(&node, "A", json!({ "fasti:from": "2023-01-01", "description": text(80, 90) }));
+    assert_reported(
+        &node,
+        &[
+            "2021-12-31: in force; Text removed under Meals: Up to $50.; Text added under Meals: Up to $75.;",
+            "2022-01-01: in force; Text removed under Hotels: Up to $50.; Text added under Hotels: Up to $90.",
+        ],
+    );
+    let html = get(&node, "/v1/report?format=html").text;
+    for phrase in [
+        "Version 3 [",
+        ", version 3 [",
+        "Sign-off due from 2021-01-01, Text from 2021-01-01",
+        "Text, Title",
+        "it is now [...] Up to $80. [...]",
+    ] {
+        assert!(html.contains(phrase), "{phrase:?} is not in {html}");
+    }
+    for phrase in ["Whereas", "fasti:", "amendments/", "description"] {
+        assert!(!html.contains(phrase), "{phrase:?} is in {html}");
+    }
+}
+
+#[test]
+fn spans_follow_publications_stays_successors_and_erasures() {
+    let node = start();
+    let spans = || {
+        let list = get(&node, "/v1/policy-spans?from=2021-01-01&to=2021-12-31").json();
+        let span = |span: &Value| format!("{} {} {}", span["policy"], span["from"], span["until"]);
+        Vec::from_iter(list["spans"].as_array().unwrap().iter().map(span))
+            .join(", ")
+            .replace('"', "")
+    };
+    assert_eq!(spans(), "");
+    publish(&node, "A", json!({ "start_date": "2020-01-01" }));
+    publish(&node, "A", json!({ "fasti:from": "2021-02-01", "fee": 1 }));
+    publish(
+        &node,
+        "B",
+        json!({ "start_date": "2021-09-01", "fasti:review": "draft", "fasti:replaces": "A" }),
+    );
+    publish(&node, "C", json!({ "start_date": "2020-01-01", "fasti:offices": ["Boston"] }));
+    publish(&node, "D", json!({ "start_date": "2019-01-01", "end_date": "2021-01-01" }));
+    assert_eq!(spans(), "D 2019-01-01 2021-01-01, A 2020-01-01 null");
+    send(&node, "POST /v1/erasures", &json!({ "events": ["policy-D"] }));
+    assert_eq!(spans(), "A 2020-01-01 null");
+    decide(&node, "B/approve");
+    assert_eq!(spans(), "B 2021-09-01 null, A 2020-01-01 2021-08-31");
+    publish(&node, "B", json!({ "fasti:from": "2021-11-01", "fasti:suspended": true }));
+    decide(&node, "B/approve");
+    assert_eq!(spans(), "A 2021-11-01 null, B 2021-09-01 2021-10-31, A 2020-01-01 2021-08-31");
+    for query in
+        ["from=2021-01-01", "from=2021-01-02&to=2021-01-01", "from=2021-01-01T09:00&to=2022-01-01"]
+    {
+        assert_eq!(common::json(&node, &format!("GET /v1/policy-spans?{query}"), "").status, 400);
+    }
 }
 
 #[test]

@@ -7,15 +7,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use fasti_core::command::{
     Act, Approve, AsOf, Condition, ConflictsQuery, DescribeConflicts, Erase, Person, PersonRole,
     PlanRead, Policies, PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve,
-    SelectConflicts, Withdraw,
+    SelectConflicts, SignOff, Withdraw,
 };
 use fasti_core::disk::Each;
+use fasti_core::query::Reader;
 use fasti_core::statement::Remove;
 use fasti_core::{Command, Disk, DiskError, OfficeId, Table};
 use serde_json::json;
 
 use crate::common::World;
 use crate::common::planned::{assert_snapshot_agrees, disk, plan};
+use crate::common::records::activate;
 
 /// Counts the rows that are read, and fails after a limit.
 struct Metered {
@@ -231,4 +233,26 @@ fn a_conflict_that_is_resolved_after_its_selection_is_not_described() {
     world.ask(ids[0], Resolve { conflict: resolved, keep: json!("One") }).unwrap();
     let described = world.ask(ids[0], DescribeConflicts { conflicts }).unwrap();
     assert_eq!(Vec::from_iter(described.into_iter().map(|view| view.id)), [open]);
+}
+
+#[test]
+fn edits_decisions_and_sign_offs_affect_only_their_own_policies() {
+    let (mut world, ids) = World::of(2);
+    let [admin, second] = ids[..] else { unreachable!() };
+    activate(&mut world, admin);
+    for id in ["A", "B", "C", "D"] {
+        world.publish(second, id, "2036-04-01");
+    }
+    world.settle();
+    let known = Reader::office(&*disk(&world, admin)).last_number().unwrap();
+    world.publish(second, "A", "2036-05-01");
+    approve(&mut world, admin, "B", &[]);
+    world.ask(second, SignOff { policy: "C".into(), version: None, note: String::new() }).unwrap();
+    world.put(second, "lunch", json!({ "title": "Lunch", "start": "2036-04-01T12:00:00" }));
+    world.settle();
+    world.pass(60_000);
+    let disk = disk(&world, admin);
+    let affected = |after| Reader::office(&*disk).policy_ids_affected(after).unwrap();
+    assert_eq!(Vec::from_iter(affected(known).unwrap()), ["A", "B", "C"]);
+    assert_eq!(affected(0), None, "a new member affects every policy");
 }

@@ -1,7 +1,7 @@
 //! One duty, with its wording and its link.
 
 use fasti_core::command::{
-    ConflictKind, ConflictView, DutyView, PolicyView, RejectionView, SubscriptionView,
+    ConflictKind, ConflictView, DutyView, PolicyView, SignatureView, SubscriptionView,
 };
 use fasti_core::outbox::SystemState;
 use jiff::civil::Date;
@@ -95,14 +95,13 @@ impl Duty {
         Self { by, ..Self::new(DutyKind::Approve, id, &policy.policy, &policy.title, summary) }
     }
 
-    pub(super) fn revise(policy: &PolicyView, rejection: &RejectionView) -> Self {
-        let by = signer(&rejection.by.name, rejection.by.person.as_deref());
-        let summary = format!("{by} rejected the proposal: {}", rejection.reason);
-        let id = rejection.by.entry.to_string();
+    pub(super) fn revise(policy: &str, title: &str, by: &SignatureView, reason: &str) -> Self {
+        let (id, by) = (by.entry.to_string(), signer(&by.name, by.person.as_deref()));
+        let summary = format!("{by} rejected the proposal: {reason}");
         Self {
             by: Some(by),
-            reason: Some(rejection.reason.clone()),
-            ..Self::new(DutyKind::Revise, id, &policy.policy, &policy.title, summary)
+            reason: Some(reason.into()),
+            ..Self::new(DutyKind::Revise, id, policy, title, summary)
         }
     }
 
@@ -125,6 +124,7 @@ impl Duty {
         };
         let id = format!("sign-off {policy} {request} {due}");
         Some(Self {
+            link: format!("/#/policies/{}/sign-off/{request}", path_segment(policy)),
             request: Some(request.clone()),
             due: Some(due.clone()),
             days_left: Some(days_left),

@@ -1,7 +1,10 @@
-//! This office's open sign-offs and rejected proposals. Finding them reads every policy, so they are cached.
+//! An index of each policy's days in force, open sign-offs and last rejection. It rereads only the policies that change.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::{
-    AsOf, Decision, MemberView, PolicyRange, PolicySettings, ReadScope, ReportDetail, WrittenView,
+    Decision, DutyView, MemberView, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings, ReadScope,
+    SignatureView, WrittenView,
 };
 use fasti_core::policy::DutyState;
 use fasti_core::{CommandError, OfficeId};
@@ -9,50 +12,66 @@ use fasti_core::{CommandError, OfficeId};
 use super::item::{Duty, POLICY_PREFIX};
 use crate::Client;
 
-/// With more changes than this, reading the policies again is simpler than checking each change.
-const CHANGES_MAX: usize = 1000;
 /// A future amendment's sign-off is listed from this many days before it is due, when a plain sign-off begins to answer it.
 const AHEAD_DAYS: i64 = 30;
 /// A rejection is listed for 30 days.
 const REJECTION_MS: i64 = 30 * 86_400_000;
 
-/// A duty to revise, and the proposal's authors at this office.
-type Revision = (Duty, Vec<Option<String>>);
-
 #[derive(Default)]
-pub(super) struct PolicyDuties {
-    pub(super) sign_offs: Vec<Duty>,
-    pub(super) revisions: Vec<Revision>,
-    /// The network's day and the last change that the lists reflect.
+pub(crate) struct PolicyIndex {
+    /// By policy ID.
+    pub(crate) policies: BTreeMap<String, Indexed>,
+    /// The IDs that remain to be read. A canceled request leaves them to the next one.
+    stale: BTreeSet<String>,
+    /// The network's day and the last change that the index reflects.
     day: String,
     change: u64,
 }
 
-impl PolicyDuties {
-    /// Brings the lists up to date. Edits of ordinary events do not invalidate them.
-    pub(super) async fn refresh(
-        &mut self,
-        client: &Client,
-        own: &MemberView,
-    ) -> Result<(), CommandError> {
-        let (day, known) = (client.ask(PolicySettings {}).await?.today, self.change);
+pub(crate) struct Indexed {
+    pub(crate) outline: PolicyOutline,
+    pub(super) sign_offs: Vec<Duty>,
+    /// The duty to revise, and the proposal's authors.
+    pub(super) revision: Option<Box<(Duty, Vec<SignatureView>)>>,
+}
+
+impl PolicyIndex {
+    pub(super) async fn refresh(&mut self, client: &Client) -> Result<(), CommandError> {
+        self.mark_stale(client).await?;
+        while !self.stale.is_empty() {
+            let batch = Vec::from_iter(self.stale.iter().take(PLANNED_POLICIES_MAX).cloned());
+            for (id, outline) in client.policy_outlines(batch.clone()).await? {
+                let Some(outline) = outline else {
+                    self.policies.remove(&id);
+                    continue;
+                };
+                let duty = |view| sign_off(&id, &outline.title, view, &self.day);
+                let sign_offs = outline.duties.iter().filter_map(duty).collect();
+                let revision = revision(client, &id, &outline).await?.map(Box::new);
+                self.policies.insert(id, Indexed { outline, sign_offs, revision });
+            }
+            for id in &batch {
+                self.stale.remove(id);
+            }
+        }
+        Ok(())
+    }
+
+    async fn mark_stale(&mut self, client: &Client) -> Result<(), CommandError> {
+        let day = client.ask(PolicySettings {}).await?.today;
+        let known = (day == self.day).then_some(self.change);
         let reading = client.read(move |reader| {
-            Ok::<_, CommandError>((reader.last_number()?, reader.changes(known, CHANGES_MAX)?))
+            let affected =
+                known.map(|known| reader.policy_ids_affected(known)).transpose()?.flatten();
+            let is_all = affected.is_none();
+            let ids = affected.map_or_else(|| reader.policy_ids(), Ok)?;
+            Ok::<_, CommandError>((reader.last_number()?, ids, is_all))
         });
-        let (change, changes) = reading.await?;
-        let is_policy = |uid: &String| uid.starts_with(POLICY_PREFIX);
-        let is_stale = day != self.day
-            || changes.next.is_some()
-            // A number without an entry stands for a rebuilt or erased event.
-            || known + changes.items.len() as u64 != change
-            || changes.items.iter().any(|change| change.uids.iter().any(is_policy));
-        if is_stale {
-            self.revisions = revisions(client, own).await?;
+        let (change, ids, is_all) = reading.await?;
+        if is_all {
+            self.policies.clear();
         }
-        // Sign-offs, settings and membership changes name no event.
-        if is_stale || changes.items.iter().any(|change| change.uids.is_empty()) {
-            self.sign_offs = sign_offs(client, own.office).await?;
-        }
+        self.stale.extend(ids);
         (self.day, self.change) = (day, change);
         Ok(())
     }
@@ -63,63 +82,29 @@ pub(super) fn is_local(own: &MemberView, key: OfficeId, name: &str) -> bool {
     key == own.office || name == own.name
 }
 
-fn range(after: String) -> PolicyRange {
-    PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() }
+fn sign_off(id: &str, title: &str, view: &DutyView, today: &str) -> Option<Duty> {
+    let is_owed = matches!(view.state, DutyState::Open | DutyState::Overdue);
+    let has_begun = view.request == "original" || view.request.as_str() <= today;
+    Duty::sign_off(id, title, view, today)
+        .filter(|duty| is_owed && (has_begun || duty.days_left <= Some(AHEAD_DAYS)))
 }
 
-async fn sign_offs(client: &Client, office: OfficeId) -> Result<Vec<Duty>, CommandError> {
-    let (mut duties, mut next) = (Vec::new(), Some(String::new()));
-    while let Some(after) = next {
-        let reading = client.read_planned(ReadScope::Range(range(after)), |plan, disk| {
-            plan.dated_report(disk, AsOf::Now, None, ReportDetail::Overview)
-        });
-        let batch = reading.await?;
-        for (report, compliance) in batch.report.policies.iter().zip(&batch.compliance) {
-            let Some(compliance) = compliance else { continue };
-            let own = compliance.offices.iter().filter(|other| other.office == office);
-            for view in own.flat_map(|own| &own.duties) {
-                if matches!(view.state, DutyState::Open | DutyState::Overdue) {
-                    let (policy, today) = (&report.policy.policy, &compliance.day);
-                    let has_begun = view.request == "original" || view.request <= *today;
-                    let duty = Duty::sign_off(policy, &compliance.title, view, today);
-                    duties.extend(
-                        duty.filter(|duty| has_begun || duty.days_left <= Some(AHEAD_DAYS)),
-                    );
-                }
-            }
-        }
-        next = batch.report.next;
-    }
-    Ok(duties)
-}
-
-/// Reports omit drafts, so this reads the list of policies.
-async fn revisions(client: &Client, own: &MemberView) -> Result<Vec<Revision>, CommandError> {
+async fn revision(
+    client: &Client,
+    id: &str,
+    outline: &PolicyOutline,
+) -> Result<Option<(Duty, Vec<SignatureView>)>, CommandError> {
     let oldest = jiff::Timestamp::now().as_millisecond() - REJECTION_MS;
-    let (mut duties, mut next) = (Vec::new(), Some(String::new()));
-    while let Some(after) = next {
-        let page = client.policies(range(after)).await?;
-        for policy in &page.items {
-            let Some(rejection) = policy.rejected.last() else { continue };
-            let is_revised = policy.changed || !policy.proposed.is_empty();
-            if is_revised || rejection.by.time < oldest || !policy.uid.starts_with(POLICY_PREFIX) {
-                continue;
-            }
-            let history = client.read_planned(ReadScope::One(policy.uid.clone()), |plan, disk| {
-                plan.history_page(disk, None, usize::MAX)
-            });
-            let history = history.await?.items;
-            let authors: Vec<_> = (rejected_work(&history).into_iter())
-                .filter(|edit| is_local(own, edit.by.office, &edit.by.name))
-                .map(|edit| edit.by.person.clone())
-                .collect();
-            if !authors.is_empty() {
-                duties.push((Duty::revise(policy, rejection), authors));
-            }
-        }
-        next = page.next;
-    }
-    Ok(duties)
+    let Some((by, reason)) = outline.rejection.as_ref().filter(|(by, _)| by.time >= oldest) else {
+        return Ok(None);
+    };
+    let history = client
+        .read_planned(ReadScope::One(format!("{POLICY_PREFIX}{id}")), |plan, disk| {
+            plan.history_page(disk, None, usize::MAX)
+        });
+    let history = history.await?.items;
+    let authors = rejected_work(&history).into_iter().map(|edit| edit.by.clone()).collect();
+    Ok(Some((Duty::revise(id, &outline.title, by, reason), authors)))
 }
 
 /// The edits and proposals that the last rejection refused. Empty if a later decision or proposal replaced it.

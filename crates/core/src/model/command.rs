@@ -25,8 +25,8 @@ pub use crate::model::members::{
     AcceptIntroduction, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
 };
 pub use crate::model::read_plan::{
-    PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan, PolicyRange, ReadPlan,
-    ReadScope,
+    PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan, PolicyOutline,
+    PolicyRange, ReadPlan, ReadScope,
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;

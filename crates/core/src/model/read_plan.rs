@@ -4,6 +4,9 @@
 
 use std::collections::BTreeSet;
 
+use jiff::civil::Date;
+
+use super::{DutyView, SignatureView};
 use crate::base::actor::Actor;
 use crate::base::ids::{NetworkId, OfficeId};
 use crate::replication::log::graph::{Index, RecentHashes};
@@ -90,4 +93,20 @@ pub struct PolicyCalendarPlan {
     /// Whether entries await merging. Until they are merged, a snapshot can still show erased events.
     pub is_merging: bool,
     pub(crate) plan: ReadPlan,
+}
+
+/// A policy's days and duties at this office, without its content.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct PolicyOutline {
+    /// The adopted title today, or a draft's.
+    pub title: String,
+    /// Whether approvers made conflicting decisions.
+    pub disputed: bool,
+    /// The first and last day of each run of days on which it is in force.
+    pub spans: Vec<(Date, Option<Date>)>,
+    /// The state of each sign-off request.
+    pub duties: Vec<DutyView>,
+    /// The last rejection and its reason, unless another change awaits approval.
+    pub rejection: Option<(SignatureView, String)>,
 }

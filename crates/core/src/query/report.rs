@@ -11,6 +11,7 @@ mod excerpt;
 mod gather;
 mod legacy;
 mod offices;
+mod outline;
 mod past;
 mod planned;
 pub mod proof;

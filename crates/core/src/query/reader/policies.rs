@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::Reader;
 use crate::base::disk::{DiskError, Table, key_text, scan};
 use crate::policy::{self, parts};
+use crate::replication::statement::Statement;
 
 impl Reader<'_> {
     /// The IDs of all events that may be policies, regardless of the viewer.
@@ -15,6 +16,30 @@ impl Reader<'_> {
             Ok(true)
         })?;
         Ok(ids)
+    }
+
+    /// The IDs of the policies whose terms, decisions or sign-offs changed after a change number. `None` if any of them
+    /// may have, as after a change of membership or settings.
+    pub fn policy_ids_affected(&self, after: u64) -> Result<Option<BTreeSet<String>>, DiskError> {
+        let (mut ids, mut is_known) = (BTreeSet::new(), true);
+        self.each_change(after, |_, row, mut uids| {
+            match row.map(|row| Statement::of(&row.entry.link)) {
+                None => is_known = !uids.is_empty(),
+                Some(Ok(
+                    Statement::Edit(_) | Statement::Receipt(_) | Statement::Reservation(_),
+                )) => {}
+                Some(Ok(Statement::Approval(approval))) => uids.push(approval.uid().to_owned()),
+                Some(Ok(
+                    Statement::SignOff(sign_off)
+                    | Statement::SignOffRequests(sign_off, _)
+                    | Statement::RetractSignOff(sign_off),
+                )) => uids.push(sign_off.uid),
+                Some(_) => is_known = false,
+            }
+            ids.extend(uids.iter().filter_map(|uid| policy::candidate_id(uid)).map(str::to_owned));
+            is_known
+        })?;
+        Ok(is_known.then_some(ids))
     }
 
     /// Like [`Self::policy_ids`], for those that changed or whose meetings changed after a change number.
