@@ -408,8 +408,20 @@ impl<S: Service> Cloud<S> {
         }
         let stored = match (wanted, stored) {
             (Some(wanted), Some(stored)) if !is_done => {
+                let mut patch = Object::new();
+                // Reviving a deleted copy must not renew the invitations that its owner canceled.
+                if S::REVIVES
+                    && stored.event.is_none()
+                    && write.mark.is_some()
+                    && !event_in(write.text)?.contains_key("participants")
+                {
+                    patch.insert("attendees".into(), json!([]));
+                }
                 // A replacement must carry the UID that Fasti uses, which may be an older one.
-                Some(self.update(Stored { uid: write.uid.to_owned(), ..stored }, &wanted).await?)
+                Some(
+                    self.update(Stored { uid: write.uid.to_owned(), ..stored }, &wanted, patch)
+                        .await?,
+                )
             }
             (Some(wanted), None) => {
                 Some(self.create(write.uid, write.href, None, write.mark, &wanted).await?)
@@ -475,9 +487,15 @@ impl<S: Service> Cloud<S> {
         self.service.api().patch(id, etag, body).await
     }
 
-    async fn update(&self, mut stored: Stored, wanted: &Event) -> Result<Stored, DeliveryError> {
+    /// `body` has any further fields to patch.
+    async fn update(
+        &self,
+        mut stored: Stored,
+        wanted: &Event,
+        mut body: Object,
+    ) -> Result<Stored, DeliveryError> {
         let before = stored.event.clone();
-        let body = self.difference(before.as_ref().map(|it| &it.main), &wanted.main)?;
+        body.extend(self.difference(before.as_ref().map(|it| &it.main), &wanted.main)?);
         if !body.is_empty() {
             let patched = self
                 .patch((&stored.id, &stored.etag), before.as_ref().map(|event| &event.main), body)
@@ -518,7 +536,7 @@ impl<S: Service> Cloud<S> {
         let is_unfinished = |other: &Stored| other.identity.replaces.as_ref() == Some(&old.id);
         let new = match self.with_uid(&old.uid, is_unfinished).await? {
             // Another office may already rely on it, and would take its deletion for a cancellation.
-            Some(unfinished) => Box::pin(self.update(unfinished, wanted)).await?,
+            Some(unfinished) => Box::pin(self.update(unfinished, wanted, Object::new())).await?,
             None => {
                 self.create(
                     &old.uid,

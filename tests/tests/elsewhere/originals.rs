@@ -2,6 +2,7 @@
 
 use fasti_tests::mocks::CalendarServer;
 use fasti_tests::{Cluster, Node, Service, fasti, fasti_with_faults};
+use serde_json::{Value, json};
 
 use super::meetings::{calendars, meeting, organize};
 use super::sides::{Edit, Side, body};
@@ -10,6 +11,7 @@ use crate::compat::Release;
 
 for_both_services! {
     slow_cloud_copies_wait_for_their_events
+    slow_cloud_copies_cannot_end_or_take_over_a_series
 }
 
 const PEOPLE: &str = "ORGANIZER:mailto:ann@example.org\nATTENDEE:mailto:bob@example.org\n";
@@ -239,4 +241,74 @@ fn slow_only_calendar_of_a_meeting_syncs_both_ways_without_an_address() {
     delivers_all(node);
     delete(&team);
     becomes(node, || is_live(&copy), false);
+}
+
+#[test]
+fn a_copy_cannot_shorten_its_original() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let lines =
+        hour(20, 9).strftime("RRULE:FREQ=DAILY;COUNT=6\nRDATE:%Y%m%dT%H%M%SZ\n").to_string();
+    let (ann, bob) = (with_event(&lines), CalendarServer::start().unwrap());
+    connect(node, "Bob", &bob, &[]);
+    connect(node, "Ann", &ann, &[]);
+    let until = hour(2, 8).strftime("UNTIL=%Y%m%dT%H%M%SZ").to_string();
+    for (part, shorter) in [("COUNT=6", until.as_str()), ("RRULE", "X-OLD"), ("RDATE", "X-OLD")] {
+        replace(&bob, part, shorter);
+        becomes(node, || has(&bob, part), true);
+        delivers_all(node);
+        assert!(has(&ann, part), "{part}");
+    }
+    replace(&bob, "COUNT=6", "COUNT=8");
+    becomes(node, || has(&ann, "COUNT=8"), true);
+    delivers_all(node);
+    replace(&ann, "COUNT=8", "COUNT=2");
+    becomes(node, || has(&bob, "COUNT=2"), true);
+}
+
+#[test]
+fn inviting_guests_to_a_copy_gives_no_right_to_cancel_its_original() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, cy, ann) = (&cluster.nodes[0], with_event(""), CalendarServer::start().unwrap());
+    connect(node, "Ann", &ann, &ANN);
+    connect(node, "Cy", &cy, &[]);
+    replace(&ann, "END:VEVENT", &format!("{PEOPLE}END:VEVENT"));
+    becomes(node, || has(&cy, "ATTENDEE"), true);
+    delivers_all(node);
+    delete(&ann);
+    for server in [&ann, &cy] {
+        let has_people = || has(server, "ATTENDEE") || has(server, "ORGANIZER");
+        becomes(node, || (is_live(server), has_people()), (true, false));
+    }
+    delivers_all(node);
+    delete(&cy);
+    becomes(node, || is_live(&ann), false);
+}
+
+fn slow_cloud_copies_cannot_end_or_take_over_a_series(service: Service) {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, [ann, bob, cy]) = (&cluster.nodes[0], calendars(service, ["ann", "bob", "cy"]));
+    let (id, uid) = organize(&ann, &body(service, "Course", hour(0, 9), true));
+    bob.add_to(node, &OFTEN).unwrap();
+    ann.add_to(node, &OFTEN).unwrap();
+    let whole_copy = || {
+        becomes(node, || bob.find("Course").map(|id| bob.see(&id).starts.len()), Some(6));
+        delivers_all(node);
+        format!("/{}", bob.find("Course").unwrap())
+    };
+    let mut edited = meeting("Course", hour(0, 9), true, &[&cy]);
+    match service {
+        Service::Google => edited["recurrence"] = json!(["RRULE:FREQ=DAILY;COUNT=2"]),
+        Service::Microsoft => edited["recurrence"]["range"]["numberOfOccurrences"] = json!(2),
+    }
+    for name in ["recurrence", "attendees"] {
+        bob.ask("PATCH", &whole_copy(), &json!({ name: edited[name] })).unwrap();
+    }
+    becomes(node, || event(node, &uid)["participants"].is_object(), true);
+    delivers_all(node);
+    assert!(bob.edit(&bob.find("Course").unwrap(), &Edit::Delete));
+    let restored = bob.ask("GET", &whole_copy(), &Value::Null).unwrap();
+    assert!(restored["attendees"][0].is_null() && event(node, &uid)["participants"].is_null());
+    assert!(ann.see(&id).starts.len() == 6 && ann.edit(&id, &Edit::Delete));
+    becomes(node, || bob.titles().len(), 0);
 }

@@ -39,6 +39,8 @@ pub struct CopyFacts {
     pub may_be_original: bool,
     /// Whether another of this office's calendars may have the original.
     pub has_rival: bool,
+    /// Whether the calendar's owner is the meeting's organizer.
+    pub is_organizers: bool,
     /// The start of the ID of the office that marked the item as a copy.
     pub writer: Option<String>,
 }

@@ -64,6 +64,20 @@ pub(crate) fn has_same_occurrences(old: &Object, new: &Object) -> bool {
     })
 }
 
+/// Whether new rules end a series earlier and with fewer occurrences, as "this and following" does.
+pub(crate) fn is_shortened(old: &Object, new: &Object) -> bool {
+    let end = |event| last_second(event).unwrap_or(i64::MAX);
+    // `None` if there are too many to count.
+    let count = |event: &Object| {
+        let series = without_exceptions(event)?;
+        let found = series.occurrences(Timestamp::MIN..Timestamp::MAX, &Zone::utc(), COMPARED_MAX);
+        (!found.is_partial).then_some(found.occurrences.len())
+    };
+    old.get(RULES) != new.get(RULES)
+        && end(new) < end(old)
+        && count(old).is_none_or(|before| count(new).is_some_and(|after| after < before))
+}
+
 /// Undoes an app's rewording of a rule, which would count as rescheduling. A new end stays.
 pub(crate) fn keep_wording(old: &Object, new: &mut Object) {
     let only_rule = |event: &Object| match event.get(RULES)?.as_array()?.as_slice() {

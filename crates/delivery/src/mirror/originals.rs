@@ -22,13 +22,15 @@ impl Mirror {
     ) -> Result<Option<CopyFacts>, DeliveryError> {
         let organizer =
             here.get("replyTo").and_then(|uris| uris["imip"].as_str()).map(address::in_uri);
-        if receipt.owner != CopyOwner::Shared
-            || organizer.is_some_and(|organizer| Some(&*organizer) == self.remote.address())
+        let (is_meeting, mut facts) = (here.contains_key("participants"), CopyFacts::default());
+        facts.is_from_fasti = receipt.origin == Some(Origin::Copy);
+        facts.is_organizers = receipt.owner == CopyOwner::Organizer
+            || organizer.is_some_and(|organizer| Some(&*organizer) == self.remote.address());
+        if !matches!(receipt.owner, CopyOwner::Shared | CopyOwner::Organizer)
+            || facts.is_organizers && !facts.is_from_fasti
         {
             return Ok(None);
         }
-        let (is_meeting, mut facts) = (here.contains_key("participants"), CopyFacts::default());
-        facts.is_from_fasti = receipt.origin == Some(Origin::Copy);
         facts.has_rival = self.has_rival(id, uid)?;
         facts.may_be_original = match receipt.origin {
             Some(Origin::Copy) => false,

@@ -68,6 +68,10 @@ impl Importer {
                 .as_ref()
                 .is_none_or(|event| roles::cancels(before, event) && roles::cancels(&here, event))
                 && !Status::has_cancellation(&here);
+            let has_new_rules = event.as_ref().is_some_and(|event| {
+                let rules = event.get("recurrenceRules");
+                rules != before.get("recurrenceRules") && rules != here.get("recurrenceRules")
+            });
             let keeps_responses =
                 self.mirror.remote.takes_invitations() && is_invited_elsewhere(&here);
             let unwritten = lock(&self.mirror.unwritten).since(uid);
@@ -77,7 +81,8 @@ impl Importer {
                     unwritten.as_ref().map(|heads| (UNWRITTEN_SINCE.to_owned(), json!(heads))),
                 );
             }
-            unchanged = (may_be_original && (is_moved || is_deleted)).then_some(here);
+            unchanged =
+                (may_be_original && (is_moved || is_deleted || has_new_rules)).then_some(here);
         }
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
         let owner = match receipt.owner.clone() {

@@ -5,16 +5,16 @@ use fasti_calendar::ical;
 use crate::base::error::{CommandError, Object, invalid};
 use crate::base::level::Level;
 use crate::base::person::SYSTEM_PREFIX;
-use crate::events::event;
 use crate::events::meeting::Meeting;
 use crate::events::origin::{CopyFacts, ONLY_A_COPY, ORGANIZER_CONNECTED, UNVERIFIED};
-use crate::events::overrides;
 use crate::events::privacy::Privacy;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
+use crate::events::{event, overrides, time_fields, timing};
 use crate::model::{CopyOwner, ImportEdit};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
+use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
@@ -30,7 +30,7 @@ pub(super) enum Scope {
 
 pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
-    let facts = facts(edit).filter(|_| edit.owner == CopyOwner::Shared);
+    let facts = facts(edit).filter(|facts| edit.owner == CopyOwner::Shared || facts.is_organizers);
     let Some(facts) = facts else { return Scope::All };
     let Some(current) = tx.event(uid).ok().filter(|copy| copy.event.policy().is_none()) else {
         return Scope::All;
@@ -42,7 +42,14 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let first = history::edits(log, calendars, uid).first().copied();
     let is_meeting = current.event.kind() == fasti_calendar::Kind::Event
         && Meeting::of(current.event.object()).attendees().next().is_some();
-    if is_meeting && current.event.object().contains_key(ORGANIZER_CONNECTED) {
+    if facts.is_organizers {
+        // Inviting guests to another calendar's event does not transfer its ownership.
+        let began_as_meeting = first
+            .and_then(|at| edit_of(log.graph(), at))
+            .is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == "replyTo/imip"));
+        let is_owner = began_as_meeting || !may_have_original_elsewhere(tx, first, &facts);
+        if is_owner { Scope::All } else { Scope::AllButDeletion }
+    } else if is_meeting && current.event.object().contains_key(ORGANIZER_CONNECTED) {
         Scope::Responses
     } else if is_meeting && !is_inviter(tx, uid) {
         // Older releases did not record whether the first calendar was the organizer's, so this one may be.
@@ -146,7 +153,14 @@ pub(super) fn permitted(
         let after = edit.event.take().filter(|after| !Status::has_cancellation(after));
         edit.event = Some(match (&edit.before, after) {
             (Some((before, _)), Some(after)) => limited(before, after, scope)?,
-            (Some((before, _)), None) => before.clone(),
+            (Some((before, _)), None) => {
+                let mut kept = before.clone();
+                // The organizer cancels their invitations, and the event itself stays.
+                if edit.owner == CopyOwner::Organizer && scope == Scope::AllButDeletion {
+                    kept.retain(|name, _| name != "participants" && name != "replyTo");
+                }
+                kept
+            }
             (None, Some(after)) if scope == Scope::AllButDeletion => {
                 limited(&ical::as_read(tx.event(&edit.uid)?.event.object()), after, scope)?
             }
@@ -158,16 +172,20 @@ pub(super) fn permitted(
 
 fn limited(before: &Object, after: Object, scope: Scope) -> Result<Object, CommandError> {
     let dropped = &overrides::dropped(&after) - &overrides::dropped(before);
-    if scope == Scope::AllButDeletion && dropped.is_empty() {
+    let keeps_schedule = scope == Scope::AllButDeletion
+        && (timing::is_shortened(before, &after) || loses_added_dates(before, &after));
+    if scope == Scope::AllButDeletion && dropped.is_empty() && !keeps_schedule {
         return Ok(after);
     }
     let old = event::flatten(before)?;
     let mut edits = event::replace(&old, &event::flatten(&after)?);
     edits.retain(|path, leaf| match scope {
         Scope::Responses => leaf.is_some() && is_response(path),
+        _ if keeps_schedule && time_fields::is_of_series(path) => false,
         _ => {
             !event::is_kept(path)
-                && overrides::recurrence_id(path).is_none_or(|id| !dropped.contains(&id.to_owned()))
+                && overrides::recurrence_id(path)
+                    .is_none_or(|id| !keeps_schedule && !dropped.contains(&id.to_owned()))
         }
     });
     Ok(if edits.is_empty() {
@@ -175,4 +193,13 @@ fn limited(before: &Object, after: Object, scope: Scope) -> Result<Object, Comma
     } else {
         event::unflatten(&event::edited(old, &edits))
     })
+}
+
+/// Whether an occurrence that was added by date (`RDATE`) is gone, while the rules are unchanged.
+fn loses_added_dates(before: &Object, after: &Object) -> bool {
+    let added = |event: &Object| {
+        let live = overrides::all(event).filter(|(_, patch)| !overrides::is_excluded(patch));
+        overrides::not_in_rules(event, live.map(|(id, _)| id.as_str())).len()
+    };
+    added(after) < added(before) && timing::has_same_occurrences(before, after)
 }
