@@ -394,3 +394,21 @@ fn a_response_from_a_private_copy_leaves_the_organizers_meeting_public() {
     assert_eq!(offices.response("Bob"), Some(Response::Accepted));
     assert_eq!(offices.world.event(offices.boston, UID).unwrap().event["title"], "Budget");
 }
+
+#[test]
+fn a_guest_who_drags_an_outsiders_meeting_does_not_move_it_for_the_others() {
+    for sequence in ["SEQUENCE:0", "SEQUENCE:1"] {
+        let mut offices = Offices::new();
+        let invited = ("SEQUENCE:1", sequence);
+        offices.has("bob", &[invited]);
+        offices.has("cy", &[invited]);
+        offices.has("bob", &[invited, BOB_ACCEPTS, ("T16", "T18")]);
+        assert_eq!(offices.field("start"), "2036-03-10T16:00:00", "{sequence}");
+        assert_eq!(offices.response("Bob"), Some(Response::Accepted));
+        // The organizer agrees to that time.
+        for user in ["bob", "cy"] {
+            offices.has(user, &[("SEQUENCE:1", "SEQUENCE:2"), ("T16", "T18")]);
+        }
+        assert_eq!(offices.field("start"), "2036-03-10T18:00:00");
+    }
+}

@@ -312,3 +312,16 @@ fn slow_cloud_copies_cannot_end_or_take_over_a_series(service: Service) {
     assert!(ann.see(&id).starts.len() == 6 && ann.edit(&id, &Edit::Delete));
     becomes(node, || bob.titles().len(), 0);
 }
+
+#[test]
+fn slow_drag_of_an_outsiders_meeting_gives_a_warning() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let lines = format!("{PEOPLE}ATTENDEE:mailto:cy@example.org\nSEQUENCE:0\n");
+    let (node, bob, cy) = (&cluster.nodes[0], with_event(&lines), with_event(&lines));
+    connect(node, "Bob", &bob, &["--option", "address=bob@example.org"]);
+    connect(node, "Cy", &cy, &["--option", "address=cy@example.org"]);
+    let start = event(node, "e")["start"].take();
+    replace(&bob, "T090000Z", "T080000Z");
+    warns(node, "Bob", "ask the organizer", true);
+    assert_eq!(event(node, "e")["start"], start);
+}

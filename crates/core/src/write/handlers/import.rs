@@ -67,12 +67,16 @@ pub(crate) fn import(
     Ok(heads)
 }
 
-/// Whether an invitee moved their copy of a meeting that is organized in Fasti.
+/// Whether an invitee moved their copy of a meeting that no connected calendar organizes. A delivery then
+/// restores the copy, or warns if it cannot.
 fn is_dragged_invitation(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
     let versions = edit.before.as_ref().zip(edit.event.as_ref());
     edit.owner.invitee().is_some()
         && versions.is_some_and(|((before, _), after)| timing::is_moved(before, after))
-        && tx.event(&edit.uid).is_ok_and(|copy| !is_invited_elsewhere(copy.event.object()))
+        && tx.event(&edit.uid).is_ok_and(|copy| {
+            let event = copy.event.object();
+            !is_invited_elsewhere(event) || is_external_meeting(event)
+        })
 }
 
 /// The event continues in another calendar. A meeting follows its invitees' copies until the new

@@ -13,11 +13,11 @@ use crate::base::error::{CommandError, Object};
 use crate::events::address;
 use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::origin::{COPIES, EXTERNAL, is_external_meeting};
-use crate::events::overrides;
 use crate::events::participant::Response;
 use crate::events::privacy::Privacy;
 use crate::events::responses::is_response;
 use crate::events::status::Status;
+use crate::events::{overrides, time_fields, timing};
 use crate::model::{CopyOwner, ImportEdit};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
@@ -131,6 +131,17 @@ fn shared_changes(
     if matches!(import.owner, CopyOwner::Room(_)) {
         edits.retain(|path, _| {
             !HIDDEN_FROM_ROOMS.contains(&overrides::field_of(path).unwrap_or(path))
+        });
+    }
+    // RFC 5546, section 2.1.4: an organizer's move raises the sequence number. Some apps raise it for local edits too,
+    // which can hide the organizer's next move in this copy, so the rule needs another copy to fall back on.
+    if earlier.is_some()
+        && sequence(copy).is_some()
+        && sequence(copy) == sequence(&before)
+        && !timing::is_same_time(&before, copy, None)
+    {
+        edits.retain(|path, _| {
+            !time_fields::is_of_series(path) && overrides::recurrence_id(path).is_none()
         });
     }
     // The organizer's cancellation of an occurrence raises the sequence number or reaches all copies.
