@@ -423,6 +423,9 @@ impl Core {
                 self.receipts.push(log, calendars, &mut self.pages, stored, now.monotonic);
             }
         }
+        if outbox.forget_erased(log, calendars) {
+            calendars.cleanup_mut().note_destroyed();
+        }
         outbox.save();
         // This effect starts imports and mailed notices.
         if !is_paused {

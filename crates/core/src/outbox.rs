@@ -14,6 +14,7 @@ mod confirmations;
 mod decisions;
 mod delivered;
 mod delivery;
+mod erased;
 mod finality;
 mod holding;
 mod keys;

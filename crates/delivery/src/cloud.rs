@@ -437,7 +437,11 @@ impl<S: Service> Cloud<S> {
             return Ok(Written::Absent);
         };
         identity.revision = Some(revision);
-        let imported = expected.map(|(text, _)| event_in(text)).transpose()?.unwrap_or_default();
+        let imported = expected
+            .filter(|(text, _)| !text.is_empty())
+            .map(|(text, _)| event_in(text))
+            .transpose()?
+            .unwrap_or_default();
         let (etag, text) = event.as_written(write.uid, write.etag.unwrap_or_default(), &imported);
         Ok(Written::There(id, Resource { etag, text, owner, identity }))
     }

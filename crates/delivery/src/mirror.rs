@@ -80,7 +80,7 @@ struct Receipt {
     href: String,
     /// None if it was deleted there.
     etag: Option<String>,
-    /// As it was written or read there; cancelled if it was deleted.
+    /// As it was written or read there; cancelled if it was deleted. The core empties it when the event is erased.
     text: String,
     /// Of what was sent, where the server made another text of it: whose changes nobody asked for, and that is not sent again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -141,7 +141,8 @@ impl Receipt {
     }
 
     fn is_canceled(&self) -> bool {
-        event_in(&self.text).is_ok_and(|event| Status::has_cancellation(&event))
+        self.text.is_empty()
+            || event_in(&self.text).is_ok_and(|event| Status::has_cancellation(&event))
     }
 
     fn next_trail(&self) -> Trail {
@@ -241,6 +242,9 @@ impl Mirror {
         }
         // Where those who wrote it don't count any more, its contents are not known.
         let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
+        if is_gone && before.text.is_empty() {
+            return Ok(skipped(before.released()));
+        }
         let text =
             if is_gone { cancelled(&before.text) } else { roles::written_over(&before, delivery) };
         let text = fasti_core::attachments::restore_copy(text, &before.text);

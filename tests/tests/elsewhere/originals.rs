@@ -325,3 +325,26 @@ fn slow_drag_of_an_outsiders_meeting_gives_a_warning() {
     warns(node, "Bob", "ask the organizer", true);
     assert_eq!(event(node, "e")["start"], start);
 }
+
+#[test]
+fn erased_and_expired_events_leave_the_sync_state() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, ann) = (&cluster.nodes[0], with_event("DESCRIPTION:Knee surgery\n"));
+    ann.add("old.ics", text_of("old", "Hip surgery", hour(-2000, 9), ""));
+    connect(node, "Ann", &ann, &[]);
+    let is_stored = || fasti_tests::has(node.dir(), "surgery");
+    assert!(is_stored());
+    node.call(&["event", "erase", "e", "--yes"]).unwrap();
+    node.call(&["retention", "set", "default", "1y", "--yes"]).unwrap();
+    becomes(node, || has(&ann, "CANCELLED") && !is_stored(), true);
+
+    // The remaining items stay erased when they change.
+    let revived = |text: &str| text.replace("CANCELLED", "CONFIRMED").replace("Hip", "Eye");
+    for name in ["e.ics", "old.ics"] {
+        ann.edit(name, |text| Some(revived(text))).unwrap();
+    }
+    let polls = ann.traffic().polls;
+    becomes(node, || ann.traffic().polls >= polls + 2 && !is_stored(), true);
+    assert!(node.titles().is_empty() && has(&ann, "Eye surgery"));
+    warns(node, "Ann", "cannot import", false);
+}

@@ -292,6 +292,16 @@ impl Importer {
         self.found_copies.get(href).filter(|copy| copy.uid == uid).map(|copy| &copy.writer)
     }
 
+    /// The version that both sides last had. Of an erased event, only its cancellation is known.
+    fn last_version(&self, receipt: &Receipt) -> Result<Object, DeliveryError> {
+        if !receipt.text.is_empty() {
+            return self.event_in(&receipt.text);
+        }
+        let mut event = Object::new();
+        Status::cancel(&mut event);
+        Ok(event)
+    }
+
     fn event_in(&self, text: &str) -> Result<Object, DeliveryError> {
         let mut event = self.mirror.remote.event_in(text)?;
         remove_room_labels(&mut event);

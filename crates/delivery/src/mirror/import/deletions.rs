@@ -77,7 +77,7 @@ impl Importer {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
         // We wrote it a moment ago, and the core has yet to keep that.
         let Some((receipt, heads)) = agreed else { return Ok(false) };
-        let before = self.event_in(&receipt.text).map_err(Refusal::Permanent)?;
+        let before = self.last_version(&receipt).map_err(Refusal::Permanent)?;
         let receipt = Receipt { href: href.to_owned(), ..receipt };
         if self.mirror.has_moved(&receipt).await.map_err(Refusal::Temporary)? {
             return self.import(uid, None, Some((before, heads)), receipt.moved()).await;

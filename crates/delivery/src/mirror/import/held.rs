@@ -63,7 +63,7 @@ impl Importer {
         if !is_withheld {
             return Ok(true);
         }
-        let event = self.event_in(&receipt.text).map_err(Refusal::Permanent)?;
+        let event = self.last_version(&receipt).map_err(Refusal::Permanent)?;
         let Some(receipt) = receipt.released() else { return Ok(true) };
         self.import(uid, Some(event.clone()), Some((event, heads)), receipt).await
     }

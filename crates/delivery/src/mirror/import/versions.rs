@@ -85,7 +85,7 @@ impl Importer {
         match &agreed {
             // Only the ETag advances, so that a delivery can overwrite the older version.
             Some((last, _)) if is_held => {
-                event = self.event_in(&last.text).map_err(Refusal::Permanent)?;
+                event = self.last_version(last).map_err(Refusal::Permanent)?;
                 receipt = Receipt { href: receipt.href, etag: receipt.etag, ..last.clone() };
                 receipt.trail.reverted = true;
             }
@@ -96,8 +96,7 @@ impl Importer {
             && agreed
                 .as_ref()
                 .is_some_and(|(last, _)| last.owner.is_former() || last.owner.invitee().is_some());
-        let mut before =
-            agreed.and_then(|(it, heads)| Some((self.event_in(&it.text).ok()?, heads)));
+        let mut before = agreed.and_then(|(it, heads)| Some((self.last_version(&it).ok()?, heads)));
         // Another office that shares the calendar has written its placeholder over this office's details.
         let echo = echo.or_else(|| {
             let (last, heads) = before
