@@ -112,3 +112,19 @@ fn a_caldav_calendar_keeps_its_direction_when_options_change() {
         || there.resources().iter().map(|text| text.contains("SUMMARY:Later")).collect::<Vec<_>>();
     becomes(node, is_later, [true]);
 }
+
+#[test]
+fn a_filter_survives_a_change_of_direction() {
+    let there = CalendarServer::start().unwrap();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    node.call(&["system", "add", "Town", &there.url(), "--types", "policy_start"]).unwrap();
+    for direction in ["receive", "both"] {
+        node.call(&["system", "edit", "Town", "--direction", direction]).unwrap();
+        node.add(direction, hour(0, 9), false);
+        node.api().publish(direction, "2090-04-01", "A policy").unwrap();
+        delivers_all(node);
+    }
+    let sent = there.resources();
+    assert!(sent.len() == 1 && sent[0].contains("UID:policy-both"), "{sent:?}");
+}

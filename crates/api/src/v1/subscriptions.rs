@@ -275,8 +275,7 @@ async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription,
         Some(named) => Some(resource(app, named).await?),
         None => None,
     };
-    let is_read_only = is_read_only(app, &target);
-    let types = if is_read_only { BTreeSet::from([NO_CHANGES.to_owned()]) } else { types };
+    let types = stored_types(app, &target, types);
     let secret = match secret {
         Some(text) => Key::from_text(&text).map_err(|it| invalid("secret", it.to_string()))?,
         None => new_secret()?,
@@ -300,6 +299,14 @@ fn destination(target: &Target) -> String {
 /// Whether the target gets no deliveries.
 fn is_read_only(app: &AppState, target: &Target) -> bool {
     target.direction() == Direction::Receive || app.handle.services().targets.is_read_only(target)
+}
+
+/// A receive-only calendar keeps its types for when it is sent events again.
+fn stored_types(app: &AppState, target: &Target, types: BTreeSet<String>) -> BTreeSet<String> {
+    if is_read_only(app, target) && (types.is_empty() || !kind::is_synced(&target.url)) {
+        return BTreeSet::from([NO_CHANGES.to_owned()]);
+    }
+    types
 }
 
 /// The resource that has this name or id.
@@ -434,14 +441,12 @@ pub(crate) async fn edit(
             Some(target)
         }
     };
-    let was_read_only = is_read_only(&app, &before.target);
-    let types = match target.as_ref().map(|target| is_read_only(&app, target)) {
-        Some(true) => BTreeSet::from([NO_CHANGES.to_owned()]),
-        Some(false) if was_read_only => BTreeSet::new(),
-        _ => before.filter.types.clone(),
-    };
+    let mut types = asked.types.unwrap_or_else(|| before.filter.types.clone());
+    if is_read_only(&app, &before.target) {
+        types.remove(NO_CHANGES);
+    }
     let filter = Filter {
-        types: asked.types.unwrap_or(types),
+        types: stored_types(&app, target.as_ref().unwrap_or(&before.target), types),
         calendars: asked.calendars.unwrap_or_else(|| before.filter.calendars.clone()),
         offices: asked.offices.unwrap_or_else(|| before.filter.offices.clone()),
         approved: asked.approved.unwrap_or(before.filter.approved),

@@ -159,6 +159,10 @@ impl<'a> Selector<'a> {
             let tables = [Table::Confirmed, Table::Owed, Table::Agreed];
             tables.into_iter().find_map(|table| pages.read(table, &key(subscription.id, uid)))?;
         }
+        if !facts.gone && subscription.target.is_calendar() && subscription.target.is_import_only()
+        {
+            return None;
+        }
         let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
