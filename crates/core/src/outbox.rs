@@ -531,7 +531,9 @@ impl Outbox {
                 let queued = (&*subscription, &slot.owed);
                 match mailers.map(|all| all.turn(&current, gossip, now, queued, &delivery)) {
                     None | Some(Turn::Send) => {}
-                    Some(Turn::Skip) => mailer::silence(&mut delivery),
+                    Some(turn @ (Turn::Skip | Turn::Unmailed)) => {
+                        mailer::silence(&mut delivery, turn)
+                    }
                     Some(Turn::Wait) => {
                         let owed = slot.owed.clone();
                         line.put(&uid, owed, now.monotonic.after(MAILER_PAUSE));

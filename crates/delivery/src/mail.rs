@@ -12,6 +12,7 @@ mod plan;
 mod receipt;
 mod replies;
 mod rsvp;
+mod unmailed;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -40,6 +41,7 @@ use self::receipt::Receipt;
 pub(crate) use self::replies::Replies;
 #[cfg(feature = "fuzzing")]
 pub use self::rsvp::apply_mail_reply;
+use self::unmailed::Unmailed;
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::http::Http;
@@ -129,6 +131,7 @@ pub(crate) struct Mail {
     disk: Arc<dyn Disk>,
     /// Why answers can't be read.
     obstacle: Obstacle,
+    unmailed: Unmailed,
     connections: Semaphore,
     /// The receipts of deliveries that failed after some of their messages, by UID. A retry sends only the rest.
     interrupted: Mutex<BTreeMap<String, Receipt>>,
@@ -216,6 +219,7 @@ impl Mail {
             timeout,
             disk,
             obstacle: Obstacle::default(),
+            unmailed: Unmailed::default(),
         })
     }
 
@@ -226,9 +230,9 @@ impl Mail {
         shown
     }
 
-    /// Why answers can't be read.
+    /// Why replies cannot be read, or guests get no updates.
     pub(crate) fn problem(&self) -> Option<String> {
-        self.obstacle.get()
+        self.obstacle.get().or_else(|| self.unmailed.warning())
     }
 
     /// Whether the server takes mail from us for all who are always invited. Nothing is sent.
@@ -293,6 +297,7 @@ impl Mail {
             later.replies = receipt.replies;
             receipt = later;
         }
+        self.unmailed.note(attempt, &receipt);
         let mut is_skipped = true;
         if let Some(mut plan) = self.plan(&attempt.delivery) {
             plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;

@@ -218,3 +218,30 @@ fn measure_time_from_a_remote_edit_to_another_office() {
         }
     }
 }
+
+#[test]
+fn slow_warning_names_a_private_meeting_that_no_office_mails() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let sink = SmtpSink::start().unwrap();
+    let add_mail = ["system", "add", "Mail", &sink.url(), "--option", "from=calendar@example.org"];
+    let warns =
+        || denver.call(&["system", "show", "Mail"]).unwrap().contains("budget became private");
+    denver.call(&add_mail).unwrap();
+    let guests = json!({ "guest": { "sendTo": { "imip": "mailto:kim@partner.example" } } });
+    write(
+        boston,
+        "PUT",
+        "budget",
+        json!({ "title": "Budget", "start": local(0), "participants": guests }),
+    );
+    becomes(denver, || sink.count(), 1);
+    write(boston, "PATCH", "budget", json!({ "privacy": "private" }));
+    becomes(denver, warns, true);
+
+    boston.call(&add_mail).unwrap();
+    write(boston, "PATCH", "budget", json!({ "start": local(1) }));
+    becomes(boston, || sink.count(), 2);
+    let replay = || denver.call(&["system", "replay", "Mail", "--event", "budget"]);
+    becomes(denver, || replay().is_ok() && !warns(), true);
+}

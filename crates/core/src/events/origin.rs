@@ -28,6 +28,8 @@ pub const REDELIVER: &str = "fasti:redeliver";
 pub const KEEPS_RESPONSES: &str = "fasti:keepsResponses";
 /// A connector sets this in both versions of an import to its earlier heads, if the edits since then needed no write.
 pub const UNWRITTEN_SINCE: &str = "fasti:unwrittenSince";
+/// The core sets this in a mail delivery of an event whose attendees no office can mail. It is never stored.
+pub const UNMAILED: &str = "fasti:unmailed";
 
 /// A connector's knowledge of an item that is not known to be its event's original.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -4,8 +4,8 @@ use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
 pub use super::origin::{
-    CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER, UNVERIFIED,
-    UNWRITTEN_SINCE, unverified_sources,
+    CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER, UNMAILED,
+    UNVERIFIED, UNWRITTEN_SINCE, unverified_sources,
 };
 use super::personal::Aspect;
 pub use super::personal::keep_personal;

@@ -16,7 +16,7 @@ use super::delivery::Current;
 use crate::base::ids::OfficeId;
 use crate::base::time::Now;
 use crate::events::meeting::has_participants;
-use crate::events::origin::INVITE;
+use crate::events::origin::{INVITE, UNMAILED};
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
 use crate::events::privacy::Privacy;
 use crate::model::command::PutObject;
@@ -28,6 +28,7 @@ use crate::replication::gossip::known::others;
 use crate::replication::notice::Topic;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::rules::history;
 
 /// The time that a new subscription's notice needs to reach linked offices, in milliseconds.
 const ANNOUNCE_MILLIS: i64 = 3000;
@@ -40,6 +41,8 @@ pub(super) enum Turn {
     Send,
     /// Another subscription mails the meeting.
     Skip,
+    /// It is the private meeting of an office that cannot mail it.
+    Unmailed,
     /// A notice that changes the result may still be on its way.
     Wait,
 }
@@ -132,7 +135,7 @@ impl Mailers {
         if !has_participants(&delivery.event) {
             // Another office's private event hides its attendees, who are still invited.
             let is_hidden = !has_details && Privacy::of(&delivery.event) != Privacy::Public;
-            return if is_hidden { Turn::Skip } else { Turn::Send };
+            return if is_hidden { self.turn_of_hidden(current) } else { Turn::Send };
         }
         let graph = log.graph();
         let first = calendars.documents().created(graph, uid);
@@ -169,9 +172,24 @@ impl Mailers {
         let may_wait = (0..WAIT_MILLIS_MAX).contains(&now.wall.saturating_sub(owed.since));
         if may_be_contested && may_wait { Turn::Wait } else { Turn::Send }
     }
+
+    /// Only the office that made an event private knows its attendees.
+    fn turn_of_hidden(&self, current: &Current<'_>) -> Turn {
+        let Current { log, calendars, uid, .. } = current;
+        let hidden_by = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
+        let keys = hidden_by.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
+        let has_mailer = self.0.iter().any(|candidate| {
+            keys.contains(&candidate.office)
+                && candidate.filter.matches(&current.facts(&candidate.filter, true))
+        });
+        if has_mailer { Turn::Skip } else { Turn::Unmailed }
+    }
 }
 
 /// Makes the mail code confirm a delivery without sending anything.
-pub(super) fn silence(delivery: &mut Delivery) {
+pub(super) fn silence(delivery: &mut Delivery, turn: Turn) {
+    if turn == Turn::Unmailed {
+        delivery.event.insert(UNMAILED.into(), json!(true));
+    }
     delivery.event.insert(INVITE.into(), json!(false));
 }

@@ -282,7 +282,7 @@ impl<'a> Plan<'a> {
     }
 }
 
-fn is_over(event: &Object, now: Timestamp) -> bool {
+pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {
     let series = Series::new(Arc::new(event.clone()));
     series.is_ok_and(|series| series.last_second().is_some_and(|last| last < now.as_second()))
 }
