@@ -32,6 +32,9 @@ fn server() -> (String, Arc<Mutex<Vec<String>>>) {
             let location = path.strip_prefix("/redirect?").or((path == "/loop").then_some(path));
             let (status, body) = match location {
                 Some(location) => (format!("302 Found\r\nLocation: {location}"), ""),
+                None if path == "/events/late" && log.lock().unwrap().len() == 1 => {
+                    ("503 Service Unavailable".into(), "")
+                }
                 None if path.starts_with("/events") => ("200 OK".into(), CALENDAR),
                 None => ("404 Not Found".into(), request.as_str()),
             };
@@ -161,4 +164,20 @@ fn only_operators_see_secrets_in_urls_and_errors() {
             assert!(shown.contains("webhook") && !shown.contains("SECRET"), "{shown}");
         }
     }
+}
+
+#[test]
+fn a_feed_that_was_down_when_it_was_added_gets_no_events() {
+    let (address, requests) = server();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (dir, api) = (cluster.nodes[0].dir(), cluster.nodes[0].api());
+    let has_posted = || requests.lock().unwrap().iter().any(|head| head.starts_with("POST"));
+    says(dir, &["system", "add", "Town", &format!("http://{address}/events/late")]);
+    says(dir, &["system", "edit", "Town", "--option", "timeout_s=5"]);
+    api.publish("A", "2090-04-01", "Internal").unwrap();
+    wait_for("the error", || Ok(api.text("/v1/subscriptions/Town")?.contains("--kind feed")))
+        .unwrap();
+    assert!(!has_posted());
+    says(dir, &["system", "edit", "Town", "--kind", "webhook"]);
+    wait_for("the delivery", || Ok(has_posted())).unwrap();
 }

@@ -171,9 +171,14 @@ impl Deliverer {
 
     /// Whether a would-be webhook answers a GET with iCalendar. Other targets get no request.
     pub async fn serves_calendar(&self, target: &Target) -> bool {
+        self.probe(target).await == Some(true)
+    }
+
+    /// Like [`Self::serves_calendar`], but `None` if the server is down.
+    pub async fn probe(&self, target: &Target) -> Option<bool> {
         match self.open(target) {
             Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
-            _ => false,
+            _ => Some(false),
         }
     }
 

@@ -4,6 +4,7 @@
 mod client;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -56,6 +57,8 @@ pub(crate) struct Webhook {
     format: Format,
     headers: HeaderMap,
     client: Client,
+    /// Whether the URL has yet to show that it is not a feed.
+    is_unchecked: AtomicBool,
 }
 
 impl Webhook {
@@ -81,7 +84,14 @@ impl Webhook {
         let tls = options.authentication.tls(options.ca.as_deref())?;
         let http = Http::with_tls(reach, proxy, tls, timeout);
         let client = Client::new(http, &options.authentication, refresh_tokens)?;
-        Ok(Self { uri, options, format: target.format(), headers, client })
+        Ok(Self {
+            uri,
+            options,
+            format: target.format(),
+            headers,
+            client,
+            is_unchecked: target.is_unchecked().into(),
+        })
     }
 
     pub(crate) fn shown(&self) -> Value {
@@ -95,7 +105,15 @@ impl Webhook {
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         let Attempt { subscription, delivery, .. } = attempt;
         let body = envelope::body(self.format, delivery);
-        confirmation(&self.post(subscription, &envelope::id(delivery), body).await?)
+        if self.is_unchecked.load(Ordering::Relaxed) && self.serves_calendar().await == Some(true) {
+            let problem = "this URL serves an iCalendar feed, so no events are sent to it. \
+                           Edit the subscription with --kind feed or --kind webhook";
+            return Err(TargetError::new("kind", problem).into());
+        }
+        let confirmed =
+            confirmation(&self.post(subscription, &envelope::id(delivery), body).await?)?;
+        self.is_unchecked.store(false, Ordering::Relaxed);
+        Ok(confirmed)
     }
 
     /// With an event that no calendar has.
@@ -118,16 +136,17 @@ impl Webhook {
         confirmation(&answer).map(|_| answer.summary().to_string())
     }
 
-    /// Whether a GET returns iCalendar, possibly after redirects. Any failure counts as no.
-    pub(crate) async fn serves_calendar(&self) -> bool {
+    /// Whether a GET returns iCalendar, possibly after redirects. `None` if the server is down.
+    pub(crate) async fn serves_calendar(&self) -> Option<bool> {
         let response = tokio::time::timeout(PROBE_TIMEOUT, self.get_following_redirects());
-        let Ok(Some(answer)) = response.await else { return false };
+        let answer =
+            response.await.ok()?.filter(|answer| !matches!(answer.status.as_u16(), 502..=504))?;
         let is_labeled = answer.headers.get(CONTENT_TYPE).is_some_and(|value| {
             value.as_bytes().to_ascii_lowercase().starts_with(b"text/calendar")
         });
         let text = String::from_utf8_lossy(&answer.body).to_ascii_uppercase();
         let text = text.trim_start_matches('\u{feff}').trim_start();
-        answer.status.is_success() && (is_labeled || text.starts_with("BEGIN:VCALENDAR"))
+        Some(answer.status.is_success() && (is_labeled || text.starts_with("BEGIN:VCALENDAR")))
     }
 
     /// The first response that is not a redirect. The client checks the address of every request.

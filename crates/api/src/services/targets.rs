@@ -42,6 +42,12 @@ pub trait Targets: Send + Sync + 'static {
     /// Whether a would-be webhook answers a GET with iCalendar.
     fn serves_calendar(&self, target: Target) -> Pending<bool>;
 
+    /// Like [`Self::serves_calendar`], but `None` if the server is down.
+    fn probe(&self, target: Target) -> Pending<Option<bool>> {
+        let serves_calendar = self.serves_calendar(target);
+        Box::pin(async { Some(serves_calendar.await) })
+    }
+
     /// Sends a test message and describes the response.
     fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>>;
 

@@ -267,9 +267,9 @@ async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription,
     // Imports create the calendar with exactly this ID, so the filter must keep it too.
     let imported = options.get("calendar").and_then(Value::as_str).map(str::to_owned);
     let literal = Filter { calendars: BTreeSet::from_iter(imported), ..Filter::default() };
-    let target = target(app, callback_url, options, format, kind, direction)?;
+    let mut target = target(app, callback_url, options, format, kind, direction)?;
     if kind.is_none() {
-        kind::probe(app, &target).await?;
+        kind::probe(app, &mut target).await?;
     }
     let room = match room {
         Some(named) => Some(resource(app, named).await?),
@@ -434,9 +434,11 @@ pub(crate) async fn edit(
             let keeps_kind =
                 url == before.target.url || old_kind == Some(Kind::Feed) && kind::is_http(&url);
             let kind = asked.kind.or(old_kind.filter(|_| keeps_kind));
-            let target = target(&app, url, stored, asked.format, kind, asked.direction)?;
+            let mut target = target(&app, url, stored, asked.format, kind, asked.direction)?;
             if kind.is_none() {
-                kind::probe(&app, &target).await?;
+                kind::probe(&app, &mut target).await?;
+            } else if asked.kind.is_none() && before.target.is_unchecked() {
+                kind::mark_unchecked(&mut target);
             }
             Some(target)
         }

@@ -56,11 +56,21 @@ pub(super) fn is_synced(url: &str) -> bool {
 }
 
 /// Refuses a presumed webhook that serves a calendar.
-pub(super) async fn probe(app: &AppState, target: &Target) -> Result<(), Problem> {
-    if app.handle.services().targets.serves_calendar(target.clone()).await {
+pub(super) async fn probe(app: &AppState, target: &mut Target) -> Result<(), Problem> {
+    let serves_calendar = app.handle.services().targets.probe(target.clone()).await;
+    if serves_calendar.is_none() {
+        mark_unchecked(target);
+    } else if serves_calendar == Some(true) {
         let problem = "this URL serves an iCalendar feed. Set the kind to \"feed\" to import its events \
                        (--kind feed), or to \"webhook\" to send this office's events to it";
         return Err(invalid("kind", problem));
     }
     Ok(())
+}
+
+/// Makes deliveries repeat the probe before they send anything.
+pub(super) fn mark_unchecked(target: &mut Target) {
+    let mut options: Map<String, Value> = serde_json::from_str(&target.options).unwrap_or_default();
+    options.insert("kind".into(), json!(Target::UNCHECKED));
+    target.options = Value::Object(options).to_string();
 }

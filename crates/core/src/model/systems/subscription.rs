@@ -69,7 +69,7 @@ pub struct CommonOptions {
     two_way: bool,
     format: Format,
     direction: Option<Direction>,
-    /// For an HTTP URL: `webhook` or `feed`.
+    /// For an HTTP URL: `webhook`, `feed` or [`Target::UNCHECKED`].
     kind: Option<String>,
     token: Option<String>,
 }
@@ -90,6 +90,14 @@ impl fmt::Debug for Target {
 }
 
 impl Target {
+    /// The `kind` option of a presumed webhook that was down when it was added.
+    pub const UNCHECKED: &str = "unchecked";
+
+    /// Whether it is a presumed webhook that may still turn out to be a feed.
+    pub fn is_unchecked(&self) -> bool {
+        self.common().kind.is_some_and(|kind| kind == Self::UNCHECKED)
+    }
+
     /// `None` for an unknown scheme. Without the `kind` option, an HTTP URL is a feed if its path ends in `.ics`.
     pub fn kind(&self) -> Option<TargetKind> {
         let kind = TargetKind::from_scheme(&self.url)?;

@@ -45,6 +45,11 @@ impl Targets for TargetService {
         chains.iter().filter_map(|pem| certificate::first_expiry(pem.as_str()?)).min()
     }
 
+    fn probe(&self, target: Target) -> Pending<Option<bool>> {
+        let deliverer = self.0.clone();
+        Box::pin(async move { deliverer.probe(&target).await })
+    }
+
     fn serves_calendar(&self, target: Target) -> Pending<bool> {
         let deliverer = self.0.clone();
         Box::pin(async move { deliverer.serves_calendar(&target).await })
