@@ -12,6 +12,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"delay_creates": n`: the next n POSTs give 504, and take effect only with `"commit": true`.
 - `"delay_writes": true`: so do all writes, until it is set to false.
 - `"throttle_after_create": n`: after each of the next n POSTs, one API request gives 429.
+- `"edit_after_create": n`: the person's next n PATCHes get 202, and take effect right after the next POST.
 - `"item_ms": n`: a list takes n milliseconds for each event that it gives in full.
 - `"stale_searches": true`: Graph's filtered lists are empty, as for clients that all search before any of them creates.
 - `"forget_transactions": true`: Graph ignores `transactionId`, as it does after a while.
@@ -88,7 +89,10 @@ class Service:
         self.lock = threading.Lock()
         self.access_tokens = {}
         self.states = {}
-        self.troubles = {"throttle": 0, "lose_answers": 0, "delay_creates": 0, "throttle_after_create": 0, "item_ms": 0}
+        self.troubles = dict.fromkeys(
+            ["throttle", "lose_answers", "delay_creates", "throttle_after_create", "edit_after_create", "item_ms"], 0
+        )
+        self.racing: list[Request] = []
         self.delayed: list[Request] = []
         self.switches = dict.fromkeys(
             ["over_quota", "ignore_if_match", "stale_searches", "forget_transactions", "delay_writes"], False
@@ -152,6 +156,9 @@ class Service:
     def api(self, request):
         scheme, _, token = request.headers.get("Authorization", "").partition(" ")
         if (scheme, token) == ("Bearer", "person"):
+            if request.method == "PATCH" and self.spend("edit_after_create"):
+                self.racing.append(request)
+                return Answer(202, {})
             return self.route(request)
         self.counts["requests"] += 1
         self.log.append(f"{request.method} /{'/'.join(request.segments)}")
@@ -178,6 +185,8 @@ class Service:
             return answer
         if request.method == "POST" and self.spend("throttle_after_create"):
             self.troubles["throttle"] += 1
+        while request.method == "POST" and self.racing:
+            self.route(self.racing.pop(0))
         self.counts["writes"] += 1
         self.counts["mails"] += request.mails
         return None if self.spend("lose_answers") else answer

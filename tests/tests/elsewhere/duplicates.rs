@@ -169,3 +169,25 @@ fn a_series_survives_a_poll_during_another_offices_replacement() {
     settles_at(&outlook, &cluster.nodes, 1, 1);
     becomes(node, || problem(node, &outlook), "");
 }
+
+/// Restoring an occurrence replaces the series, and Outlook ignores `If-Match` when the old one is deleted.
+#[test]
+#[ignore = "needs packages from PyPI: .ci/test has them"]
+fn users_edit_during_a_replacement_is_not_deleted() {
+    let (outlook, cluster) = start(&["Denver"], &OFTEN);
+    let node = &cluster.nodes[0];
+    node.add("Series", hour(0, 9), true);
+    assert!(node.edit("Series", &Edit::Skip(hour(1, 9))));
+    delivers_all(node);
+    let old = outlook.find("Series").unwrap();
+    outlook.control(&json!({ "edit_after_create": 1 })).unwrap();
+    outlook
+        .ask("PATCH", &format!("/{old}"), &json!({ "location": { "displayName": "Attic" } }))
+        .unwrap();
+    assert_eq!(outlook.see(&old).location, "");
+    write(node, "PATCH", "Series", json!({ "recurrenceOverrides": null }));
+    delivers_all(node);
+    settles_at(&outlook, &cluster.nodes, 1, 1);
+    let seen = outlook.see(&outlook.find("Series").unwrap());
+    assert_eq!((seen.location.as_str(), seen.starts), ("Attic", starts(hour(0, 9), true)));
+}

@@ -335,7 +335,7 @@ fn erased_and_expired_events_leave_the_sync_state() {
     let is_stored = || fasti_tests::has(node.dir(), "surgery");
     assert!(is_stored());
     node.call(&["event", "erase", "e", "--yes"]).unwrap();
-    node.call(&["retention", "set", "default", "1y", "--yes"]).unwrap();
+    node.call(&["retention", "default", "1y", "--yes"]).unwrap();
     becomes(node, || has(&ann, "CANCELLED") && !is_stored(), true);
 
     // The remaining items stay erased when they change.

@@ -264,3 +264,23 @@ fn a_proxy_in_the_environment_does_not_cut_off_a_node_that_worked_without_it() {
     assert!(!denver.is_linked("Hub").unwrap());
     assert_no_credentials(&(site.requests() + &denver.log()));
 }
+
+#[test]
+#[ignore = "needs Tinyproxy and nginx"]
+fn slow_proxy_gets_the_subscriptions_timeout() {
+    let Some(site) = Site::new() else { return };
+    let office = found(site.office("office"), &["--proxy", PROXY]);
+    for (name, timeout) in [("Short", "timeout_s=10"), ("Long", "timeout_s=60")] {
+        let url = "https://web.test/hook";
+        office
+            .call(&["system", "add", name, url, "--kind", "webhook", "--option", timeout])
+            .unwrap();
+    }
+    site.signal_proxy("STOP");
+    std::thread::scope(|threads| {
+        let long = threads.spawn(|| office.call(&["system", "test", "Long"]));
+        office.call(&["system", "test", "Short"]).expect_err("the proxy does not respond");
+        site.signal_proxy("CONT");
+        long.join().unwrap().unwrap();
+    });
+}

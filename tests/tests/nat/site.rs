@@ -131,6 +131,12 @@ impl Site {
         path
     }
 
+    /// `STOP` makes the proxy leave its connections waiting, until `CONT`.
+    pub(super) fn signal_proxy(&self, signal: &str) {
+        let proxy = self.processes.last().unwrap().id();
+        run(Command::new("sh").args(["-c", &format!("kill -{signal} {proxy}")]));
+    }
+
     /// nginx's access log.
     pub(super) fn requests(&self) -> String {
         fs::read_to_string(self.root.path().join("access.log")).unwrap()
