@@ -37,10 +37,44 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await expect(dana.page.getByRole('region', { name: 'Since your last visit' })).toContainText('rejected');
   await look(dana.page, 'duties', true);
 
+  await duties.last().getByRole('link').click();
+  await expect(dana.page.locator('article .rejection')).toBeVisible();
+  await dana.go('today');
   await duties.getByRole('button', { name: 'Dismiss' }).click();
   await expect(duties).toHaveCount(1);
-  await expect(duties.getByRole('link')).toHaveAttribute('href', '#/policies/MEALS');
+  await expect(duties.getByRole('link')).toHaveAttribute('href', '#/policies/MEALS/sign-off/original');
   await core.post('/v1/policies/MEALS/sign-off', {});
   await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();
+  await dana.go('policies/MEALS');
+  await expect(dana.page.locator('aside .rejection')).toBeVisible();
+  await expect(dana.page.locator('article .rejection')).toBeHidden();
+  await look(dana.page, 'old-rejection');
   await dana.close();
+});
+
+test('a duty signs its own request, and views tell current terms from future ones', async () => {
+  const { page } = core;
+  const text = (limit: number) => `Keep receipts.\n\n## Hotels\n\nUp to $${limit}.`;
+  const from = dayFromToday(10);
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'TRAVEL', title: 'Travel', start_date: '2020-01-01', description: text(50), 'fasti:implement_by': '2020-02-01' } });
+  await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'TRAVEL', 'fasti:from': from, description: text(75), 'fasti:implement_by': dayFromToday(20) } });
+  await core.go('today');
+  await page.getByRole('article', { name: 'Travel' }).filter({ hasText: 'amendment' }).getByRole('link').click();
+  await expect(page.getByLabel('Terms to sign off')).toHaveValue(from);
+  await expect(page.locator('.prose')).toContainText('$75');
+  await expect(page.locator('article .badge')).toHaveText(['In effect', 'Upcoming', 'Upcoming']);
+  await look(page, 'sign-off-request', true);
+  await core.button('Sign off').click();
+  await core.choose('Sign off');
+  await expect(page.locator('.duty .badge')).toHaveText(['Overdue', 'Signed off']);
+
+  await core.go('report/now/TRAVEL');
+  await expect(page.locator('.periods .of-text p')).toHaveText(['HotelsUp to $5075.']);
+  await look(page, 'report-timeline');
+  await core.calendar('Week');
+  await expect(core.shown.locator('.in-force')).toContainText('Travel');
+  await look(page, 'in-effect');
+  await core.go('policies/TRAVEL');
+  await core.button('Correct').click();
+  await expect(page.getByText('25 MiB')).toBeVisible();
 });

@@ -44,5 +44,15 @@ test('the table lists, filters and exports every policy and office', async ({ br
   await expect(page.getByRole('rowheader').getByRole('link')).toHaveCount(2);
   await page.getByLabel('Search policies').fill('p-4999');
   await expect(page.locator('tbody').getByRole('cell')).toHaveText([/Signed off/, ...Array<RegExp>(OFFICES - 1).fill(/Overdue/)]);
+  await core.calendar('Week');
+  await expect(core.shown.locator('.in-force')).toContainText(/4,?996/);
+
+  // Twenty tabs ask after each change. The time is logged, not asserted.
+  const duties = () => Promise.all(Array.from({ length: 20 }, async () => (await core.get('/v1/duties')).duties.length as number));
+  expect(new Set(await duties())).toEqual(new Set([1]));
+  await core.post('/v1/policies/P-7/sign-off', {});
+  const start = Date.now();
+  expect(new Set(await duties())).toEqual(new Set([0]));
+  console.log(`20 lists of duties after a sign-off: ${Date.now() - start} ms`);
   await core.close();
 });

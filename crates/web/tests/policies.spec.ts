@@ -231,7 +231,7 @@ test('Today, rooms and search show approved meetings while a change is pending',
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
 });
 
-test('the calendar reads every page of bookings, and fetches only the policies that change', async () => {
+test('the calendar reads every page of bookings, and follows policies without loading their content', async () => {
   const { page } = denver;
   const day = '2033-05-02';
   for (const [room, title] of [['North', 'Chess'], ['South', 'Choir'], ['South', 'Drama']]) {
@@ -244,8 +244,8 @@ test('the calendar reads every page of bookings, and fetches only the policies t
   await expect(denver.event('Drama')).toContainText('South is unavailable');
 
   const lists: string[] = [];
-  page.on('request', (request) => request.url().includes('/v1/policies?approved') && lists.push(request.url()));
-  // Without a last day, only the list of approved policies shows it on later days.
+  page.on('request', (request) => request.url().includes('/v1/policies') && lists.push(request.url()));
+  // Without a last day, only the list of spans shows it on later days.
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'OPEN', title: 'Open gyms', start_date: '2033-01-01' } });
   await core.approve('OPEN');
   await expect(shownAt(denver, /Open gyms/)).toBeVisible();
@@ -456,7 +456,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await denver.go('policies/WAGE');
   await expect(detail(denver, 'Weekly')).toHaveText('844');
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
-  await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Weekly: 1128/]);
+  await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Upcoming\s+Weekly: 1128/]);
   await button(denver, 'Sign off').click();
   await denver.choose('Sign off');
 

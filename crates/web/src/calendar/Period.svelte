@@ -34,6 +34,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
   const entries = $derived(withExpected(schedule.entries.filter((entry) => filter.passes(entry)), expected ?? []));
   const today = localNow().slice(0, 10);
   const running = $derived(inForce(schedule.policies, days.includes(today) ? today : first, range.to));
+  const more = $derived(Math.max(running.length - IN_FORCE_MAX, 0) + schedule.unlistedPolicies);
 
   let sheet: HTMLElement;
   // Browsers lay out what is out of sight only if somebody asks for its size.
@@ -61,10 +62,10 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
 
 <div class="period" class:ahead={!isShown} aria-busy={!schedule.isKnown && !schedule.problem} bind:this={sheet}>
   <p class="hidden" aria-live="polite">{spoken}</p>
-  {#if running.length > 0}
+  {#if running.length + more > 0}
     <p class="in-force"><span class="quiet">{t.calendar.inForce}:</span>
       {#each running.slice(0, IN_FORCE_MAX) as it, index (index)}<a href={it.href} class:soon={it.isAhead}>{it.text}</a>{/each}
-      {#if running.length > IN_FORCE_MAX}<a href={href('policies')}>{t.calendar.more(running.length - IN_FORCE_MAX)}</a>{/if}
+      {#if more > 0}<a href={href('policies')}>{t.calendar.more(more)}</a>{/if}
     </p>
   {/if}
   {#if schedule.problem || schedule.isCut}<p class="problem" role="alert">{schedule.problem ?? t.calendar.tooMany}</p>{/if}

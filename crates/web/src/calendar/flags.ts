@@ -1,12 +1,12 @@
 // Policies in a calendar: a line that says what is in force, and a flag on days on which one begins or ends.
 
-import { directory } from '../lib/directory.svelte';
+import type { PolicySpan as SpanInForce } from '../lib/answers';
 import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import { atDay } from '../lib/time';
-import type { Agenda, ApprovalStatus, CalendarEvent, Policy } from '../lib/types';
+import type { Agenda } from '../lib/types';
 import { datesOf } from '../policies/dates';
-import { contentOf, isPolicy, labelOf } from './effective';
+import { contentOf, isPolicy } from './effective';
 
 export interface Flag {
   day: string;
@@ -17,39 +17,23 @@ export interface Flag {
 export interface PolicySpan {
   start: string;
   end: string;
-  isApproved: boolean;
+  binds: boolean;
   title: string;
   href: string;
 }
 
-function spanOf(uid: string, event: CalendarEvent, approval?: ApprovalStatus): PolicySpan[] {
-  if (event.status === 'cancelled') return [];
-  const state = approval?.state ?? 'draft';
-  // A superseded policy stays in effect until its successor starts.
-  const isApproved = state === 'approved' || state === 'superseded';
-  const name = event.title ?? uid;
-  const title = isApproved ? labelOf({ event, approval }) + name : state === 'proposed' ? `${name} (${t.policies.states.proposed})` : name;
-  return [{ ...datesOf(event), isApproved, title, href: href('policies', event['fasti:policy']?.id ?? uid) }];
-}
-
-/** One span for each run of days on which the node reports that the policy is in force here. */
-function spansInForce(policy: Policy): PolicySpan[] {
-  const { timeline = [], payload = {} } = policy.terms ?? {};
-  const title = labelOf({ event: {}, approval: policy }) + String(payload.title ?? policy.policy);
-  const spans: PolicySpan[] = [];
-  for (const [index, { from, until, standing }] of timeline.entries()) {
-    if (standing !== 'in_force') continue;
-    if (timeline[index - 1]?.standing === 'in_force') spans.at(-1)!.end = until ?? '';
-    else spans.push({ start: from, end: until ?? '', isApproved: true, title, href: href('policies', policy.policy) });
-  }
-  return spans;
-}
-
-/** The effective versions at this office. An agenda lists a policy without a last day only on its first day. */
-export function policySpans(events: Agenda['events']): PolicySpan[] {
-  const approved = new Set(directory.approved.map(({ uid }) => uid));
-  const others = events.filter((view) => isPolicy(view.event) && !approved.has(view.uid));
-  return [...others.flatMap((view) => spanOf(view.uid, contentOf(view), view.approval)), ...directory.approved.flatMap(spansInForce)];
+/** The spans in force, and the agenda's proposals. If the node's list `isCut`, the agenda also supplies the other first and last days. */
+export function policySpans(spans: SpanInForce[], events: Agenda['events'], isCut: boolean): PolicySpan[] {
+  const listed = new Set(spans.map(({ policy }) => policy));
+  const others = events.flatMap((view) => {
+    const isProposed = view.approval?.state === 'proposed';
+    const id = view.event['fasti:policy']?.id ?? view.uid;
+    if (!isPolicy(view.event) || view.event.status === 'cancelled' || listed.has(id) || !(isProposed || isCut)) return [];
+    const title = (contentOf(view).title ?? id) + (isProposed ? ` (${t.policies.states.proposed})` : '');
+    return { ...datesOf(view.event), binds: false, title, href: href('policies', id) };
+  });
+  const label = `[${t.policies.labels.disputed}] `;
+  return [...others, ...spans.map(({ policy, title, disputed, from, until }) => ({ start: from, end: until ?? '', binds: true, title: disputed ? label + title : title, href: href('policies', policy) }))];
 }
 
 export const flagsOf = (policies: PolicySpan[]): Flag[] =>
@@ -60,7 +44,7 @@ export const flagsOf = (policies: PolicySpan[]): Flag[] =>
 
 /** What begins after a day and within the range, and what is in force on it: the newest first. */
 export function inForce(policies: PolicySpan[], day: string, to: string): { text: string; href: string; isAhead: boolean }[] {
-  const all = policies.filter((it) => it.isApproved && it.start !== '' && (it.end === '' || it.end >= day));
+  const all = policies.filter((it) => it.binds && it.start !== '' && (it.end === '' || it.end >= day));
   const now = all.filter((it) => it.start <= day).sort((a, b) => b.start.localeCompare(a.start)).map((it) => ({ text: it.title, href: it.href, isAhead: false }));
   const soon = all.filter((it) => it.start > day && it.start < to).sort((a, b) => a.start.localeCompare(b.start));
   return [...soon.map((it) => ({ text: t.calendar.beginsOn(it.title, atDay(it.start)), href: it.href, isAhead: true })), ...now];

@@ -1,10 +1,11 @@
 // All that takes place on some days: events with their rooms, and policies.
 
+import type { PolicySpanList } from '../lib/answers';
 import { withQuery } from '../lib/api';
 import { readBookings } from '../lib/bookings';
 import type { Change } from '../lib/live.svelte';
 import { reading } from '../lib/read.svelte';
-import { readersZone } from '../lib/time';
+import { dayAfter, readersZone } from '../lib/time';
 import type { Agenda } from '../lib/types';
 import { uniqueBy } from '../lib/unique';
 import { entriesOf, occurrencesOf } from './entries';
@@ -12,6 +13,7 @@ import { flagsOf, policySpans } from './flags';
 import { rangeOf } from './free';
 
 const OCCURRENCES_MAX = 10_000;
+const SPANS_MAX = 100;
 const NONE: never[] = [];
 
 /** Reads in a component. What isn't shown doesn't follow others' changes: it is read `again` when it is. */
@@ -23,18 +25,23 @@ export function readSchedule(days: () => { from: string; to: string }, isMine: (
   // To learn that there are none draws nothing anew.
   const booked = $derived(bookings.value?.length ? bookings.value : NONE);
   const entries = $derived(agenda.value ? uniqueBy(entriesOf(occurrencesOf(agenda.value), booked), 'id') : NONE);
-  const policies = $derived(policySpans(agenda.value?.events ?? NONE));
+  const spans = reading(() => withQuery('/v1/policy-spans', { from: days().from, to: dayAfter(days().to, -1), limit: SPANS_MAX }), (list: PolicySpanList) => list, matters);
+  const listed = $derived(spans.value?.total ? spans.value.spans : NONE);
+  const unlisted = $derived((spans.value?.total ?? 0) - listed.length);
+  const lacksFlags = $derived(unlisted > 0 && listed.every(({ from, until }) => from >= days().from || (until !== null && until < days().to)));
+  const policies = $derived(policySpans(listed, agenda.value?.events ?? NONE, lacksFlags));
   const flags = $derived(flagsOf(policies));
   return {
     get entries() { return entries; },
     get policies() { return policies; },
+    get unlistedPolicies() { return unlisted; },
     get flags() { return flags; },
     get isKnown() { return agenda.value !== undefined; },
     get isCut() { return agenda.value?.more === true; },
-    get problem() { return agenda.problem ?? bookings.problem; },
+    get problem() { return agenda.problem ?? bookings.problem ?? spans.problem; },
     /** What was written before this moment (`performance.now()`) is in it. */
     get askedAt() { return Math.min(agenda.askedAt, bookings.askedAt); },
-    again: () => [agenda, bookings].forEach((it) => it.soon()),
+    again: () => [agenda, bookings, spans].forEach((it) => it.soon()),
   };
 }
 

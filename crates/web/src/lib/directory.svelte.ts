@@ -1,13 +1,11 @@
-// The offices, calendars, rooms and approved policies that there are: read once for all views.
+// The offices, calendars and rooms that there are: read once for all views.
 
 import type { Me } from './answers';
-import { ApprovedPolicies } from './approved';
 import { palette } from './colours';
-import { live } from './live.svelte';
 import { reading, type Read } from './read.svelte';
 import { login } from './session.svelte';
 import { t } from './texts';
-import type { CalendarInfo, Policy, Resource, Status } from './types';
+import type { CalendarInfo, Resource, Status } from './types';
 
 /** The calendar of events that name none. */
 export const DEFAULT_CALENDAR = 'default';
@@ -18,7 +16,6 @@ const STATUS_MS = 30_000;
 class Directory {
   #calendars!: Read<CalendarInfo[]>;
   #rooms!: Read<Resource[]>;
-  #approved!: Read<Policy[]>;
   #me!: Read<Me>;
   status!: Read<Status>;
 
@@ -28,14 +25,8 @@ class Directory {
     this.#rooms = reading(() => login.isKnown && '/v1/resources', (it: { resources: Resource[] }) => it.resources);
     this.status = reading(() => login.isKnown && '/v1/status', (it: Status) => it, undefined, STATUS_MS);
     this.#me = reading(() => login.isUser && '/v1/me', (me: Me) => me, () => false);
-    const approved = new ApprovedPolicies();
-    // `reading` does not report every change to its filter.
-    $effect(() => live.listen((change) => approved.note(change) && this.#approved.soon()));
-    const take = (list: { policies: Policy[] }): Policy[] => list.policies;
-    this.#approved = reading(() => login.isKnown && '/v1/policies?approved=true', take, () => false, undefined, approved.fetch);
   }
 
-  approved = $derived.by(() => this.#approved.value ?? []);
   me = $derived.by(() => this.#me.value);
   isMe = (address: string) => address === this.me?.address || (this.me?.addresses?.includes(address) ?? false);
   /** Whether this office can change the network's settings. */

@@ -4,7 +4,7 @@
   import { explain } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { t } from '../lib/texts';
-  import { STORED_BYTES_MAX, attachmentOf, bytesMax, describeFile, describeSize, nameOf, sizeOf, store, upload, type Attachment, type StoredFile } from './documents';
+  import { STORED_BYTES_MAX, STORED_LIMIT, attachmentOf, bytesMax, describeFile, describeSize, nameOf, sizeOf, store, upload, type Attachment, type StoredFile } from './documents';
 
   /** With `byHash`, new files are uploaded instead of being attached inline. */
   let { documents = $bindable(), files = $bindable(), byHash }: { documents: Record<string, Attachment>; files: StoredFile[]; byHash: boolean } = $props();
@@ -16,7 +16,7 @@
     const used = Object.values(documents).reduce((sum, other) => sum + sizeOf(other), 0);
     if (file.size === 0) throw new Error(t.documents.empty(file.name));
     if (byHash) {
-      if (file.size > STORED_BYTES_MAX) throw new Error(t.authoring.tooLarge(file.name, describeSize(STORED_BYTES_MAX)));
+      if (file.size > STORED_BYTES_MAX) throw new Error(t.authoring.tooLarge(file.name, STORED_LIMIT));
       const stored = await store(file);
       files = [...files.filter(({ name }) => name !== stored.name), stored];
       return;
@@ -65,7 +65,7 @@
   <input type="file" hidden aria-label={t.documents.attach} bind:this={input} onchange={chosen} />
   <div class="choices">
     <button type="button" class="small" onclick={() => isUploading || input.click()}>{t.documents.attach}</button>
-    <span class="quiet" aria-live="polite">{isUploading ? t.authoring.uploading : byHash ? t.authoring.limit(describeSize(STORED_BYTES_MAX)) : t.documents.limit(describeSize(bytesMax()))}</span>
+    <span class="quiet" aria-live="polite">{isUploading ? t.authoring.uploading : byHash ? t.authoring.limit(STORED_LIMIT) : t.documents.limit(describeSize(bytesMax()))}</span>
   </div>
   {#if problem}<p class="problem file" role="alert">{problem}</p>{/if}
 </fieldset>

@@ -6,11 +6,13 @@
   import { atWall } from '../lib/time';
   import type { CalendarEvent } from '../lib/types';
   import { amendmentsOf } from './amendments';
-  import StandingBadge from './StandingBadge.svelte';
+  import { amendmentChanges } from './differences';
+  import Differences from './Differences.svelte';
+  import PeriodBadge from './PeriodBadge.svelte';
   import { amendmentParts, originalParts } from './text';
 
-  /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of including their texts. */
-  let { periods, content, day, linkTo }: { periods: Period[]; content: CalendarEvent; day: string; linkTo?: (day: string) => string } = $props();
+  /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of listing their changed paragraphs. */
+  let { periods, content, day, today = day, linkTo }: { periods: Period[]; content: CalendarEvent; day: string; today?: string; linkTo?: (day: string) => string } = $props();
   const id = $props.id();
 
   function partsOf({ amendments }: Period, index: number) {
@@ -28,11 +30,16 @@
       {@const days = until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true))}
       <li data-standing={standing} aria-current={isNow ? 'date' : undefined}>
         <strong>{#if linkTo}<a href={linkTo(from)}>{days}</a>{:else}{days}{/if}</strong>
-        {#if isNow || standing !== 'in_force'}<StandingBadge {standing} />{/if}
+        {#if isNow || standing !== 'in_force' || today <= (until ?? today)}<PeriodBadge {period} {today} />{/if}
         {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
         {#each partsOf(period, index) as { key, name, value } (key)}
           {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : t.reading.textAmended}</p>
+          {:else if key === 'text' && index > 0}<Differences changes={amendmentChanges(content, from).filter((change) => change.key === key)} />
           {:else if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
+        {:else}
+          <!-- A report lacks the content of a published policy with a pending change. -->
+          {#each period.changes.filter(({ name }) => name !== 'description') as { name, label, text } (name)}<p>{label}: {text}</p>{/each}
+          {#each period.paragraphs ?? [] as { added, text }, place (place)}<p>{#if added}<ins>{text}</ins>{:else}<del>{text}</del>{/if}</p>{/each}
         {/each}
       </li>
     {/each}

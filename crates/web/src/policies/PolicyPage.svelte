@@ -1,6 +1,7 @@
-<!-- A policy as a document, beside its approvals, sign-offs and versions. The address can name a version and a day. -->
+<!-- A policy as a document, beside its approvals, sign-offs and versions. The address can name a version, a day or a sign-off request. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { DutyList } from '../lib/answers';
   import { segment, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -18,6 +19,7 @@
   import Editor from './Editor.svelte';
   import { completed, formOf } from './form';
   import History from './History.svelte';
+  import PeriodBadge from './PeriodBadge.svelte';
   import Periods from './Periods.svelte';
   import { draftOf, isUnadopted, type Draft } from './proposal';
   import Reach from './Reach.svelte';
@@ -38,7 +40,11 @@
   const draft = typed<Draft | null>(path, null);
   if (draft.now) draft.now.form = completed(draft.now.form, draft.now.seen.event);
 
-  const picked = $derived(route.parts.slice(2).find(isDay));
+  const request = $derived(route.parts[2] === 'sign-off' ? route.parts[3] : undefined);
+  const picked = $derived(request === 'original' ? read.value?.terms?.timeline[0]?.from : route.parts.slice(2).find(isDay));
+  const duties = reading(() => Boolean(read.value?.rejected?.length) && '/v1/duties', (list: DutyList) => list.duties);
+  /** Other rejections are history. */
+  const needsRevision = $derived((read.value?.state === 'rejected' && isUnadopted(read.value)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === read.value?.policy));
   const number = $derived(/^v\d+$/.test(route.parts[2] ?? '') ? Number(route.parts[2]!.slice(1)) : undefined);
   const previous = $derived(report.value?.compliance?.version_numbers?.filter((other) => other < (number ?? 0)).at(-1));
 
@@ -61,6 +67,10 @@
   }
 </script>
 
+{#snippet rejections(policy: Policy)}
+  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} revise={login.mayEdit && !policy.changed && !isUnadopted(policy) ? revise : undefined} />
+{/snippet}
+
 <p class="screen"><a href={back}>‹ {t.policies.all}</a></p>
 {#if read.problem}<h1>{id}</h1><p class="problem" role="alert">{read.problem}</p>{/if}
 {#if read.value}
@@ -81,16 +91,16 @@
         <p class="days">{daysOf(content)}</p>
         {#if login.mayEdit}<AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
         {#if isUnadopted(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
-        <Rejections {policy} isCanceled={(terms?.standing ?? 'cancelled') === 'cancelled'} revise={login.mayEdit && !policy.changed && !isUnadopted(policy) ? revise : undefined} />
+        {#if needsRevision}{@render rejections(policy)}{/if}
         {#if login.mayEdit && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}<Review {policy} />{/if}
         <button type="button" class="to-approvals screen" onclick={() => document.getElementById('signatures')?.focus()}>{t.reading.toApprovals} ↓</button>
         {#if terms}
           {@const period = terms.timeline.find(({ from, until }) => from <= day && day <= (until ?? day))}
-          <Periods periods={terms.timeline} content={adopted} {day} linkTo={(from) => href('policies', id, from)} />
+          <Periods periods={terms.timeline} content={adopted} {day} today={terms.on} linkTo={(from) => href('policies', id, from)} />
           {#if !isUnadopted(policy)}
             <p class="terms-on">
               <label>{t.reading.termsOn} <input type="date" value={day} oninput={({ currentTarget: { value } }) => isDay(value) && route.replace('policies', id, value)} /></label>
-              <StandingBadge standing={day === terms.on ? terms.standing : (period?.standing ?? 'upcoming')} />
+              {#if period && day !== terms.on}<PeriodBadge {period} today={terms.on} />{:else}<StandingBadge standing={day === terms.on ? terms.standing : 'upcoming'} />{/if}
               {#if day !== terms.on}<a class="screen" href={href('policies', id)}>{t.reading.current}</a>{/if}
             </p>
           {/if}
@@ -102,8 +112,9 @@
     <aside>
       {#if number === undefined}
         <Approvals {policy} isFresh={read.askedAt > 0} isReadOnly={draft.now !== null} />
-        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} />{/if}
+        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} {request} />{/if}
         {#if report.value}<Reach {policy} />{/if}
+        {#if !needsRevision && !draft.now && (duties.value || duties.problem)}{@render rejections(policy)}{/if}
       {/if}
       <History {policy} report={report.value} shown={number} />
     </aside>

@@ -6,7 +6,7 @@
   import { confirm } from '../lib/confirm.svelte';
   import { directory } from '../lib/directory.svelte';
   import type { Read } from '../lib/read.svelte';
-  import { href } from '../lib/route.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atMoment, atWall, isDay } from '../lib/time';
@@ -19,7 +19,8 @@
   import Duties from './Duties.svelte';
   import { attempt } from './requests';
 
-  let { policy, report }: { policy: Policy; report: Read<PolicyReport | undefined> } = $props();
+  /** `request` is the one that the address names. */
+  let { policy, report, request }: { policy: Policy; report: Read<PolicyReport | undefined>; request: string | undefined } = $props();
   const id = $props.id();
 
   const has = (office: OfficeDuties, ...states: DutyState[]) => office.duties.some(({ state }) => states.includes(state));
@@ -32,8 +33,13 @@
   const done = $derived(expected.filter((office) => latestOf(office) && !has(office, 'open', 'overdue', 'missed')));
   const own = $derived(offices.find(({ office }) => office === login.now?.office));
   const latest = $derived(latestOf(own));
-  /** A sign-off answers one request, the earliest. */
-  const next = $derived(own?.duties.find(({ state }) => state === 'open' || state === 'overdue')?.request);
+  const owed = $derived(own?.duties.filter(({ state }) => state === 'open' || state === 'overdue').map((duty) => duty.request) ?? []);
+  /** The choice outlasts browsing other days. */
+  let chosen = $state<string>();
+  $effect.pre(() => {
+    if (request) chosen = request;
+  });
+  const next = $derived(owed.find((other) => other === chosen) ?? owed[0]);
   const explanation = $derived(isDay(next) ? t.timeline.signAmendment(atWall(next, true)) : t.signOff.explanation);
   const shown = $derived(adoptedOf(policy) ?? policy);
   const title = $derived(compliance?.title ?? policy.title);
@@ -80,6 +86,12 @@
       {/if}
       {#if (next || !latest) && policy.may?.includes('sign-off')}
         <form class="policy-form" onsubmit={signOff}>
+          {#if next && (own?.duties.length ?? 0) > 1}
+            <label for="{id}-request">{t.signOff.request}</label>
+            <select id="{id}-request" bind:value={() => next, (value) => route.replace('policies', route.parts[1]!, 'sign-off', value)}>
+              {#each owed as value (value)}<option {value}>{isDay(value) ? t.timeline.amendment(atWall(value, true)) : t.timeline.original}</option>{/each}
+            </select>
+          {/if}
           <p class="quiet">{explanation} {policy.changed ? t.signOff.notThePending : ''}</p>
           {#if isDay(next)}
             <details><summary>{t.reading.whatChanged}</summary><Differences changes={amendmentChanges(shown.content, next)} /></details>

@@ -21,6 +21,7 @@ export interface StoredFile {
 }
 
 export const STORED_BYTES_MAX = 25 * 2 ** 20;
+export const STORED_LIMIT = `${STORED_BYTES_MAX / 2 ** 20}\u00a0MiB`;
 const UPLOAD_TIMEOUT_MS = 15 * 60_000;
 
 export const isStored = (file: unknown): file is StoredFile => isObject(file) && typeof file.name === 'string' && /^[\da-f]{64}$/.test(String(file.sha256)) && typeof file.size === 'number';
