@@ -2,6 +2,7 @@
 
 mod ack_keeper;
 mod announcer;
+mod audit_queue;
 pub mod backup;
 mod config;
 mod directory;
@@ -24,6 +25,7 @@ use std::sync::Arc;
 
 use self::ack_keeper::AckKeeper;
 use self::announcer::Announcer;
+use self::audit_queue::AuditQueue;
 pub use self::config::Config;
 use self::directory::DirectorySync;
 use self::dispatch::Dispatcher;
@@ -100,6 +102,7 @@ pub struct Core {
     announcer: Announcer,
     receipts: ReceiptQueue,
     ack_keeper: AckKeeper,
+    audit: AuditQueue,
     directory: DirectorySync,
     /// Writes that wait for the gate to open.
     parked: Vec<(RequestId, Command)>,
@@ -156,6 +159,7 @@ impl Core {
             ),
             recovery: Recovery::open(&pages),
             receipts: ReceiptQueue::open(&pages, outbox_seed.rotate_left(16), now.monotonic),
+            audit: AuditQueue::open(&pages),
             directory: DirectorySync::default(),
             ack_keeper: AckKeeper::open(log.graph(), &pages),
             log,
@@ -260,7 +264,9 @@ impl Core {
             self.keys_expire = idempotency::expire(pages, now);
         }
         effects.extend(notes.alarms.drain(..).map(Effect::Alarm));
-        effects.extend(notes.audit_records.drain(..).map(Effect::Audit));
+        let records = self.audit.step(pages, std::mem::take(&mut notes.audit_records), now.wall);
+        // A record is on disk before the response is sent.
+        effects.splice(..0, records.into_iter().map(Effect::Audit));
         self.announcer.store_write_access(log, pages);
         // Notices are not worth a commit of their own until they are due.
         let has_writes = self.all_pages().any(|pages| pages.len() > 0);
@@ -296,6 +302,7 @@ impl Core {
             self.recovery.next_due(),
             self.outbox.next_due().filter(|_| is_active),
             self.announcer.next_due(),
+            self.audit.next_due(),
             self.receipt_due().map(|due| {
                 let gate = if self.gate.is_open() { due } else { self.gate.deadline() };
                 (due.max(gate), "write a receipt")

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::ical;
-use fasti_core::command::{KeepReason, PersonErasures, Policy, PolicyState, RequestPersonErasure};
+use fasti_core::command::{Erase, KeepReason, PersonErasures, Policy, PolicyState, RequestPersonErasure};
 use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::{OfficeId, Reader};
 use serde_json::{Value, json};
@@ -184,6 +184,19 @@ fn namesakes_and_users_of_a_shared_mailbox_stay() {
     for (person, expected) in [("kim@example.org", "kim"), ("Pat Poe", "colleague")] {
         let plan = erase_person(&mut world, admin, person, &[], false);
         assert_eq!(plan.erased.examples.keys().collect::<Vec<_>>(), [expected]);
+    }
+}
+
+#[test]
+fn an_audit_record_survives_a_crash_after_the_commit() {
+    let (mut world, at) = World::new();
+    world.put(at, "talk", old("Talk", "default", "public"));
+    world.ask(at, Erase { uids: ["talk".into()].into(), keep: false }).unwrap();
+    // A restart discards the effects so far, as a crash before them would.
+    for expected in [1, 0] {
+        world.restart(at);
+        world.settle();
+        assert_eq!(world.offices[&at].audits.concat().matches("[\"talk\"]").count(), expected);
     }
 }
 

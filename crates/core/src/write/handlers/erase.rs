@@ -21,6 +21,8 @@ pub(crate) fn erase(
     let shared = |uid: &String| kept(tx, uid, tx.calendars().shared_fields(tx.log().graph(), uid));
     let kept: Vec<_> = uids.iter().filter(|_| keep).map(|uid| (uid, shared(uid))).collect();
     let entry = append_erasure(tx, uids)?;
+    let scope = if keep { "the history of events" } else { "events" };
+    tx.audit(&format!("erased {scope} in entry {entry:?}"), uids);
     for (uid, fields) in kept {
         tx.rewrite(uid, fields)?;
     }
