@@ -1,0 +1,228 @@
+//! Creates, revokes and verifies users' passwords.
+//!
+//! App passwords have 140 random bits and are stored as SHA-256. Only [chosen passwords](crate::access::chosen) can be
+//! guessed, so only those need a salt and a slow hash.
+
+use std::io;
+
+use fasti_core::command::{Person, PersonRole};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use subtle::ConstantTimeEq as _;
+use zeroize::Zeroizing;
+
+use super::{NAME_BYTES_MAX, PASSWORDS_EACH_MAX, People, PeopleError, User, now};
+use crate::access::chosen::ChosenPassword;
+
+/// Letters and digits that aren't taken for each other (Crockford's base 32), 5 bits each.
+const LETTERS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
+
+/// 7 groups of 4: 140 bits, which nobody guesses.
+const GROUPS: usize = 7;
+const GROUP: usize = 4;
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct AppPassword {
+    hash: Hash,
+    /// What it is for, as its owner calls that.
+    pub(crate) label: String,
+    pub(crate) added: i64,
+}
+
+impl AppPassword {
+    pub(super) fn matches(&self, shown: &Hash) -> bool {
+        self.hash.0.as_bytes().ct_eq(shown.0.as_bytes()).into()
+    }
+
+    /// Names it to its owner.
+    pub(crate) fn id(&self) -> &str {
+        self.hash.0.get(..12).unwrap_or_default()
+    }
+}
+
+/// By what somebody is known.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Proof {
+    Password(Hash),
+    /// They entered the chosen password that has this salt.
+    Chosen {
+        salt: String,
+    },
+    /// They signed on: see [`crate::access::identity::Identity::subject`].
+    Subject(String),
+}
+
+/// Why somebody isn't known.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Unknown {
+    Wrong,
+    /// The password is right, but they didn't sign on for too long.
+    Lapsed,
+}
+
+/// What is kept of a password, in hex. It names the password as well: nobody else ever has the same.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Hash(String);
+
+impl Hash {
+    /// However people type the groups and the letters.
+    pub(crate) fn of(password: &str) -> Self {
+        let mut text = Zeroizing::new(String::with_capacity(password.len()));
+        let typed = password.chars().filter(|c| *c != '-' && !c.is_whitespace());
+        text.extend(typed.map(|c| c.to_ascii_lowercase()));
+        Self(hex::encode(Sha256::digest(text.as_bytes())))
+    }
+}
+
+impl People {
+    /// Whoever has this name and proves to be them.
+    pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Person, Unknown> {
+        let users = self.users();
+        let user = users.current.get(name).ok_or(Unknown::Wrong)?;
+        if !user.accepts(proof) || user.disabled.is_some() {
+            return Err(Unknown::Wrong);
+        }
+        if self.time_left(user).is_none() {
+            return Err(Unknown::Lapsed);
+        }
+        // It lies in phones, and is for calendars: who signs on does so to approve, or to operate.
+        let has_other_sign_in = user.signs_on.is_some() || user.chosen.is_some();
+        let is_for_apps = has_other_sign_in && matches!(proof, Proof::Password(_));
+        let role = if is_for_apps { user.role.min(PersonRole::Editor) } else { user.role };
+        Ok(Person { name: name.to_owned(), role })
+    }
+
+    /// Replaces all of a user's passwords with a new one. Returns it, and the user's role.
+    pub(crate) fn reset_password(
+        &self,
+        name: &str,
+    ) -> Result<(Zeroizing<String>, PersonRole), PeopleError> {
+        let mut users = self.users();
+        let user = users.current.get(name).ok_or(PeopleError::Unknown)?.clone();
+        if user.disabled.is_some() {
+            return Err(PeopleError::Disabled);
+        }
+        let (role, (password, kept)) = (user.role, new_password(String::new())?);
+        self.insert(&mut users, name, User { passwords: vec![kept], chosen: None, ..user })?;
+        self.removed.send_replace(());
+        Ok((password, role))
+    }
+
+    /// Sets a user's password for the web UI, and returns its proof. Returns `None` if the
+    /// `current` password was replaced after it was verified.
+    pub(crate) fn choose_password(
+        &self,
+        name: &str,
+        current: &Proof,
+        chosen: ChosenPassword,
+    ) -> Result<Option<Proof>, PeopleError> {
+        let mut users = self.users();
+        let is_current = |user: &&User| {
+            user.accepts(current)
+                && user.chosen.is_some() == matches!(current, Proof::Chosen { .. })
+        };
+        let Some(user) = users.current.get(name).filter(is_current).cloned() else {
+            return Ok(None);
+        };
+        let proof = Proof::Chosen { salt: chosen.salt.clone() };
+        self.insert(&mut users, name, User { chosen: Some(chosen), ..user })?;
+        self.removed.send_replace(());
+        Ok(Some(proof))
+    }
+
+    pub(crate) fn chosen_password(&self, name: &str) -> Option<ChosenPassword> {
+        self.users().current.get(name)?.chosen.clone()
+    }
+
+    /// A person's app passwords.
+    pub(crate) fn passwords(&self, name: &str) -> Result<Vec<AppPassword>, PeopleError> {
+        self.users().current.get(name).map(|it| it.passwords.clone()).ok_or(PeopleError::Unknown)
+    }
+
+    /// Makes a password for one of a person's programs.
+    pub(crate) fn add_password(
+        &self,
+        name: &str,
+        label: String,
+    ) -> Result<Zeroizing<String>, PeopleError> {
+        if label.is_empty() || label.len() > NAME_BYTES_MAX || label.contains(char::is_control) {
+            return Err(PeopleError::Label);
+        }
+        let mut users = self.users();
+        let mut changed = users.clone();
+        let user = changed.current.get_mut(name).ok_or(PeopleError::Unknown)?;
+        if user.passwords.len() >= PASSWORDS_EACH_MAX {
+            return Err(PeopleError::ManyPasswords);
+        }
+        let (password, kept) = new_password(label)?;
+        user.passwords.push(kept);
+        self.keep(&mut users, changed)?;
+        Ok(password)
+    }
+
+    /// Takes one of a person's passwords back, at once.
+    pub(crate) fn remove_password(&self, name: &str, id: &str) -> Result<(), PeopleError> {
+        let mut users = self.users();
+        let mut changed = users.clone();
+        let passwords = &mut changed.current.get_mut(name).ok_or(PeopleError::Unknown)?.passwords;
+        let before = passwords.len();
+        passwords.retain(|it| it.id() != id);
+        if passwords.len() == before {
+            return Err(PeopleError::UnknownPassword);
+        }
+        self.keep(&mut users, changed)?;
+        self.removed.send_replace(());
+        Ok(())
+    }
+}
+
+pub(super) fn new_password(label: String) -> Result<(Zeroizing<String>, AppPassword), PeopleError> {
+    let password = draw().map_err(PeopleError::Storage)?;
+    let kept = AppPassword { hash: Hash::of(&password), label, added: now() };
+    Ok((password, kept))
+}
+
+/// A new password, such as `k3nd-07qy-…`.
+fn draw() -> io::Result<Zeroizing<String>> {
+    let mut random = Zeroizing::new([0; GROUPS * GROUP]);
+    getrandom::fill(&mut *random)?;
+    // With its final capacity: growing would leave parts of it behind in memory.
+    let mut password = Zeroizing::new(String::with_capacity(GROUPS * (GROUP + 1)));
+    for (place, byte) in random.iter().enumerate() {
+        if place > 0 && place % GROUP == 0 {
+            password.push('-');
+        }
+        password.push(LETTERS[usize::from(byte % 32)].into());
+    }
+    Ok(password)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::access::people::registry::Registry;
+
+    #[test]
+    fn passwords_have_140_bits_and_are_known_however_they_are_typed() {
+        let (one, two) = (draw().unwrap(), draw().unwrap());
+        assert_ne!(one, two);
+        assert_eq!(one.split('-').map(str::len).collect::<Vec<_>>(), [GROUP; GROUPS]);
+        assert!(one.bytes().all(|byte| byte == b'-' || LETTERS.contains(&byte)), "{one:?}");
+        assert_eq!(Hash::of(&one), Hash::of(&one.to_uppercase().replace('-', " ")));
+        assert_ne!(Hash::of(&one), Hash::of(&two));
+        assert!(!Hash::of(&one).0.contains(&*one.replace('-', "")));
+    }
+
+    #[test]
+    fn whose_password_was_kept_in_another_way_needs_a_new_one() {
+        let (_, password) = new_password(String::new()).unwrap();
+        let role = PersonRole::Approver;
+        let user = User::new(role, vec![password.clone()], None);
+        let kept = json!({ "ann": user, "bob": { "phc": "$argon2id$", "added": 1 } }).to_string();
+        let read = Registry::parse(kept.as_bytes()).unwrap().current;
+        assert_eq!(read.keys().collect::<Vec<_>>(), ["ann"]);
+        assert_eq!(read["ann"].passwords[0].hash, password.hash);
+    }
+}

@@ -1,0 +1,120 @@
+//! One stored user, and an operator's change to them.
+
+use std::collections::BTreeSet;
+
+use fasti_core::address;
+use fasti_core::command::{Account, PersonRole};
+use serde::{Deserialize, Serialize};
+
+use super::registry::EACH_MAX;
+use super::{AppPassword, Proof, now};
+use crate::access::chosen::ChosenPassword;
+
+/// An operator's change to a user. Absent fields stay as they are.
+#[derive(Default, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "EditUserBody")]
+pub(crate) struct UserEdit {
+    pub(crate) role: Option<PersonRole>,
+    /// The new name for signing in. The user keeps their events, passwords and earlier addresses.
+    #[schemars(length(min = 1, max = 64))]
+    pub(crate) name: Option<String>,
+    /// Replaces the user's mail addresses. The first is the primary one.
+    #[schemars(length(max = EACH_MAX))]
+    pub(crate) addresses: Option<Vec<String>>,
+    /// Accept addresses that another user has or had. The meetings at those addresses, including private ones, pass to this user.
+    #[serde(default)]
+    pub(crate) reuse_addresses: bool,
+    /// Disabling revokes all of the user's credentials and refuses single sign-on. Enabling restores no credentials.
+    pub(crate) disabled: Option<bool>,
+    /// Whether the user is responsible for the office's sign-offs. Requires at least the role editor.
+    pub(crate) responsible: Option<bool>,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct User {
+    /// The name for signing in.
+    #[serde(default)]
+    pub(crate) name: String,
+    #[serde(default)]
+    pub(crate) account: Account,
+    /// Addresses that are no longer assigned, latest first. Reports still search for them.
+    #[serde(default)]
+    pub(super) former_addresses: Vec<String>,
+    /// The time of disabling.
+    pub(crate) disabled: Option<i64>,
+    /// The time of removal.
+    pub(crate) removed: Option<i64>,
+    /// Whether single sign-on with the same subject restores this removed user.
+    #[serde(default)]
+    pub(super) may_return: bool,
+    pub(crate) role: PersonRole,
+    /// Milliseconds since 1970, as all times here.
+    pub(crate) added: i64,
+    pub(crate) passwords: Vec<AppPassword>,
+    /// The password for the web UI, if the user has chosen one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) chosen: Option<ChosenPassword>,
+    /// None for those whom the operator added.
+    pub(crate) signs_on: Option<SignsOn>,
+    /// Calendars that they don't want to see, by id.
+    #[serde(default)]
+    pub(super) hidden: BTreeSet<String>,
+    /// Messages that they have deleted from their scheduling inbox, by id.
+    #[serde(default)]
+    pub(super) dismissed: BTreeSet<String>,
+    /// Whether their calendar apps get only their own events and the office's policies.
+    #[serde(default)]
+    pub(super) syncs_only_mine: bool,
+    /// Whether the office's sign-offs are their duty.
+    #[serde(default)]
+    pub(crate) responsible: bool,
+    /// The IDs of the rejections that they have dismissed.
+    #[serde(default)]
+    pub(super) dismissed_duties: Vec<String>,
+}
+
+impl User {
+    pub(super) fn new(
+        role: PersonRole,
+        passwords: Vec<AppPassword>,
+        signs_on: Option<SignsOn>,
+    ) -> Self {
+        Self { role, added: now(), passwords, signs_on, ..Self::default() }
+    }
+
+    /// The user's current and former addresses.
+    pub(crate) fn all_addresses(&self, office: &str) -> Vec<String> {
+        [address::of_account(&self.account, office), self.former_addresses.clone()].concat()
+    }
+
+    /// Identifies the user in messages and the audit log.
+    pub(crate) fn label(&self) -> String {
+        let state = if self.removed.is_some() { "removed " } else { "" };
+        format!("{state}user {:?} (ID {})", self.name, self.account.id())
+    }
+
+    pub(crate) fn has_chosen_password(&self) -> bool {
+        self.chosen.is_some()
+    }
+
+    pub(super) fn has_subject(&self, subject: &str) -> bool {
+        self.signs_on.as_ref().is_some_and(|sign_on| sign_on.subject == subject)
+    }
+
+    pub(super) fn accepts(&self, proof: &Proof) -> bool {
+        match proof {
+            Proof::Password(shown) => self.passwords.iter().any(|password| password.matches(shown)),
+            Proof::Chosen { salt } => self.chosen.as_ref().is_some_and(|it| it.salt == *salt),
+            Proof::Subject(subject) => self.has_subject(subject),
+        }
+    }
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SignsOn {
+    /// See [`crate::access::identity::Identity`].
+    pub(super) subject: String,
+    /// When they did so last.
+    pub(crate) last: i64,
+}
