@@ -297,6 +297,33 @@ fn an_invitation_has_the_organizer_guests_and_sequence_of_the_event() {
     assert_eq!(office.methods(ANN), [""; 0]);
 }
 
+/// Guests' apps may reject an update from another organizer, so mail keeps the first one, and the operator is told.
+#[test]
+fn guests_get_the_successors_changes_after_a_hand_over() {
+    let office = Office::new(&[]);
+    let successor = Dav::of(office.node(), STAFF).unwrap();
+    office.save(&[meeting("", &[ANN, GUEST, STAFF])]);
+    let first = office.last(GUEST);
+    office.node().call(&["user", "disable", ANN]).unwrap();
+    let result = office.node().call(&["user", "hand-over", ANN, "--to", STAFF, "--json"]).unwrap();
+    assert!(result.contains("forward that mailbox"), "{result}");
+    drain(office.node());
+    assert_eq!(office.methods(GUEST), ["REQUEST"]);
+
+    let text = successor.read("meeting.ics").unwrap().unwrap().1;
+    successor.write("meeting.ics", &text.replace("20360310", "20360311")).unwrap();
+    drain(office.node());
+    let moved = office.last(GUEST);
+    assert_eq!(value(&moved, "DTSTART"), "20360311T160000Z");
+    assert_eq!(value(&moved, "ORGANIZER"), value(&first, "ORGANIZER"));
+    assert!(value(&moved, "SEQUENCE") > value(&first, "SEQUENCE"), "{moved}");
+    successor.request("DELETE", "meeting.ics", &[], "").unwrap();
+    drain(office.node());
+    assert_eq!(office.methods(GUEST), ["REQUEST", "REQUEST", "CANCEL"]);
+    assert_eq!(office.methods(STAFF), ["REQUEST"]);
+    assert_eq!(office.methods(ANN), [""; 0]);
+}
+
 /// Apps ignore an update with a lower `SEQUENCE`, and backups do not record what was sent.
 #[test]
 fn the_sequence_still_increases_after_a_restore() {

@@ -3,8 +3,10 @@
 use axum::{Extension, Json};
 use fasti_core::address;
 use fasti_core::command::{
-    Account, HandOver, HandOverOutcome, HandedEvent, PersonRole, PrivateHandOver, UserAddresses,
+    Account, HandOver, HandOverOutcome, HandedEvent, PersonRole, PrivateHandOver, Subscriptions,
+    UserAddresses,
 };
+use fasti_core::outbox::TargetKind;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,6 +43,8 @@ pub(crate) struct HandedOver {
     to: String,
     /// Sorted by UID.
     events: Vec<HandedEvent>,
+    /// Messages to show to the operator.
+    warnings: Vec<String>,
 }
 
 pub(crate) const HAND_OVER: Doc = Doc::new("handOver", "Give a user's meetings to another user")
@@ -58,6 +62,7 @@ pub(crate) async fn hand_over(
         .await?;
     let successor = successor(&app, &from, &body.to).await?;
     let (to, private) = (successor.0.clone(), body.private.unwrap_or_default());
+    let warning = mail_warning(&app, &from.account).await?;
     let events = run(&app, &from.account, successor, private, body.dry_run).await?;
     let count = events.iter().filter(|event| event.outcome != HandOverOutcome::Kept).count();
     let action = if body.dry_run { "previewed handing over" } else { "handed over" };
@@ -65,7 +70,21 @@ pub(crate) async fn hand_over(
         "{action} {count} events of {} to {to}; private events: {private:?}",
         from.label()
     ));
-    Ok((done, Json(HandedOver { to, events })))
+    let warnings = warning.filter(|_| count > 0).into_iter().collect();
+    Ok((done, Json(HandedOver { to, events, warnings })))
+}
+
+/// Mailed invitations keep their first organizer, because apps reject updates from another.
+async fn mail_warning(app: &AppState, from: &Account) -> Result<Option<String>, Problem> {
+    let subscriptions = app.handle.ask(Subscriptions).await?;
+    let sends_mail = subscriptions
+        .iter()
+        .any(|subscription| TargetKind::from_scheme(&subscription.url) == Some(TargetKind::Mail));
+    let mailbox =
+        address::of_account(from, "").into_iter().find(|own| !address::is_of_network(own));
+    Ok(mailbox.filter(|_| sends_mail).map(|mailbox| {
+        format!("guests who were invited by mail still reply to {mailbox}, unless the mail subscription has the option replies; forward that mailbox")
+    }))
 }
 
 pub(super) async fn run(
