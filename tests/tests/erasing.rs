@@ -41,6 +41,9 @@ fn what_is_erased_is_in_no_folder_afterwards() {
 
     cluster.nodes[2].start().unwrap();
     cluster.wait_until_equal().unwrap();
+    wait_for("the compaction", || Ok(says(&boston, &["event", "erase"]).contains("destroyed")))
+        .unwrap();
+    assert!(!has(&boston, TITLE));
     for (node, dir) in cluster.nodes.iter().zip([&core, &denver, &boston]) {
         wait_for("its folder to be clean", || Ok(!has(dir, TITLE) && !has(dir, "Dr. Ortega")))
             .unwrap();
@@ -149,4 +152,28 @@ fn dry_runs_change_nothing_and_the_audit_log_lists_what_was_erased() {
     })
     .unwrap();
     assert_eq!(api.get("/v1/events/visit").unwrap()["title"], "Knee surgery");
+}
+
+#[test]
+fn a_refusal_is_audited_with_its_reason_and_erased_history_has_its_own_label() {
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let (core, api) = (cluster.nodes[0].dir(), cluster.nodes[0].api());
+    for title in [TITLE, "Away"] {
+        let event = json!({ "title": title, "start": "2024-04-01T09:00:00" });
+        api.send("PUT", "/v1/events/visit", &event).unwrap();
+    }
+    says(core, &["keep", "default", "--hold", "case 12"]);
+    refuses(core, &["event", "erase", "visit", "--yes"], "case 12");
+    let audit = says(core, &["audit"]);
+    let record = audit.lines().find(|line| line.contains("tried to erase events [\"visit\"]"));
+    assert!(
+        record.is_some_and(|line| line.contains("case 12") && line.contains("refused")),
+        "{audit}"
+    );
+
+    says(core, &["keep", "default", "--release", "--yes"]);
+    says(core, &["event", "erase", "--past", "visit", "--yes"]);
+    wait_for("the compaction", || Ok(says(core, &["event", "erase"]).contains("history erased")))
+        .unwrap();
+    assert!(!has(core, TITLE));
 }

@@ -76,6 +76,9 @@ pub async fn serve(
     if let Err(error) = app.people.announce().await {
         tracing::warn!(%error, "cannot provide the accounts to the core");
     }
+    // Dropping the set ends the task.
+    let mut background = JoinSet::new();
+    background.spawn(Arc::clone(&app.people).follow_erasures());
     let router = router(app);
     let tls = guard.tls.map(TlsAcceptor::from);
     let places = Places::new(CONNECTIONS_MAX);

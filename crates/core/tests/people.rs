@@ -4,9 +4,12 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::ical;
-use fasti_core::command::{Erase, KeepReason, PersonErasures, Policy, PolicyState, RequestPersonErasure};
+use fasti_core::command::{
+    Account, Erase, KeepReason, Person, PersonErasures, PersonRole, Policy, PolicyState, Put,
+    RequestPersonErasure, SetAccounts,
+};
 use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::{OfficeId, Reader};
+use fasti_core::{Command, OfficeId, Reader};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -185,6 +188,52 @@ fn namesakes_and_users_of_a_shared_mailbox_stay() {
         let plan = erase_person(&mut world, admin, person, &[], false);
         assert_eq!(plan.erased.examples.keys().collect::<Vec<_>>(), [expected]);
     }
+}
+
+#[test]
+fn a_users_office_destroys_their_appointments_except_held_and_later_ones() {
+    const USER: &str = "kim@example.org";
+    let (mut world, [admin, _, boston]) = network();
+    let save = |world: &mut World, uid: &str, calendar: &str, privacy: &str| {
+        let event = old(&format!("Topic {uid}"), calendar, privacy).as_object().unwrap().clone();
+        let command =
+            Box::new(Put { uid: uid.into(), event, condition: Default::default() }.into());
+        let person = Person { name: USER.into(), role: PersonRole::Editor };
+        world.ask(boston, Command::By { person, command }).unwrap();
+    };
+    let stored = |world: &World| {
+        ["private", "secret", "held", "later"]
+            .map(|uid| stores(world, boston, &format!("Topic {uid}")))
+    };
+    world.ask(boston, SetAccounts { current: vec![Account::new(USER)], removed: vec![] }).unwrap();
+    save(&mut world, "private", "default", "private");
+    save(&mut world, "secret", "default", "secret");
+    save(&mut world, "held", "cases", "secret");
+    world.settle();
+    let backup = world.offices[&boston].disk.restored();
+    // The requests of earlier releases select no account.
+    erase_person(&mut world, admin, USER, &[], false);
+    assert_eq!(stored(&world), [true, true, true, false]);
+
+    set(&mut world, admin, hold("cases", Some("case 12")));
+    isolate(&mut world, boston);
+    let request = || RequestPersonErasure::with_account([USER.into()].into(), &[USER.into()]);
+    world.ask(admin, request()).unwrap();
+    world.settle();
+    save(&mut world, "later", "default", "secret");
+    heal(&mut world);
+    assert_eq!(stored(&world), [false, false, true, true]);
+    assert_eq!(world.ask(admin, PersonErasures).unwrap()[1].remaining["Boston"], 2);
+    assert_eq!(world.event(admin, "private").unwrap().event["status"], "cancelled");
+
+    world.restore(boston, backup);
+    heal(&mut world);
+    assert_eq!(stored(&world), [false, false, true, false]);
+    set(&mut world, admin, hold("cases", None));
+    world.ask(admin, request()).unwrap();
+    world.settle();
+    assert_eq!(stored(&world), [false; 4]);
+    assert!(world.ask(admin, PersonErasures).unwrap()[2].remaining.is_empty());
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A user leaves: their access ends, their meetings pass on, and their records are reported and erased.
 
-use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
+use fasti_tests::{Cluster, Node, fasti, has, refuses, wait_for};
 use serde_json::{Value, json};
 
 use super::accounts::{event, reads, run, sign_in};
@@ -176,13 +176,85 @@ fn a_report_and_an_erasure_cover_the_whole_account_and_spare_a_namesake() {
     assert_eq!(run(node, "user removed"), "no removed users");
 }
 
+/// Erases a person at Denver. Returns the output, and the number of events that remain at each office.
+fn erase(network: &Network, person: &str) -> (String, Value) {
+    network.sync();
+    let output = network.denver().call(&["event", "erase", "--person", person, "--yes"]).unwrap();
+    let request = || {
+        let list = network.denver().api().get("/v1/erasures/people").unwrap();
+        list["people"].as_array().unwrap().last().unwrap().clone()
+    };
+    wait_for("all results", || Ok(request()["pending"] == json!([]))).unwrap();
+    (output, request()["remaining"].take())
+}
+
 #[test]
-fn another_office_reports_the_private_appointments_that_an_erasure_leaves() {
+fn a_users_own_office_destroys_their_appointments_and_then_their_account() {
     let network = Network::start();
-    network.bob.save("alone", &event("alone", "alone", "CONFIDENTIAL"));
-    run(network.boston(), &format!("user remove {BOB}"));
-    run(network.denver(), &format!("event erase --person {BOB} --yes"));
-    let request = || network.denver().api().get("/v1/erasures/people").unwrap()["people"][0].take();
-    wait_for("Boston's result", || Ok(request()["pending"] == json!([]))).unwrap();
-    assert_eq!(request()["remaining"], json!({ "Boston": 1 }));
+    let (denver, boston) = (network.denver(), network.boston());
+    let user =
+        sign_in(boston, "quentin", &run(boston, "user add quentin --address q@boston.example"));
+    user.save("one", &with(&event("alone", "one", "PRIVATE"), "RRULE:FREQ=WEEKLY"));
+    user.save("two", &event("alone", "two", "CONFIDENTIAL"));
+    network.bob.save("other", &event("alone", "other", "CONFIDENTIAL"));
+    run(boston, "user remove quentin");
+    let principal = network.ann.0.at("/dav/principals/q@boston.example/");
+    wait_for("the removal", || Ok(principal.request("PROPFIND", "", &[], "")?.status == 404))
+        .unwrap();
+
+    // Denver cannot tell from this address that the user wrote the private event's entry.
+    let (output, remaining) = erase(&network, "q@boston.example");
+    assert!(output.contains("that office destroys their private appointments"), "{output}");
+    assert_eq!(remaining, json!({ "Boston": 1 }));
+    assert!(!boston.api().text("/v1/events/one").unwrap().contains("Topic"));
+    assert!(run(boston, "audit").contains("kept a user whose other addresses"));
+
+    assert_eq!(erase(&network, "quentin@boston.fasti.invalid").1, json!({}));
+    assert_eq!(denver.api().get("/v1/events/one").unwrap()["status"], "cancelled");
+    assert!(!denver.api().text("/v1/events/one/history").unwrap().contains("quentin"));
+    wait_for("the account's deletion", || Ok(run(boston, "user removed") == "no removed users"))
+        .unwrap();
+    wait_for("a clean directory", || {
+        Ok(!has(boston.dir(), "Topic one") && !has(boston.dir(), "Topic two"))
+    })
+    .unwrap();
+    assert!(reads(&network.bob, "other"));
+}
+
+#[test]
+fn a_display_name_matches_an_account_unless_two_people_have_it() {
+    let network = Network::start();
+    let Network { ann, bob, cy, .. } = &network;
+    let namesake = User::add(network.boston(), "cy", "editor");
+    namesake.save("public", &event("alone", "public", "PUBLIC"));
+    for (user, uid) in [(ann, "anns"), (bob, "bobs"), (cy, "cys"), (&namesake, "namesakes")] {
+        user.save(uid, &event("alone", uid, "CONFIDENTIAL"));
+    }
+    let meeting = json!({ "title": "Plans", "start": "2036-04-01T09:00:00", "participants": {
+        "1": { "name": "Kim Lee", "email": ANN },
+        "2": { "name": "Kim Lee", "email": BOB },
+        "3": { "name": "Cyrus Vance", "email": CY },
+        "4": { "name": "cy", "email": "cy@boston.fasti.invalid" },
+    }});
+    let api = network.denver().api();
+    api.send("PUT", "/v1/events/plans", &meeting).unwrap();
+    network.sync();
+    assert!(api.text("/v1/records?person=Cyrus%20Vance").unwrap().contains("Topic cys"));
+    let plan = run(network.denver(), "event erase --person cy --dry-run");
+    assert!(plan.contains("\"cyrus vance\"") && !plan.contains("Topic public"), "{plan}");
+
+    let (output, _) = erase(&network, "Cyrus Vance");
+    for text in ["appointments erased entirely: 1 event\n  cys", "history erased: 1 event\n  plans"]
+    {
+        assert!(output.contains(text), "{output}");
+    }
+    let (output, remaining) = erase(&network, "Kim Lee");
+    assert!(output.contains("may be different people"), "{output}");
+    assert_eq!(remaining, json!({ "Boston": 1, "Denver": 1 }));
+    assert!(
+        cy.get("cys").is_none()
+            && reads(ann, "anns")
+            && reads(bob, "bobs")
+            && reads(&namesake, "namesakes")
+    );
 }

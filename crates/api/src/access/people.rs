@@ -3,6 +3,7 @@
 //! Methods identify a user by their author name, as in [`Account::author`], unless they say otherwise.
 
 mod assignees;
+mod erasure;
 mod error;
 mod passwords;
 mod preferences;
@@ -182,15 +183,6 @@ impl People {
         self.keep(&mut users, changed)?;
         self.removed.send_replace(());
         Ok(user)
-    }
-
-    /// Deletes the names and addresses of a removed user.
-    pub(crate) fn forget(&self, account: &Account) -> Result<(), PeopleError> {
-        let office = self.office()?;
-        let mut users = self.users();
-        let mut changed = users.clone();
-        changed.forget(account, &office.name);
-        self.keep(&mut users, changed)
     }
 
     /// Removes a user, and keeps their names and addresses from passing to another.

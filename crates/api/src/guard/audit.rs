@@ -11,6 +11,11 @@ pub(crate) fn did(what: impl Into<String>) -> Extension<Did> {
     Extension(Did(what.into()))
 }
 
+/// Describes a request that failed. `action` is an infinitive, such as "erase a person".
+pub(crate) fn attempted(action: &str, reason: &str) -> Extension<Did> {
+    did(format!("tried to {action}: {reason}"))
+}
+
 /// Which role a request took. Part of a response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Took(pub(crate) PersonRole);

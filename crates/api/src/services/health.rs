@@ -21,6 +21,11 @@ pub trait Health: Send + Sync + 'static {
         HostFacts::default()
     }
 
+    /// The value of [`fasti_core::destroyed`] at the last compaction, or `None` for a store that needs none. Blocks.
+    fn compacted(&self) -> Option<u64> {
+        None
+    }
+
     /// The results of background work. Never waits for the disk.
     fn background(&self) -> BackgroundFacts {
         BackgroundFacts::default()

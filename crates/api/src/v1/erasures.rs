@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
+use fasti_core::EntryHash;
 use fasti_core::command::{
-    Erase, ErasurePlan, ErasureView, Once, PersonErasureView, PersonErasures, PlanErasure,
+    DescribeErasures, Erase, ErasurePlan, ErasureView, Once, PersonErasureView, PersonErasures,
+    PlanErasure,
 };
 use fasti_core::query::ListErasures;
 use schemars::JsonSchema;
@@ -19,6 +21,9 @@ use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
 use crate::v1::idempotency::KeyHeader;
+
+/// Erasures per request to the core. Writes run between requests.
+const DESCRIBED_AT_ONCE: usize = 16;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -37,18 +42,30 @@ pub(crate) struct EraseEventsBody {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ErasureList {
     /// Erasures of events, oldest first.
-    erasures: Vec<ErasureView>,
+    erasures: Vec<Listed<ErasureView>>,
     /// Erasures of people. All of them are on the first page; `/v1/erasures/people` pages them.
-    people: Vec<PersonErasureView>,
+    people: Vec<Listed<PersonErasureView>>,
     #[serde(flatten)]
     next: Next,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct PersonErasureList {
-    people: Vec<PersonErasureView>,
+    people: Vec<Listed<PersonErasureView>>,
     #[serde(flatten)]
     next: Next,
+}
+
+/// An erasure and its progress.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Listed{T}")]
+struct Listed<T> {
+    #[serde(flatten)]
+    erasure: T,
+    /// The number of shared events that remain, and lost only their history.
+    history_only: u64,
+    /// Whether this node has deleted the data, but not yet rewritten its database file without it.
+    awaits_compaction: bool,
 }
 
 responses! {
@@ -63,7 +80,9 @@ pub(crate) const LIST: Doc = Doc::new("listErasures", "List erasures and their p
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<ErasureList>, Problem> {
     let page = app.handle.page(ListErasures::new(paging.range()?)).await?;
     let people = if paging.is_first() { app.handle.ask(PersonErasures).await? } else { Vec::new() };
-    Ok(Json(ErasureList { erasures: page.items, people, next: Next::after_key(page.next) }))
+    let erasures = with_details(&app, page.items, |erasure| erasure.by.entry).await?;
+    let people = with_details(&app, people, |request| request.by.entry).await?;
+    Ok(Json(ErasureList { erasures, people, next: Next::after_key(page.next) }))
 }
 
 pub(crate) const PEOPLE: Doc = Doc::new("listPersonErasures", "List erasures of people");
@@ -74,6 +93,7 @@ pub(crate) async fn people(
 ) -> Result<Json<PersonErasureList>, Problem> {
     let all = app.handle.ask(PersonErasures).await?;
     let (people, next) = paging.page(all, |item| time_key(item.by.time, item.by.entry))?;
+    let people = with_details(&app, people, |request| request.by.entry).await?;
     Ok(Json(PersonErasureList { people, next }))
 }
 
@@ -88,15 +108,45 @@ pub(crate) async fn add(
     app: AppState,
     header: KeyHeader,
     JsonBody(asked): JsonBody<EraseEventsBody>,
-) -> Result<(Extension<Did>, EraseResponse), Problem> {
+) -> (Extension<Did>, Result<EraseResponse, Problem>) {
     let (uids, keep) = (asked.events, asked.keep_present);
-    if asked.dry_run {
-        let plan = app.handle.ask(PlanErasure { uids }).await?;
-        return Ok((audit::did("previewed an erasure"), EraseResponse::Plan(Json(plan))));
-    }
     let scope = if keep { "the history of events" } else { "events" };
-    let done = audit::did(format!("erased {scope}: {}", json!(uids)));
-    let key = header.key(&json!([uids, keep]));
-    let erasure = app.handle.ask(Once { key, request: Erase { uids, keep } }).await?;
-    Ok((done, EraseResponse::Started(Accepted(Json(erasure)))))
+    let listed = audit::uids(&Vec::from_iter(uids.iter().cloned()));
+    let (action, done, result) = if asked.dry_run {
+        let plan = app.handle.ask(PlanErasure { uids }).await;
+        let result = plan.map(|plan| EraseResponse::Plan(Json(plan)));
+        ("preview the erasure of", "previewed an erasure".to_owned(), result)
+    } else {
+        let (done, key) =
+            (format!("erased {scope}: {}", json!(uids)), header.key(&json!([uids, keep])));
+        let erasure = app.handle.ask(Once { key, request: Erase { uids, keep } }).await;
+        ("erase", done, erasure.map(|erasure| EraseResponse::Started(Accepted(Json(erasure)))))
+    };
+    match result.map_err(Problem::from) {
+        Ok(response) => (audit::did(done), Ok(response)),
+        Err(problem) => (
+            audit::attempted(&format!("{action} {scope} {listed}"), problem.detail()),
+            Err(problem),
+        ),
+    }
+}
+
+async fn with_details<T>(
+    app: &AppState,
+    erasures: Vec<T>,
+    entry: fn(&T) -> EntryHash,
+) -> Result<Vec<Listed<T>>, Problem> {
+    let entries: Vec<EntryHash> = erasures.iter().map(entry).collect();
+    let mut details = Vec::new();
+    for batch in entries.chunks(DESCRIBED_AT_ONCE) {
+        details.extend(app.handle.ask(DescribeErasures { entries: batch.to_vec() }).await?);
+    }
+    let node = app.node.clone();
+    let compacted = app.node.aside(move || node.services().health.compacted()).await?;
+    let listed = erasures.into_iter().zip(details).map(|(erasure, details)| Listed {
+        erasure,
+        history_only: details.history_only,
+        awaits_compaction: compacted.is_some_and(|compacted| compacted < details.destroyed),
+    });
+    Ok(listed.collect())
 }

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ClaimKey, ErasePerson, EraseUser, ErasurePlan, ErasureView, Once, PERSON_EVENTS_AT_ONCE,
-    PersonErasureView, RequestPersonErasure, StatusWithoutConflicts,
+    ClaimKey, ErasePerson, EraseUser, ErasureView, Once, PERSON_EVENTS_AT_ONCE, PersonErasureView,
+    RequestPersonErasure, StatusWithoutConflicts, UserErasurePlan,
 };
 use fasti_core::query::{ListErasures, PageRange};
 use fasti_core::reader::PersonMatches;
@@ -44,7 +45,7 @@ pub(crate) struct ErasePersonBody {
 pub(crate) struct PersonOutcome {
     /// The name and addresses that were searched for.
     names: Vec<String>,
-    plan: ErasurePlan,
+    plan: UserErasurePlan,
     /// The number of records that cannot be erased, such as bookings.
     other_records: u64,
     /// The offices whose private events this node cannot search.
@@ -80,7 +81,7 @@ responses! {
 pub(crate) const ADD: Doc = Doc::new("erasePerson", "Erase a person at every office")
     .details(
         "Requires an admin's node. Removes the person from participants and preserved iCalendar lines, erases the history of \
-         those events, and asks every office to do the same in its private events. A user's own private appointments are erased entirely. Repeating the request is safe.",
+         those events, and asks every office to do the same in its private events. A user's own private appointments are destroyed at their office. Repeating the request is safe.",
     )
     .outcomes(&[(200, "The plan of a dry run."), (202, "The result at this office.")]).errors(&[422]);
 
@@ -88,6 +89,24 @@ pub(crate) async fn add(
     app: AppState,
     header: KeyHeader,
     JsonBody(request): JsonBody<ErasePersonBody>,
+) -> (Extension<Did>, Result<EraseResponse, Problem>) {
+    let action = if request.dry_run { "preview the erasure of a person" } else { "erase a person" };
+    match erase(app, header, request).await {
+        Ok((did, response)) => (did, Ok(response)),
+        Err(problem) => {
+            // The details of these errors can name the person.
+            let is_invalid = problem.status() == StatusCode::UNPROCESSABLE_ENTITY;
+            let reason =
+                if is_invalid { "the request is invalid or ambiguous" } else { problem.detail() };
+            (audit::attempted(action, reason), Err(problem))
+        }
+    }
+}
+
+async fn erase(
+    app: AppState,
+    header: KeyHeader,
+    request: ErasePersonBody,
 ) -> Result<(Extension<Did>, EraseResponse), Problem> {
     let ErasePersonBody { person, void_approvals, dry_run } = request;
     check_person(&person)?;
@@ -103,10 +122,12 @@ pub(crate) async fn add(
         }
         None => false,
     };
-    let Match { subject, user, warnings } = subject::find(&app, &person).await?;
+    let Match { subject, user, account_addresses, mut warnings } =
+        subject::find(&app, &person).await?;
     let account = subject.account.clone();
     let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
     let PersonMatches { names, uids, other_records } = search.await?;
+    warnings.extend(unsearched_names(&app, &names).await?);
     let batch = |uids: &[String]| EraseUser {
         account: account.clone(),
         erasure: ErasePerson {
@@ -129,7 +150,13 @@ pub(crate) async fn add(
     }
     let (offices, active) =
         (other_offices(&app).await?, app.handle.ask(StatusWithoutConflicts).await?.level.active);
-    let mut action = format!("erased a person from {} events", plan.erased.count);
+    let mut action = describe(&plan);
+    if !offices.is_empty() && !account_addresses.is_empty() && active >= PERSON_ERASURE.level {
+        warnings.push(format!(
+            "if a user at another office has the address {}, that office destroys their private appointments, which this plan cannot list",
+            account_addresses.join(" or ")
+        ));
+    }
     let mut outcome = PersonOutcome {
         names: names.iter().cloned().collect(),
         plan,
@@ -149,9 +176,9 @@ pub(crate) async fn add(
             app.handle.ask(ClaimKey { key }).await?;
         }
     } else if !dry_run {
-        let request =
-            app.handle.ask(Once { key: done, request: RequestPersonErasure { names } }).await?;
-        action.push_str(&format!(" and sent request {:?} to all offices", request.by.entry));
+        let request = RequestPersonErasure::with_account(names, &account_addresses);
+        let request = app.handle.ask(Once { key: done, request }).await?;
+        action.push_str(&format!("; sent request {:?} to all offices", request.by.entry));
         outcome.request = Some(request);
     }
     if dry_run {
@@ -168,10 +195,35 @@ pub(crate) async fn add(
         outcome.erasure = erasures.rfind(|erasure| !earlier.contains(&erasure.by.entry));
         // An incomplete erasure is repeated later, and needs the addresses again.
         if let Some(user) =
-            user.filter(|user| user.removed.is_some() && outcome.plan.kept.is_empty())
+            user.filter(|user| user.removed.is_some() && outcome.plan.plan.kept.is_empty())
         {
             app.people.change(move |people| people.forget(&user.account)).await?;
         }
     }
     Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))
+}
+
+/// Warns of the person's other display names, which may also be a namesake's.
+async fn unsearched_names(
+    app: &AppState,
+    searched: &BTreeSet<String>,
+) -> Result<Option<String>, Problem> {
+    let addresses = searched.iter().filter(|name| name.contains('@')).cloned().collect();
+    let names = subject::known_as(app, addresses).await?;
+    let others: Vec<String> = names.difference(searched).map(|name| format!("{name:?}")).collect();
+    Ok((!others.is_empty()).then(|| {
+        format!("events also call this person {}; to find that name in the text of other events, erase by that name too", others.join(" and "))
+    }))
+}
+
+/// The result for the audit log, without names.
+fn describe(result: &UserErasurePlan) -> String {
+    let mut text = format!(
+        "erased a person from {} events and destroyed {} private appointments",
+        result.edited.count, result.destroyed.count
+    );
+    for (reason, sample) in &result.plan.kept {
+        text.push_str(&format!("; kept {} for the reason {}", sample.count, json!(reason)));
+    }
+    text
 }

@@ -99,7 +99,7 @@ pub(crate) async fn read(
     let paging = Paging::new(limit, after);
     let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
-    let Match { subject, user, warnings } = subject::find(&app, &person).await?;
+    let Match { subject, user, warnings, .. } = subject::find(&app, &person).await?;
     let matched = user.map(|user| user.label());
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.records_index().await;

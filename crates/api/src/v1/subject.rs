@@ -1,7 +1,9 @@
-//! Matches the person in a report or an erasure with one of this office's users.
+//! Matches the person in a report or an erasure with a user at this or another office.
+
+use std::collections::BTreeSet;
 
 use fasti_core::address;
-use fasti_core::command::{OwnKeys, UserAddresses};
+use fasti_core::command::{AddressNames, OwnKeys, UserAddresses};
 use fasti_core::query::Subject;
 
 use crate::access::people::User;
@@ -10,53 +12,153 @@ use crate::state::AppState;
 
 pub(super) struct Match {
     pub(super) subject: Subject,
+    /// The person's account at this office.
     pub(super) user: Option<User>,
+    /// The addresses that identify the person's account at any office.
+    pub(super) account_addresses: Vec<String>,
     pub(super) warnings: Vec<String>,
 }
 
-/// `person` is a name, an address or a user's ID.
+/// `person` is a user name, a display name, an address or a user's ID.
 pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem> {
-    let (office, keys) = (app.address_name().await?, app.handle.ask(OwnKeys).await?);
+    let (office, users) = (app.address_name().await?, app.people.list());
+    let mut subject = Subject::named(person);
+    subject.keys = app.handle.ask(OwnKeys).await?;
+    subject.offices = app.handle.ask(AddressNames).await?;
+    subject.offices.retain(|key, _| !subject.keys.contains(key));
     let (text, typed) = (person.trim().to_owned(), address::in_uri(person));
-    let mut user = app.people.change(move |people| people.resolve_any(&text)).await?;
-    let mut others = app.people.list();
-    if user.is_none() {
-        let is_candidate = |user: &&User| {
-            user.name.to_lowercase() == typed || user.all_addresses(&office).contains(&typed)
-        };
-        let candidates: Vec<&User> = others.iter().filter(is_candidate).collect();
-        if candidates.len() > 1 {
-            return Err(Problem::unprocessable(format!(
-                "person: {person:?} matches {}; use an ID",
-                labels(&candidates)
-            )));
-        }
-        user = candidates.first().copied().cloned();
-    }
-    let (mut subject, mut warnings) = (Subject::named(person), Vec::new());
-    let Some(user) = user else {
-        // It may be an address of a user at another office.
-        let remote = app.handle.ask(UserAddresses { addresses: vec![typed] }).await?;
-        subject.addresses.extend(remote.concat());
-        return Ok(Match { subject, user: None, warnings });
+    let user = match app.people.change(move |people| people.resolve_any(&text)).await? {
+        Some(user) => Some(user),
+        None => only_user(&users, &typed, &office)?,
     };
-    let account = &user.account;
-    others.retain(|other| other.account.id() != account.id());
-    subject.addresses = user.all_addresses(&office).into_iter().collect();
-    subject.excluded = others.iter().flat_map(|other| other.all_addresses(&office)).collect();
-    let is_namesake =
-        |other: &&User| other.account.authors.iter().any(|author| account.resembles(author));
-    let namesakes: Vec<&User> = others.iter().filter(is_namesake).collect();
-    if !namesakes.is_empty() {
-        subject.names.clear();
-        warnings.push(format!("text was searched for the user's addresses but not their name, which also belongs to {}", labels(&namesakes)));
-    } else if !person.contains('@') {
-        subject.names = account.authors.iter().chain([&user.name]).cloned().collect();
+    let mut found =
+        Match { subject, user: None, account_addresses: Vec::new(), warnings: Vec::new() };
+    if let Some(user) = user {
+        if !person.contains('@') {
+            found.subject.names =
+                user.account.authors.iter().chain([&user.name]).cloned().collect();
+        }
+        return found.with_user(app, user, users, &office).await;
     }
-    (subject.account, subject.keys) = (Some(account.clone()), keys);
-    Ok(Match { subject, user: Some(user), warnings })
+    let candidates = if person.contains('@') {
+        group_by_user(app, vec![typed], &users, &office).await?
+    } else {
+        bearers(app, &found.subject, &users, &office).await?
+    };
+    match &candidates[..] {
+        [] => {}
+        [addresses] => {
+            for address in addresses {
+                if let Some(user) = only_user(&users, address, &office)? {
+                    return found.with_user(app, user, users, &office).await;
+                }
+            }
+            found.subject.addresses.extend(addresses.iter().cloned());
+            found.account_addresses.clone_from(addresses);
+        }
+        _ => {
+            let first: Vec<&str> =
+                candidates.iter().filter_map(|all| all.first()).map(String::as_str).collect();
+            found.warnings.push(format!(
+                "this name is used with {}, who may be different people, so no user's own appointments are covered; give an address",
+                first.join(" and ")
+            ));
+        }
+    }
+    Ok(found)
 }
 
-fn labels(users: &[&User]) -> String {
-    users.iter().map(|user| user.label()).collect::<Vec<_>>().join(" and ")
+/// The addresses that events use with these names, and the display names that they use with these addresses.
+pub(super) async fn known_as(
+    app: &AppState,
+    terms: BTreeSet<String>,
+) -> Result<BTreeSet<String>, Problem> {
+    let mut index = app.handle.records_index().await;
+    app.handle.read(move |reader| Ok(reader.known_as(&mut index, &terms)?)).await
+}
+
+impl Match {
+    async fn with_user(
+        mut self,
+        app: &AppState,
+        user: User,
+        mut others: Vec<User>,
+        office: &str,
+    ) -> Result<Self, Problem> {
+        let (account, subject) = (&user.account, &mut self.subject);
+        others.retain(|other| other.account.id() != account.id());
+        subject.addresses = user.all_addresses(office).into_iter().collect();
+        subject.excluded = others.iter().flat_map(|other| other.all_addresses(office)).collect();
+        others.retain(|other| other.account.authors.iter().any(|author| account.resembles(author)));
+        let mut namesakes: Vec<String> = others.iter().map(User::label).collect();
+        for addresses in bearers(app, subject, &[], office).await? {
+            if !addresses.iter().any(|address| subject.addresses.contains(address)) {
+                // An internal address shows that this is another user, and not a further mailbox of this one.
+                namesakes.extend(addresses.into_iter().find(|other| address::is_of_network(other)));
+            }
+        }
+        if !namesakes.is_empty() {
+            subject.names.clear();
+            self.warnings.push(format!("text was searched for the user's addresses but not their name, which also belongs to {}", namesakes.join(" and ")));
+        }
+        subject.account = Some(account.clone());
+        self.account_addresses = address::of_account(account, office);
+        self.account_addresses.retain(|address| !subject.excluded.contains(address));
+        Ok(Self { user: Some(user), ..self })
+    }
+}
+
+/// The user of this office with a lowercase name or address.
+fn only_user(users: &[User], text: &str, office: &str) -> Result<Option<User>, Problem> {
+    let is_candidate = |user: &&User| {
+        user.name.to_lowercase() == text || user.all_addresses(office).iter().any(|own| own == text)
+    };
+    let candidates: Vec<&User> = users.iter().filter(is_candidate).collect();
+    if candidates.len() > 1 {
+        let labels: Vec<String> = candidates.iter().map(|user| user.label()).collect();
+        return Err(Problem::unprocessable(format!(
+            "person: {text:?} matches {}; use an ID",
+            labels.join(" and ")
+        )));
+    }
+    Ok(candidates.first().copied().cloned())
+}
+
+/// The addresses of each person who has one of the subject's names in an event, or as a user name at another office.
+async fn bearers(
+    app: &AppState,
+    subject: &Subject,
+    users: &[User],
+    office: &str,
+) -> Result<Vec<Vec<String>>, Problem> {
+    let names: BTreeSet<String> =
+        subject.names.iter().filter(|name| !name.contains('@')).cloned().collect();
+    let mut possible = Vec::new();
+    for name in &names {
+        possible.extend(subject.offices.values().map(|other| address::of_person(name, other)));
+    }
+    let mut addresses = app.handle.ask(UserAddresses { addresses: possible }).await?.concat();
+    addresses.extend(known_as(app, names).await?);
+    group_by_user(app, addresses, users, office).await
+}
+
+/// Replaces each address with all addresses of its user, if it has one, and lists each user once.
+async fn group_by_user(
+    app: &AppState,
+    addresses: Vec<String>,
+    users: &[User],
+    office: &str,
+) -> Result<Vec<Vec<String>>, Problem> {
+    let known = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    let mut groups: Vec<Vec<String>> = Vec::new();
+    for (address, known) in addresses.into_iter().zip(known) {
+        // The directory lacks removed users and former addresses.
+        let local =
+            users.iter().map(|user| user.all_addresses(office)).find(|all| all.contains(&address));
+        let all = local.unwrap_or_else(|| if known.is_empty() { vec![address] } else { known });
+        if !groups.iter().flatten().any(|other| all.contains(other)) {
+            groups.push(all);
+        }
+    }
+    Ok(groups)
 }

@@ -95,6 +95,11 @@ impl Names {
     }
 }
 
+/// The name by which an erasure request selects the user with an address. Its other addresses may be a namesake's.
+pub(crate) fn account_term(address: &str) -> String {
+    format!("fasti-account {address}")
+}
+
 /// Lowercase, from the first token to the last, with single spaces and no backslashes.
 pub(crate) fn normalize(name: &str) -> String {
     let name = name[span(&tokens(name)).unwrap_or_default()].replace('\\', "").to_lowercase();

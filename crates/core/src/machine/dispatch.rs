@@ -88,9 +88,10 @@ impl Dispatcher<'_> {
                 Ok(())
             }),
             Command::SetAccounts(request) => request.reply(|request| {
-                self.calendars
-                    .people_mut()
-                    .set_accounts(request.current.iter().chain(&request.removed));
+                let all = request.current.iter().chain(&request.removed);
+                if self.calendars.people_mut().set_accounts(all) {
+                    self.calendars.cleanup_mut().note_destroyed();
+                }
                 self.calendars.directory_mut().set_accounts(request.current);
                 Ok(())
             }),
@@ -102,6 +103,10 @@ impl Dispatcher<'_> {
                     .collect())
             }),
             Command::OwnKeys(query) => query.reply(|_| Ok(log.roster().keys(&log.origin()))),
+            Command::AddressNames(query) => query.reply(|_| {
+                let keys = log.roster().members().keys().chain(log.roster().removed().keys());
+                Ok(keys.map(|key| (*key, log.address_name_of(key))).collect())
+            }),
             Command::UnusedTickets(query) => {
                 query.reply(|_| Ok(views::unused_tickets(log, now.wall)))
             }
@@ -240,9 +245,9 @@ impl Dispatcher<'_> {
             Command::PreviewRetention(request) => self.write(actor, request, |tx, request| {
                 plan::retention(tx, request.edit, &request.after)
             }),
-            Command::ErasePerson(request) => {
-                self.write(actor, request, |tx, request| erase_person::erase(tx, &request, None))
-            }
+            Command::ErasePerson(request) => self.write(actor, request, |tx, request| {
+                Ok(erase_person::erase(tx, &request, None)?.plan)
+            }),
             Command::EraseUser(request) => self.write(actor, request, |tx, request| {
                 erase_person::erase(tx, &request.erasure, request.account.as_ref())
             }),
@@ -281,6 +286,9 @@ impl Dispatcher<'_> {
             Command::ListErasures(list) => {
                 list.reply(|list| Ok(views::erasures::list(cx, gossip, list)))
             }
+            Command::DescribeErasures(query) => query.reply(|query| {
+                Ok(query.entries.iter().map(|entry| views::erasures::details(cx, entry)).collect())
+            }),
             Command::ErasureBacklog(query) => {
                 query.reply(|_| Ok(views::erasures::backlog(cx, gossip)))
             }

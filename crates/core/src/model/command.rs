@@ -57,7 +57,9 @@ pub use crate::model::{
     UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals,
     WinnerView, Withdraw, WrittenView,
 };
-pub use crate::model::{AwaitedOffice, ErasureBacklog};
+pub use crate::model::{
+    AddressNames, AwaitedOffice, DescribeErasures, ErasureBacklog, ErasureDetails, UserErasurePlan,
+};
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnusedTicket, UnusedTickets, UserAddresses,
@@ -104,7 +106,9 @@ commands! {
     /// How far it is.
     Erased(ErasureView) for Erase;
     /// The affected events.
-    ErasurePlan(ErasurePlan) for PlanErasure, ErasePerson, EraseUser;
+    ErasurePlan(ErasurePlan) for PlanErasure, ErasePerson;
+    /// The affected events.
+    UserErasurePlan(UserErasurePlan) for EraseUser;
     /// The plan for one page of events, and the cursor of the next page.
     RetentionPlan((ErasurePlan, Option<String>)) for PlanRetention;
     /// The preview for one page of events, and the cursor of the next page.
@@ -115,6 +119,8 @@ commands! {
     PersonErasures(Vec<PersonErasureView>) for PersonErasures;
     /// By name.
     ErasureBacklog(Vec<AwaitedOffice>) for ErasureBacklog;
+    /// One for each entry.
+    ErasureDetails(Vec<ErasureDetails>) for DescribeErasures;
     /// By when that was said.
     Erasures(Vec<ErasureView>) for Erasures;
     /// In order of arrival.
@@ -208,6 +214,8 @@ commands! {
     UserAddresses(Vec<Vec<String>>) for UserAddresses;
     /// The keys.
     OwnKeys(std::collections::BTreeSet<crate::base::ids::OfficeId>) for OwnKeys;
+    /// By current or former key.
+    AddressNames(std::collections::BTreeMap<crate::base::ids::OfficeId, String>) for AddressNames;
     /// By ID.
     UnusedTickets(Vec<UnusedTicket>) for UnusedTickets;
     /// `None` if the event is not the user's, or needs no hand-over.

@@ -23,6 +23,21 @@ pub struct ErasurePlan {
     pub kept: BTreeMap<KeepReason, EventSample>,
 }
 
+/// The effect of erasing a person. `destroyed` and `edited` divide the events in `erased`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct UserErasurePlan {
+    /// The affected events.
+    #[serde(flatten)]
+    pub plan: ErasurePlan,
+    /// The user's own private appointments, which are erased entirely.
+    #[serde(default)]
+    pub destroyed: EventSample,
+    /// Events that remain, without the person and their history.
+    #[serde(default)]
+    pub edited: EventSample,
+}
+
 /// The effect of changing a retention period or a legal hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RetentionPreview {
@@ -96,6 +111,15 @@ impl ErasurePlan {
         for (reason, sample) in other.kept {
             self.kept.entry(reason).or_default().merge(sample);
         }
+    }
+}
+
+impl UserErasurePlan {
+    /// Adds the plan for another batch of events.
+    pub fn merge(&mut self, other: Self) {
+        self.plan.merge(other.plan);
+        self.destroyed.merge(other.destroyed);
+        self.edited.merge(other.edited);
     }
 }
 

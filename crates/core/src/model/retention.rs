@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::{EntryHash, OfficeId};
+use crate::events::names::{NAMES_MAX, account_term};
 use crate::model::SignatureView;
 use crate::replication::bodies::retention::Kept;
 
@@ -58,10 +59,24 @@ requests! {
     } for Admin;
     /// The offices that keep erasures from finishing.
     ErasureBacklog {} for Anyone, query = true;
+    /// Further facts about a few erasures.
+    DescribeErasures {
+        /// The entries of erasures of events or people.
+        entries: Vec<EntryHash>,
+    } for Anyone, query = true;
     /// The progress of all person erasures.
     PersonErasures {} for Anyone, query = true;
     /// What was erased, and who has yet to hear of it.
     Erasures {} for Anyone, query = true;
+}
+
+impl RequestPersonErasure {
+    /// A request that also destroys the private appointments of the user with one of these addresses, at any office.
+    pub fn with_account(mut names: BTreeSet<String>, addresses: &[String]) -> Self {
+        let room = NAMES_MAX.saturating_sub(names.len());
+        names.extend(addresses.iter().take(room).map(|address| account_term(address)));
+        Self { names }
+    }
 }
 
 /// The maximum number of events in one [`ErasePerson`].
@@ -137,10 +152,20 @@ pub struct ErasureView {
 pub enum ErasureState {
     /// The data is hidden, and is destroyed once all offices have acknowledged the erasure.
     Pending,
-    /// The data is destroyed.
+    /// The data is deleted from the database. The next compaction removes it from the file.
     Done,
     /// The requesting office was removed concurrently, so the data remains.
     Void,
+}
+
+/// Complements an [`ErasureView`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ErasureDetails {
+    /// The number of its events that lost only their history.
+    pub history_only: u64,
+    /// The value of [`crate::destroyed`] when it finished at this node, or zero.
+    pub destroyed: u64,
 }
 
 /// An office that has not acknowledged erasures, whose content therefore stays on every disk.

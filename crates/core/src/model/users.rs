@@ -22,6 +22,8 @@ requests! {
     } for Anyone, query = true;
     /// This office's current and former keys.
     OwnKeys {} for Anyone, query = true;
+    /// Each office's name in its users' internal addresses.
+    AddressNames {} for Anyone, query = true;
     /// The tickets that can still admit an office.
     UnusedTickets {} for Anyone, query = true;
     /// Give a user's meeting or private event to another user.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::account::UserId;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
@@ -372,6 +373,15 @@ impl<'a> Transaction<'a> {
 
     pub(crate) fn mark_person_erased(&mut self, request: &EntryHash) {
         self.calendars.cleanup_mut().mark_person_erased(request);
+    }
+
+    pub(crate) fn mark_account_erased(&mut self, id: UserId) {
+        self.calendars.cleanup_mut().mark_account_erased(id, self.time);
+    }
+
+    /// Destroys users' own reminders for an event.
+    pub(crate) fn purge_personal(&mut self, uid: &str) {
+        self.calendars.people_mut().purge_personal(uid);
     }
 
     /// Records who creates an event or makes it private. The log does not say so for a secret event.

@@ -4,7 +4,7 @@
 mod index;
 mod word_filter;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use serde_json::{Value, json};
@@ -14,6 +14,7 @@ pub use self::index::RecordsIndex;
 use self::word_filter::Words;
 use super::Reader;
 use crate::base::account::Account;
+use crate::base::actor::is_user_name;
 use crate::base::disk::{DiskError, Table, read};
 use crate::base::ids::OfficeId;
 use crate::base::person::{Tag, User};
@@ -28,6 +29,7 @@ use crate::replication::log::Entries;
 use crate::replication::log::entry::Link;
 use crate::replication::statement::{Statement, is_erasable};
 use crate::state::approvals::{Approval, object};
+use crate::state::calendars::cleanup;
 use crate::state::calendars::people::read_people;
 use crate::state::calendars::private::Overlay;
 
@@ -62,6 +64,8 @@ pub struct Subject {
     pub account: Option<Account>,
     /// This office's current and former keys.
     pub keys: BTreeSet<OfficeId>,
+    /// The other offices' names in internal addresses, by key. Their users' entries match by these addresses.
+    pub offices: BTreeMap<OfficeId, String>,
 }
 
 impl Subject {
@@ -77,6 +81,10 @@ impl Subject {
     }
 
     fn wrote(&self, office: &OfficeId, author: &str) -> bool {
+        if let Some(name) = self.offices.get(office) {
+            return is_user_name(author)
+                && self.addresses.contains(&address::of_person(author, name));
+        }
         self.keys.contains(office)
             && self.account.as_ref().is_some_and(|account| account.has_author(author))
     }
@@ -99,7 +107,11 @@ impl Reader<'_> {
         let people = index.people();
         let mut own = subject.search_terms(&people);
         // A report by address also covers the names used with that address.
-        for given in subject.names.iter().map(|name| normalize(name)) {
+        let addresses = subject
+            .addresses
+            .iter()
+            .filter(|address| !subject.names.is_empty() && !subject.excluded.contains(*address));
+        for given in subject.names.iter().chain(addresses).map(|name| normalize(name)) {
             let used = people.iter().copied().filter(|names| names.contains(&given)).flatten();
             own.extend(used.filter(|name| !subject.excluded.contains(*name)).cloned());
         }
@@ -127,6 +139,36 @@ impl Reader<'_> {
         })?;
         records.sort_by_key(|it| it.time);
         Ok(Page { next: more.then(|| skip + records.len()), items: records })
+    }
+
+    /// The addresses that events use with these names, and the display names that they use with these addresses.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn known_as(
+        &self,
+        index: &mut RecordsIndex,
+        terms: &BTreeSet<String>,
+    ) -> Result<BTreeSet<String>, DiskError> {
+        index.update(Reader::office(self.disk))?;
+        let (people, mut found) = (index.people(), BTreeSet::new());
+        for term in terms.iter().map(|term| normalize(term)) {
+            if term.contains('@') {
+                let used = people.iter().copied().filter(|names| names.contains(&term)).flatten();
+                found.extend(used.filter(|name| !name.contains('@')).cloned());
+            } else {
+                found.extend(aliases(&term, &people).into_iter().filter(|alias| *alias != term));
+            }
+        }
+        Ok(found)
+    }
+
+    /// When another office's request erased each of this office's users, by user ID (Unix milliseconds).
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn erased_accounts(&self) -> Result<BTreeMap<String, i64>, DiskError> {
+        cleanup::erased_accounts(self.disk)
     }
 
     /// Finds the events from which to erase a person, given a name or an address.
@@ -161,7 +203,9 @@ impl Reader<'_> {
         let names = Names::new(person);
         let mentions = |content: &Value| Search::new(&names, content).mentions(content);
         let authors = subject.account.iter().flat_map(|account| &account.authors);
-        let authors: Vec<String> = authors.map(|author| normalize(author)).collect();
+        let mut authors: Vec<String> = authors.map(|author| normalize(author)).collect();
+        let remote = index.authors().iter().filter(|(office, name)| subject.wrote(office, name));
+        authors.extend(remote.map(|(_, name)| normalize(name)));
         let words: Vec<Words> =
             person.iter().chain(&authors).map(|name| Words::of_name(name)).collect();
         let first_words: Vec<&str> =

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::ITEMS_PER_STEP;
+use crate::base::actor::RETENTION;
+use crate::base::ids::EntryHash;
 use crate::model::lists::{Batch, ListErasures, Page};
-use crate::model::{AwaitedOffice, ErasureState, ErasureView, PersonErasureView};
+use crate::model::{AwaitedOffice, ErasureDetails, ErasureState, ErasureView, PersonErasureView};
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
-use crate::replication::statement::Role;
+use crate::replication::statement::{Role, Statement};
 use crate::state::rules::history::{count_erased, signature};
 
 /// Each may need a block of the log from the disk.
@@ -30,6 +32,28 @@ pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
         waits_for: unaware.iter().map(|office| log.name_of(office)).collect(),
         held: calendars.cleanup().held_events(at),
     }
+}
+
+pub(crate) fn details(cx: Context<'_>, entry: &EntryHash) -> ErasureDetails {
+    let history_only = cx.log.graph().index(entry).map_or(0, |at| count_rewritten(cx, at));
+    ErasureDetails { history_only, destroyed: cx.calendars.cleanup().finished_at(entry) }
+}
+
+/// The number of events that an erasure's own transaction wrote again.
+fn count_rewritten(cx: Context<'_>, erasure: Index) -> u64 {
+    let Context { log, calendars, .. } = cx;
+    let is_manual = log.person_of(erasure).as_deref() != Some(RETENTION);
+    let Some(Statement::Erase(erase)) = log.statement(erasure).filter(|_| is_manual) else {
+        return 0;
+    };
+    let graph = log.graph();
+    let is_rewrite = |at: &Index| {
+        *at > erasure
+            && graph.author(*at) == graph.author(erasure)
+            && graph.node(*at).time == graph.node(erasure).time
+    };
+    let histories = erase.events.iter().map(|subject| calendars.documents().past(subject));
+    histories.filter(|entries| entries.iter().any(is_rewrite)).count() as u64
 }
 
 pub(crate) fn backlog(cx: Context<'_>, gossip: &Gossip) -> Vec<AwaitedOffice> {

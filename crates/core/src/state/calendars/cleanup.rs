@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::disk::{Disk, DiskError, Pages, Table, read};
+use crate::base::account::UserId;
+use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, read};
 use crate::base::ids::EntryHash;
 use crate::replication::log::entry::About;
 use crate::replication::log::graph::Index;
@@ -17,12 +18,28 @@ const EXPIRED_ROWS: &[u8] = b"expired/";
 /// backup brings the person back, and the request must then run again.
 const PERSON_ROWS: &[u8] = b"person-erased/";
 
+/// Prefix of the [`Table::Meta`] rows with the time at which another office's request erased a user, by user ID.
+const ACCOUNT_ROWS: &[u8] = b"person-erased/account/";
+
+/// Prefix of the [`Table::Meta`] rows with the value of [`destroyed`] when an erasure finished, by entry.
+const FINISHED_ROWS: &[u8] = b"destroyed/";
+
 /// How many times data was destroyed on a disk. After an increase, the database file still has the deleted bytes.
 ///
 /// # Errors
 /// [`DiskError`]
 pub fn destroyed(disk: &dyn Disk) -> Result<u64, DiskError> {
     Ok(read(disk, Table::Meta, DESTROYED)?.unwrap_or_default())
+}
+
+pub(crate) fn erased_accounts(disk: &dyn Disk) -> Result<BTreeMap<String, i64>, DiskError> {
+    let mut rows = Vec::new();
+    disk.range(Table::Meta, ACCOUNT_ROWS, &mut |key, row| {
+        let Some(id) = key.strip_prefix(ACCOUNT_ROWS) else { return false };
+        rows.push(decoded::<i64>(Table::Meta, row).map(|time| (key_text(id), time)));
+        true
+    })?;
+    rows.into_iter().collect()
 }
 
 pub(crate) struct Cleanup {
@@ -75,6 +92,16 @@ impl Cleanup {
         self.pages.put_as(Table::Meta, DESTROYED, &(before + 1));
     }
 
+    pub(crate) fn note_finished(&mut self, erasure: &EntryHash) {
+        let count: u64 = self.pages.read_as(Table::Meta, DESTROYED).unwrap_or_default();
+        self.pages.put_as(Table::Meta, &[FINISHED_ROWS, &erasure.0].concat(), &count);
+    }
+
+    /// The value of [`destroyed`] when an erasure finished, or zero.
+    pub(crate) fn finished_at(&self, erasure: &EntryHash) -> u64 {
+        self.pages.read_as(Table::Meta, &[FINISHED_ROWS, &erasure.0].concat()).unwrap_or_default()
+    }
+
     pub(crate) fn is_expired(&self, event: &About) -> bool {
         self.pages.read(Table::Meta, &expired_key(event)).is_some()
     }
@@ -93,6 +120,11 @@ impl Cleanup {
 
     pub(crate) fn mark_person_erased(&mut self, request: &EntryHash) {
         self.pages.put_as(Table::Meta, &person_key(request), &true);
+        self.note_finished(request);
+    }
+
+    pub(crate) fn mark_account_erased(&mut self, id: UserId, time: i64) {
+        self.pages.put_as(Table::Meta, &[ACCOUNT_ROWS, id.to_string().as_bytes()].concat(), &time);
     }
 }
 

@@ -114,9 +114,9 @@ impl PeopleIndex {
         self.pages.collect(Table::Meta, ACCOUNTS, |_, row| postcard::from_bytes(row).ok())
     }
 
-    /// Replaces all accounts, and writes only the differences.
-    pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) {
-        let mut rows = BTreeMap::new();
+    /// Replaces all accounts, and writes only the differences. Returns whether one was deleted.
+    pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) -> bool {
+        let (mut rows, mut has_deleted) = (BTreeMap::new(), false);
         for account in accounts {
             let row = postcard::to_stdvec(account).unwrap_or_default();
             rows.extend(account.authors.iter().map(|author| (account_key(author), row.clone())));
@@ -126,10 +126,12 @@ impl PeopleIndex {
             if rows.get(&key) == Some(&row) {
                 rows.remove(&key);
             } else {
+                has_deleted |= !rows.contains_key(&key);
                 self.pages.remove(Table::Meta, &key);
             }
         }
         rows.into_iter().for_each(|(key, row)| self.pages.put(Table::Meta, &key, row));
+        has_deleted
     }
 
     pub(crate) fn of(&self, uid: &str) -> EventPeople {
@@ -169,9 +171,13 @@ impl PeopleIndex {
         rows.into_iter().for_each(|(key, row)| self.pages.put(Table::Meta, &key, row));
     }
 
+    pub(crate) fn purge_personal(&mut self, uid: &str) {
+        self.pages.remove_all(Table::Meta, &personal_prefix(uid));
+    }
+
     /// Removes all data about an event that is gone for good. That it was secret remains, to keep its UID hidden.
     pub(crate) fn purge(&mut self, uid: &str) {
-        self.pages.remove_all(Table::Meta, &personal_prefix(uid));
+        self.purge_personal(uid);
         self.update(uid, |people| {
             if people.is_secret != Some(true) {
                 *people = EventPeople::default();

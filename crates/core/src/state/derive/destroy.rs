@@ -57,6 +57,7 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
     if destroyed {
         calendars.cleanup_mut().note_destroyed();
     }
+    calendars.cleanup_mut().note_finished(&log.graph().node(erasure).hash);
 }
 
 /// Whether a hold was placed without knowledge of the erasure.

@@ -1,13 +1,17 @@
 //! Erases a person from shared events, from their history, and from each office's private events.
 
+mod scan;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+pub(super) use self::scan::PrivateScan;
+pub(crate) use self::scan::repeat_completed;
 use super::erase::append_erasure;
-use super::plan::{add_erased, add_kept};
+use super::plan::{add_erased, add_kept, title};
 use crate::base::account::Account;
-use crate::base::actor::Actor;
+use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, invalid};
 use crate::base::person::User;
 use crate::events::address;
@@ -17,13 +21,12 @@ use crate::events::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
 use crate::events::people::Search;
 use crate::events::place::is_calendar;
 use crate::model::command::{ErasePerson, PERSON_EVENTS_AT_ONCE};
-use crate::model::{ErasurePlan, KeepReason, PersonErasureView};
+use crate::model::{KeepReason, PersonErasureView, UserErasurePlan};
 use crate::query::views;
-use crate::replication::log::graph::Index;
 use crate::replication::replica::erasures::is_erased;
 use crate::replication::statement::Statement;
 use crate::state::approvals::{Approval, object};
-use crate::state::retention::cleanup::{Cleanup, Completion};
+use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::{history, holds, meetings, permissions, policies};
 use crate::write::transaction::Transaction;
 
@@ -32,27 +35,29 @@ pub(crate) fn erase(
     tx: &mut Transaction<'_>,
     request: &ErasePerson,
     account: Option<&Account>,
-) -> Result<ErasurePlan, CommandError> {
+) -> Result<UserErasurePlan, CommandError> {
     let (names, actor) = prepare(tx, &request.names)?;
     let tx = &mut tx.acting_as(actor);
     if request.uids.len() > PERSON_EVENTS_AT_ONCE {
         return Err(invalid("events", format!("expected at most {PERSON_EVENTS_AT_ONCE} events")));
     }
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
-    let (rules, mut plan) = (holds::rules(log, calendars), ErasurePlan::default());
+    let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
+    let UserErasurePlan { plan, destroyed, edited } = &mut result;
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
     let user = account.map(|account| address::user(account, &log.address_name_of(&log.office())));
-    let (mut erased, mut secret) = (BTreeSet::new(), Vec::new());
+    let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
     for uid in &request.uids {
         let (whole, merged) =
             (calendars.local_fields(graph, uid), calendars.shared_fields(graph, uid));
         let search = Search::new(&names, &json(&whole));
         if user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
             if holds::check_erasure(log, calendars, &rules, uid).is_err() {
-                add_kept(&mut plan, tx, uid, KeepReason::Held);
+                add_kept(plan, tx, uid, KeepReason::Held);
             } else {
-                add_erased(&mut plan, tx, uid);
-                labels.insert(label(tx, uid, &search));
+                add_erased(plan, tx, uid);
+                destroyed.add(uid, title(tx, uid));
+                appointments.insert(label(tx, uid, &search));
                 secret.extend(calendars.private().is_secret(uid).then_some(uid));
                 erased.extend((!merged.is_empty()).then(|| uid.clone()));
             }
@@ -65,7 +70,7 @@ pub(crate) fn erase(
             (is_readable, search.remove(&whole), search.remove(&merged))
         else {
             if in_log {
-                add_kept(&mut plan, tx, uid, KeepReason::Unavailable);
+                add_kept(plan, tx, uid, KeepReason::Unavailable);
             }
             continue;
         };
@@ -87,16 +92,17 @@ pub(crate) fn erase(
             None
         };
         if let Some(reason) = obstacle {
-            add_kept(&mut plan, tx, uid, reason);
+            add_kept(plan, tx, uid, reason);
             continue;
         }
         if search.is_in(uid)
             || [&new_whole, &new_merged].into_iter().any(|fields| search.mentions(&json(fields)))
         {
-            add_kept(&mut plan, tx, uid, KeepReason::Text);
+            add_kept(plan, tx, uid, KeepReason::Text);
         }
         if rewrites || edits_private {
-            add_erased(&mut plan, tx, uid);
+            add_erased(plan, tx, uid);
+            edited.add(uid, title(tx, uid));
             labels.insert(label(tx, uid, &search));
         }
         if edits_private {
@@ -108,7 +114,7 @@ pub(crate) fn erase(
     }
     plan.approvals.retain(|uid| shared.contains_key(uid));
     if request.dry_run {
-        return Ok(plan);
+        return Ok(result);
     }
     holds::check_caught_up(tx.is_catching_up() && !(private.is_empty() && secret.is_empty()))?;
     secret.into_iter().for_each(|uid| tx.expire_private(uid));
@@ -123,11 +129,12 @@ pub(crate) fn erase(
     if !erased.is_empty() {
         append_erasure(tx, &erased)?;
     }
+    tx.audit("destroyed a person's private appointments", &appointments);
     tx.audit("erased a person from events", &labels);
     for (uid, fields) in shared {
         tx.rewrite(&uid, fields)?;
     }
-    Ok(plan)
+    Ok(result)
 }
 
 /// Asks every office to remove the person from its private events.
@@ -140,116 +147,6 @@ pub(crate) fn request(
     let entry = tx.acting_as(actor).append(Cleanup::ErasePerson(hashed))?;
     let at = tx.log().graph().index(&entry).unwrap_or_default();
     Ok(views::erasures::of_person(tx.context(), at))
-}
-
-/// Repeats the erasures that this office had completed before it was restored from an older backup.
-/// They must precede the replay of deliveries, so they cannot wait for the background scan.
-pub(crate) fn repeat_completed(tx: &mut Transaction<'_>) {
-    let log = tx.log();
-    let is_completed = |scan: &PrivateScan| {
-        let mut results =
-            tx.calendars().retention().completions(&log.graph().node(scan.request).hash);
-        results.any(|(result, _)| log.origin_of(result) == log.origin())
-    };
-    let scans: Vec<_> = PrivateScan::open(tx).filter(is_completed).collect();
-    for mut scan in scans {
-        while scan.batch(tx) {}
-    }
-}
-
-/// This office's pass over its private events for one request.
-pub(super) struct PrivateScan {
-    request: Index,
-    names: Names,
-    /// This office's users with one of these addresses. The first batch finds them.
-    users: Vec<User>,
-    after: String,
-    remaining: u64,
-}
-
-impl PrivateScan {
-    /// A scan for each request that this node has not finished.
-    pub(super) fn open(tx: &Transaction<'_>) -> impl Iterator<Item = Self> {
-        let (log, calendars) = (tx.log(), tx.calendars());
-        let is_open = |(at, _): &(Index, _)| {
-            log.may_write()
-                && log.is_accepted(*at)
-                && !calendars.cleanup().is_person_erased(&log.graph().node(*at).hash)
-        };
-        calendars.retention().person_requests().filter(is_open).map(|(request, hashed)| Self {
-            request,
-            names: Names::from_hashes(hashed),
-            users: Vec::new(),
-            after: String::new(),
-            remaining: 0,
-        })
-    }
-
-    /// Does one batch. Returns `None` when the scan is over.
-    pub(super) fn advance(mut self, tx: &mut Transaction<'_>) -> Option<Self> {
-        if !tx.log().is_accepted(self.request) || !tx.log().may_write() {
-            return None;
-        }
-        if self.batch(tx) {
-            return Some(self);
-        }
-        let request = tx.log().graph().node(self.request).hash;
-        tx.mark_person_erased(&request);
-        if let Err(error) =
-            tx.append(Cleanup::PersonErased(Completion { request, remaining: self.remaining }))
-        {
-            tx.alarm(format!("the result of person erasure {request:?} was not recorded: {error}"));
-        }
-        None
-    }
-
-    /// Edits the next private events. Returns false if there were none.
-    fn batch(&mut self, tx: &mut Transaction<'_>) -> bool {
-        if self.after.is_empty() {
-            let (office, accounts) =
-                (tx.log().address_name_of(&tx.log().office()), tx.calendars().people().accounts());
-            self.users = accounts.iter().map(|account| address::user(account, &office)).collect();
-            self.users
-                .retain(|user| user.addresses.iter().any(|address| self.names.contains(address)));
-        }
-        let mut uids = tx.calendars().private().uids_after(&self.after, PERSON_EVENTS_AT_ONCE);
-        let rules = holds::rules(tx.log(), tx.calendars());
-        let by = history::signature(tx.log(), self.request);
-        let (mut changed, mut remaining) = (BTreeSet::new(), BTreeSet::new());
-        for uid in &uids {
-            let mut fields = tx.calendars().local_fields(tx.log().graph(), uid);
-            let search = Search::new(&self.names, &json(&fields));
-            if let Ok(reduced) = search.remove(&fields)
-                && reduced != fields
-                && tx
-                    .calendars()
-                    .private()
-                    .get(uid)
-                    .is_some_and(|overlay| overlay.created() <= by.time)
-                && holds::on_event(tx.log(), tx.calendars(), &rules, uid).is_empty()
-                && tx.reduce_private(uid, &reduced).is_ok()
-            {
-                changed.insert(label(tx, uid, &search));
-                fields = tx.calendars().local_fields(tx.log().graph(), uid);
-            }
-            // No plan has listed these appointments, so they are reported and not destroyed.
-            let is_theirs = self.users.iter().any(|user| is_private_appointment(tx, uid, user));
-            if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
-                remaining.insert(label(tx, uid, &search));
-            }
-        }
-        let request = by.entry;
-        tx.audit(
-            &format!("erased the person of request {request:?} from private events"),
-            &changed,
-        );
-        tx.audit(
-            &format!("kept private events that mention the person of request {request:?}"),
-            &remaining,
-        );
-        self.remaining += remaining.len() as u64;
-        uids.pop().map(|last| self.after = last).is_some()
-    }
 }
 
 /// Validates a request. If operators erase themselves, the returned actor omits their name.
@@ -312,9 +209,14 @@ fn is_in_log(
             ) => [("description".to_owned(), sign_off.note.into())].into_iter().collect(),
             _ => Default::default(),
         });
-        let local = account.filter(|_| log.origin_of(at) == log.origin());
         log.person_of(at).is_some_and(|author| {
-            names.contains(&author) || local.is_some_and(|account| account.has_author(&author))
+            let is_user = if log.origin_of(at) == log.origin() {
+                account.is_some_and(|account| account.has_author(&author))
+            } else {
+                let office = log.address_name_of(&log.graph().author(at));
+                is_user_name(&author) && names.contains(&address::of_person(&author, &office))
+            };
+            is_user || names.contains(&author)
         }) || current.mentions(&content) && Search::new(names, &content).mentions(&content)
     })
 }

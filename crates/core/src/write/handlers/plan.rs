@@ -90,6 +90,6 @@ pub(super) fn add_kept(
     plan.kept.entry(reason).or_default().add(uid, title(tx, uid));
 }
 
-fn title(tx: &Transaction<'_>, uid: &str) -> String {
+pub(super) fn title(tx: &Transaction<'_>, uid: &str) -> String {
     views::title(tx.log(), tx.calendars(), tx.actor(), uid).chars().take(TITLE_CHARS_MAX).collect()
 }

@@ -22,7 +22,7 @@ pub(crate) fn describe(plan: &ErasurePlan, heading: &str) -> String {
     clean(&text)
 }
 
-fn section(heading: &str, sample: &EventSample) -> String {
+pub(crate) fn section(heading: &str, sample: &EventSample) -> String {
     let mut text = format!("{heading}: {}\n", counted(sample.count, "event", "events"));
     for (uid, title) in &sample.examples {
         text.push_str(&format!("  {uid}  {title:?}\n"));

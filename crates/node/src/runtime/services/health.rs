@@ -117,6 +117,12 @@ impl Health for Monitor {
         self.not_admitted.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    fn compacted(&self) -> Option<u64> {
+        let stored =
+            self.background.store.setting(crate::folder::settings::DESTROYED).ok().flatten();
+        Some(stored.and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_be_bytes))
+    }
+
     fn background(&self) -> BackgroundFacts {
         self.background.facts()
     }

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::said;
 use super::word_filter::{WordFilter, Words};
 use crate::base::disk::DiskError;
+use crate::base::ids::OfficeId;
 use crate::events::names::normalize;
 use crate::events::people::{identifiers, participants};
 use crate::query::reader::Reader;
@@ -25,6 +26,7 @@ pub struct RecordsIndex {
     position: Option<Position>,
     groups: Vec<Group>,
     people_in_log: BTreeSet<Identifiers>,
+    authors: BTreeSet<(OfficeId, String)>,
     private: BTreeMap<String, PrivateEvent>,
 }
 
@@ -85,6 +87,11 @@ impl RecordsIndex {
         self.people_in_log.iter().chain(in_private).collect()
     }
 
+    /// The key and the author name of every entry.
+    pub(super) fn authors(&self) -> &BTreeSet<(OfficeId, String)> {
+        &self.authors
+    }
+
     /// In order, the entries that may be from this time, and by or about one of these names.
     pub(super) fn entries<'a>(
         &'a self,
@@ -116,10 +123,12 @@ impl RecordsIndex {
             let entries = start..count.min(start.saturating_add(GROUP));
             let (mut words, mut earliest, mut latest) = (Words::default(), i64::MAX, i64::MIN);
             for at in entries.clone() {
-                let link = log.row(at)?.entry.link;
+                let entry = log.row(at)?.entry;
+                let (office, link) = (entry.log.author, entry.link);
                 let Ok(body) = &link.body else { continue };
                 let (user, content) = (normalize(&body.person), said(&link));
                 (earliest, latest) = (earliest.min(link.time), latest.max(link.time));
+                self.authors.insert((office, body.person.to_string()));
                 words.add_text(&user);
                 words.add_value(&content);
                 self.people_in_log.insert(vec![user]);

@@ -2,6 +2,7 @@
 
 use fasti_core::command::{ErasureState, ErasureView, PersonErasureView};
 use jiff::Timestamp;
+use serde::Deserialize;
 use serde_json::json;
 
 use crate::cli::ask;
@@ -9,6 +10,18 @@ use crate::cli::calls::member::counted;
 use crate::cli::calls::plan::{DRY_RUN, describe};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{GREEN, PLAIN, YELLOW, ago, cell, clean, pretty, signer, styled, table};
+
+const COMPACTING: &str = "deleted; the text stays on this disk until compaction";
+
+#[derive(Deserialize)]
+struct Listed<T> {
+    #[serde(flatten)]
+    erasure: T,
+    #[serde(default)]
+    history_only: u64,
+    #[serde(default)]
+    awaits_compaction: bool,
+}
 
 #[derive(Clone, Copy)]
 pub(super) struct Options {
@@ -60,16 +73,26 @@ pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(&answer));
     }
-    let erasures: Vec<ErasureView> = read(&answer["erasures"])?;
-    let people =
-        answer.get("people").map(read::<Vec<PersonErasureView>>).transpose()?.unwrap_or_default();
+    let erasures: Vec<Listed<ErasureView>> = read(&answer["erasures"])?;
+    let people = answer
+        .get("people")
+        .map(read::<Vec<Listed<PersonErasureView>>>)
+        .transpose()?
+        .unwrap_or_default();
     if erasures.is_empty() && people.is_empty() {
         return Ok("nothing was erased\n".into());
     }
     let now = Timestamp::now();
-    let rows = erasures.iter().map(|it| {
+    let rows = erasures.iter().map(|Listed { erasure: it, history_only, awaits_compaction }| {
         let state = match it.state {
-            ErasureState::Done => styled("destroyed", GREEN),
+            ErasureState::Done if *awaits_compaction => styled(COMPACTING, YELLOW),
+            ErasureState::Done => match (it.events.saturating_sub(*history_only), history_only) {
+                (_, 0) => styled("destroyed", GREEN),
+                (0, _) => styled("history erased", GREEN),
+                (whole, _) => {
+                    styled(format!("{whole} destroyed, history of {history_only} erased"), GREEN)
+                }
+            },
             ErasureState::Void => styled("void: its office was removed", PLAIN),
             ErasureState::Pending if it.held > 0 => styled(
                 format!("a legal hold keeps {}", counted(it.held, "event", "events")),
@@ -82,13 +105,14 @@ pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         let by = signer(&it.by.name, it.by.person.as_deref());
         [cell(ago(it.by.time, now)), cell(by), cell(it.events.to_string()), state]
     });
-    let requests = people.iter().map(|request| {
+    let requests = people.iter().map(|Listed { erasure: request, awaits_compaction, .. }| {
         let pending = request.pending.iter().map(|office| format!("{office} is pending"));
         let remaining = request
             .remaining
             .iter()
             .map(|(office, count)| format!("still named in {count} at {office}"));
-        let open = pending.chain(remaining).collect::<Vec<_>>().join(", ");
+        let compacting = awaits_compaction.then(|| COMPACTING.to_owned());
+        let open = pending.chain(remaining).chain(compacting).collect::<Vec<_>>().join(", ");
         let state = if open.is_empty() { styled("complete", GREEN) } else { styled(open, YELLOW) };
         let by = signer(&request.by.name, request.by.person.as_deref());
         [

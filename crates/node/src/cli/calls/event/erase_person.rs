@@ -1,13 +1,13 @@
 //! `fasti event erase --person`
 
 use anyhow::bail;
-use fasti_core::command::{ErasurePlan, PersonErasureView};
+use fasti_core::command::{PersonErasureView, UserErasurePlan};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::erase::Options;
 use crate::cli::ask;
-use crate::cli::calls::plan::{DRY_RUN, describe};
+use crate::cli::calls::plan::{DRY_RUN, describe, section};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{clean, pretty};
 
@@ -19,7 +19,7 @@ struct Outcome {
     matched: Option<String>,
     #[serde(default)]
     warnings: Vec<String>,
-    plan: ErasurePlan,
+    plan: UserErasurePlan,
     other_records: u64,
     other_offices: Vec<String>,
     not_requested: Option<String>,
@@ -41,7 +41,7 @@ pub(super) fn call(
     };
     if options.dry_run || !options.yes {
         let answer = send(true)?;
-        let text = summary(&read(&answer)?, "Person and history to erase");
+        let text = summary(&read(&answer)?, "to erase");
         if options.dry_run {
             return Ok(if options.json { pretty(&answer) } else { text + DRY_RUN });
         }
@@ -53,18 +53,23 @@ pub(super) fn call(
         answer[key] = value;
     }
     let outcome: Outcome = read(&answer)?;
-    let text =
-        if options.json { pretty(&answer) } else { summary(&outcome, "Person and history erased") };
-    if !outcome.plan.kept.is_empty() {
+    let text = if options.json { pretty(&answer) } else { summary(&outcome, "erased") };
+    if !outcome.plan.plan.kept.is_empty() {
         anstream::print!("{text}");
         bail!("the erasure is incomplete: some events still name the person");
     }
     Ok(text)
 }
 
-fn summary(outcome: &Outcome, heading: &str) -> String {
-    let mut text =
-        format!("Searched for: {}\n{}", outcome.names.join(", "), describe(&outcome.plan, heading));
+fn summary(outcome: &Outcome, verb: &str) -> String {
+    let mut text = format!("Searched for: {}\n", outcome.names.join(", "));
+    let UserErasurePlan { plan, destroyed, edited, .. } = &outcome.plan;
+    let mut rest = plan.clone();
+    if destroyed.count > 0 {
+        text.push_str(&section(&format!("Private appointments {verb} entirely"), destroyed));
+        rest.erased = edited.clone();
+    }
+    text.push_str(&describe(&rest, &format!("Person and history {verb}")));
     if let Some(user) = &outcome.matched {
         text.insert_str(0, &format!("Matched: {user}\n"));
     }

@@ -1,0 +1,49 @@
+//! Deletes the accounts of removed users who were erased.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use fasti_core::command::Account;
+
+use super::{People, PeopleError};
+use crate::http::problem::Problem;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+impl People {
+    /// Deletes the names and addresses of a removed user.
+    pub(crate) fn forget(&self, account: &Account) -> Result<(), PeopleError> {
+        let office = self.office()?;
+        let mut users = self.users();
+        let mut changed = users.clone();
+        changed.forget(account, &office.name);
+        self.keep(&mut users, changed)
+    }
+
+    /// Deletes the accounts that other offices' erasure requests cover. Runs until it is dropped.
+    pub(crate) async fn follow_erasures(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let has_removed = !self.users().removed.is_empty();
+            if has_removed && let Err(problem) = self.forget_erased().await {
+                tracing::warn!(error = problem.detail(), "cannot delete erased accounts; retrying");
+            }
+        }
+    }
+
+    async fn forget_erased(self: &Arc<Self>) -> Result<(), Problem> {
+        let erased = self.handle.read(|reader| Ok::<_, Problem>(reader.erased_accounts()?)).await?;
+        let mut due = Vec::new();
+        for user in &self.users().removed {
+            // A user who stayed after the erasure may have new events.
+            let time = erased.get(&user.account.id().to_string());
+            if time.is_some_and(|time| user.removed <= Some(*time)) {
+                due.push(user.account.clone());
+            }
+        }
+        for account in due {
+            self.change(move |people| people.forget(&account)).await?;
+        }
+        Ok(())
+    }
+}

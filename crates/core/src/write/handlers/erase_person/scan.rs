@@ -1,0 +1,204 @@
+//! Carries out an admin's request to erase a person in this office's private events.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{is_in_log, is_private_appointment, json, label};
+use crate::base::account::Account;
+use crate::base::error::{CommandError, Condition};
+use crate::base::person::{Tag, User};
+use crate::events::address;
+use crate::events::names::{Names, account_term};
+use crate::events::people::Search;
+use crate::events::place::CALENDAR;
+use crate::model::command::PERSON_EVENTS_AT_ONCE;
+use crate::replication::log::graph::Index;
+use crate::state::retention::cleanup::{Cleanup, Completion};
+use crate::state::rules::{history, holds};
+use crate::write::handlers::events;
+use crate::write::interpret::Change;
+use crate::write::transaction::Transaction;
+
+/// Repeats the erasures that this office had completed before it was restored from an older backup.
+/// They must precede the replay of deliveries, so they cannot wait for the background scan.
+pub(crate) fn repeat_completed(tx: &mut Transaction<'_>) {
+    let log = tx.log();
+    let is_completed = |scan: &PrivateScan| {
+        let mut results =
+            tx.calendars().retention().completions(&log.graph().node(scan.request).hash);
+        results.any(|(result, _)| log.origin_of(result) == log.origin())
+    };
+    let scans: Vec<_> = PrivateScan::open(tx).filter(is_completed).collect();
+    for mut scan in scans {
+        while scan.batch(tx) {}
+    }
+}
+
+/// This office's pass over its private events for one request.
+pub(crate) struct PrivateScan {
+    request: Index,
+    names: Names,
+    /// This office's users with one of these addresses. The first batch finds them.
+    users: Vec<User>,
+    /// The user whose appointments the request destroys. Those of other `users` are only reported.
+    selected: Option<(Account, User)>,
+    /// Private appointments of which only the shared times are left.
+    to_cancel: Vec<String>,
+    after: String,
+    remaining: u64,
+}
+
+impl PrivateScan {
+    /// A scan for each request that this node has not finished.
+    pub(crate) fn open(tx: &Transaction<'_>) -> impl Iterator<Item = Self> {
+        let (log, calendars) = (tx.log(), tx.calendars());
+        let is_open = |(at, _): &(Index, _)| {
+            log.may_write()
+                && log.is_accepted(*at)
+                && !calendars.cleanup().is_person_erased(&log.graph().node(*at).hash)
+        };
+        calendars.retention().person_requests().filter(is_open).map(|(request, hashed)| Self {
+            request,
+            names: Names::from_hashes(hashed),
+            users: Vec::new(),
+            selected: None,
+            to_cancel: Vec::new(),
+            after: String::new(),
+            remaining: 0,
+        })
+    }
+
+    /// Does one batch. Returns `None` when the scan is over.
+    pub(crate) fn advance(mut self, tx: &mut Transaction<'_>) -> Option<Self> {
+        if !tx.log().is_accepted(self.request) || !tx.log().may_write() {
+            return None;
+        }
+        if self.batch(tx) {
+            for uid in std::mem::take(&mut self.to_cancel) {
+                if let Err(error) = cancel(tx, &uid) {
+                    tx.alarm(format!("an erased appointment could not be canceled: {error}"));
+                }
+            }
+            return Some(self);
+        }
+        self.release_account(tx);
+        let request = tx.log().graph().node(self.request).hash;
+        tx.mark_person_erased(&request);
+        if let Err(error) =
+            tx.append(Cleanup::PersonErased(Completion { request, remaining: self.remaining }))
+        {
+            tx.alarm(format!("the result of person erasure {request:?} was not recorded: {error}"));
+        }
+        None
+    }
+
+    fn find_users(&mut self, tx: &Transaction<'_>) {
+        let (office, mut selected) =
+            (tx.log().address_name_of(&tx.log().office()), BTreeMap::new());
+        for account in tx.calendars().people().accounts() {
+            let user = address::user(&account, &office);
+            let selects = |address: &String| {
+                user.shared_tag != Some(Tag::of(address))
+                    && self.names.contains(&account_term(address))
+            };
+            if user.addresses.iter().any(|address| self.names.contains(address)) {
+                self.users.push(address::user(&account, &office));
+            }
+            if user.addresses.iter().any(selects) {
+                selected.insert(account.id(), (account, user));
+            }
+        }
+        self.selected =
+            selected.pop_first().map(|(_, found)| found).filter(|_| selected.is_empty());
+    }
+
+    /// Edits the next private events, and writes nothing to the log. Returns false if there were none.
+    fn batch(&mut self, tx: &mut Transaction<'_>) -> bool {
+        if self.after.is_empty() {
+            self.find_users(tx);
+        }
+        let mut uids = tx.calendars().private().uids_after(&self.after, PERSON_EVENTS_AT_ONCE);
+        let rules = holds::rules(tx.log(), tx.calendars());
+        let by = history::signature(tx.log(), self.request);
+        let [mut destroyed, mut changed, mut remaining]: [BTreeSet<String>; 3] = Default::default();
+        for uid in &uids {
+            let mut fields = tx.calendars().local_fields(tx.log().graph(), uid);
+            let search = Search::new(&self.names, &json(&fields));
+            let may_change = |tx: &Transaction<'_>| {
+                tx.calendars()
+                    .private()
+                    .get(uid)
+                    .is_some_and(|overlay| overlay.created() <= by.time)
+                    && holds::on_event(tx.log(), tx.calendars(), &rules, uid).is_empty()
+            };
+            if let Some((account, user)) = &self.selected
+                && is_private_appointment(tx, uid, user)
+                && may_change(tx)
+                && destroy(tx, uid).is_ok()
+            {
+                destroyed.insert(label(tx, uid, &search));
+                self.to_cancel.extend(tx.calendars().private().contains(uid).then(|| uid.clone()));
+                // Only an admin can erase the entries that name the user as their author.
+                if is_in_log(tx, uid, &self.names, Some(account), &search) {
+                    remaining.insert(label(tx, uid, &search));
+                }
+                continue;
+            }
+            if let Ok(reduced) = search.remove(&fields)
+                && reduced != fields
+                && may_change(tx)
+                && tx.reduce_private(uid, &reduced).is_ok()
+            {
+                changed.insert(label(tx, uid, &search));
+                fields = tx.calendars().local_fields(tx.log().graph(), uid);
+            }
+            let is_theirs = self.users.iter().any(|user| is_private_appointment(tx, uid, user));
+            if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
+                remaining.insert(label(tx, uid, &search));
+            }
+        }
+        let person = format!("the person of request {:?}", by.entry);
+        tx.audit(&format!("destroyed the private appointments of {person}"), &destroyed);
+        tx.audit(&format!("erased {person} from private events"), &changed);
+        tx.audit(&format!("kept private events that mention {person}"), &remaining);
+        self.remaining += remaining.len() as u64;
+        uids.pop().map(|last| self.after = last).is_some()
+    }
+
+    /// Lets the node delete the user's account, unless a further request needs its addresses.
+    fn release_account(&self, tx: &mut Transaction<'_>) {
+        let Some((account, user)) = &self.selected else { return };
+        // The requesting office decides by its plan, which also covers shared events.
+        if tx.log().origin_of(self.request) == tx.log().origin() {
+            return;
+        }
+        let was_searched = |address: &String| {
+            let mut requests = tx.calendars().retention().person_requests();
+            requests.any(|(at, hashed)| {
+                tx.log().is_accepted(at) && Names::from_hashes(hashed).contains(address)
+            })
+        };
+        if !user.addresses.iter().all(was_searched) {
+            let id = BTreeSet::from([account.id().to_string()]);
+            tx.audit("kept a user whose other addresses no erasure has searched for", &id);
+        } else if self.remaining == 0 {
+            tx.mark_account_erased(account.id());
+        }
+    }
+}
+
+/// Destroys all that only this office has of an event, except a private event's calendar, which retention needs.
+fn destroy(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+    tx.purge_personal(uid);
+    if tx.calendars().private().is_secret(uid) {
+        tx.expire_private(uid);
+        return Ok(());
+    }
+    let mut left = tx.calendars().shared_fields(tx.log().graph(), uid);
+    left.extend(tx.calendars().local_fields(tx.log().graph(), uid).remove_entry(CALENDAR));
+    tx.reduce_private(uid, &left)
+}
+
+fn cancel(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+    let interpretation = tx.interpret(uid, Change::Cancel, &Condition::Exists)?;
+    events::apply(tx, uid, interpretation).map(drop)
+}
