@@ -7,7 +7,7 @@ use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::{NetworkId, OfficeId};
 use crate::model::command::{EditMember, OfficeView, ReplaceKey};
 use crate::query::views;
-use crate::replication::membership::roster::{TicketFault, is_sound};
+use crate::replication::membership::roster::tickets::{TicketFault, is_sound};
 use crate::replication::statement::{
     Admit, Amend, Invite, KEY_REPLACEMENT, MEMBER_EDITS, Remove, Replace, Role, Succeed, WRITERS,
 };
