@@ -6,17 +6,17 @@ mod policies;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use fasti_core::CommandError;
 use fasti_core::command::{
     Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, MemberView, Members,
-    POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, Subscriptions,
+    OwnKeys, POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, Subscriptions,
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
+use fasti_core::{CommandError, OfficeId};
 use tokio::sync::{Mutex, MutexGuard};
 
 pub use self::item::{Duty, DutyKind};
-use self::policies::{PolicyIndex, is_local};
+use self::policies::PolicyIndex;
 use crate::{Client, Handle};
 
 /// The sections of a list, in order. A cursor is a section and a position in it.
@@ -86,12 +86,13 @@ impl Duties {
         let mut page = Collector { after, limit: limit.max(1), items: Vec::new() };
         let client = Client::new(handle, assignee.viewer.clone());
         let role = assignee.viewer.role();
+        let own_keys = client.ask(OwnKeys).await?;
         let own = client.ask(Members).await?.into_iter().find(|member| member.this);
         let Some(own) = own.filter(|_| role >= PersonRole::Editor) else {
             return Ok(page.finish());
         };
         if page.resume(REVISIONS).is_some() {
-            add_indexed(&*self.index(handle).await?, assignee, &own, &mut page);
+            add_indexed(&*self.index(handle).await?, assignee, &own, &own_keys, &mut page);
         }
         if role == PersonRole::Operator {
             for subscription in client.ask(Subscriptions {}).await? {
@@ -109,7 +110,7 @@ impl Duties {
             let query = ConflictsQuery { to_decide: Some(true), after };
             let conflicts = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
             for conflict in conflicts.items {
-                if is_assigned(&client, assignee, &own, &conflict).await? {
+                if is_assigned(&client, assignee, &own_keys, &conflict).await? {
                     let id = conflict.id.clone();
                     page.add(CONFLICTS, &id, Duty::of_conflict(conflict));
                 }
@@ -134,6 +135,7 @@ fn add_indexed(
     index: &PolicyIndex,
     assignee: &Assignee,
     own: &MemberView,
+    own_keys: &BTreeSet<OfficeId>,
     page: &mut Collector<'_>,
 ) {
     if assignee.signs_off && own.roles != [Role::Auditor] {
@@ -147,7 +149,7 @@ fn add_indexed(
         }
     }
     for (duty, authors) in index.policies.values().filter_map(|policy| policy.revision.as_deref()) {
-        let local = authors.iter().filter(|by| is_local(own, by.office, &by.name));
+        let local = authors.iter().filter(|by| own_keys.contains(&by.office));
         let authors = Vec::from_iter(local.map(|by| by.person.clone()));
         if !authors.is_empty()
             && assignee.answers_for(&authors)
@@ -178,7 +180,7 @@ async fn add_proposals(client: &Client, page: &mut Collector<'_>) -> Result<(), 
 async fn is_assigned(
     client: &Client,
     assignee: &Assignee,
-    own: &MemberView,
+    own_keys: &BTreeSet<OfficeId>,
     conflict: &ConflictView,
 ) -> Result<bool, CommandError> {
     let skipped = match conflict.kind {
@@ -194,21 +196,15 @@ async fn is_assigned(
         ConflictKind::Booking => conflict.values.len().saturating_sub(1),
         _ => 0,
     };
-    let local = conflict
-        .values
-        .iter()
-        .skip(skipped)
-        .filter(|value| is_local(own, value.office, &value.name));
+    let local =
+        conflict.values.iter().skip(skipped).filter(|value| own_keys.contains(&value.office));
     let mut authors: Vec<_> = local.map(|value| value.person.clone()).collect();
     if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
-        let creation = history
-            .await?
-            .items
-            .into_iter()
-            .find(|edit| is_local(own, edit.by.office, &edit.by.name));
+        let creation =
+            history.await?.items.into_iter().find(|edit| own_keys.contains(&edit.by.office));
         authors.extend(creation.map(|edit| edit.by.person));
     }
     Ok(assignee.answers_for(&authors))

@@ -3,7 +3,7 @@
 
 use fasti_core::command::{
     AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Introduce, Members, Offices,
-    Policy, Propose, ReceiptProofQuery, ReplaceKey, RetractProposal,
+    Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal,
 };
 use fasti_core::level::Level;
 use fasti_core::message::Message;
@@ -320,4 +320,37 @@ fn an_introduction_needs_the_signature_of_a_current_member() {
     assert!(admits(&world, founder, new));
     world.ask(founder, Remove { office: erie }).unwrap();
     assert!(!admits(&world, founder, new));
+}
+
+#[test]
+fn an_office_counts_once_between_its_rotation_and_its_restart() {
+    let (mut world, [founder, _, erie, _]) = network();
+    world.ask(erie, Succeed::new(&world.network, &erie, &signer(50))).unwrap();
+    world.publish(erie, "P", "2030-04-01");
+    world.settle();
+    for at in [founder, erie] {
+        let offices = world.ask(at, Reach { policy: "P".into() }).unwrap().offices;
+        assert_eq!(offices.len(), 4);
+        assert!(offices.iter().any(|office| office.office == erie && office.holds));
+    }
+}
+
+#[test]
+fn an_audience_takes_the_permanent_id_and_has_the_name_given_after_a_rotation() {
+    let (mut world, [founder, _, erie, _]) = network();
+    let new = rotate(&mut world, erie, 50);
+    link(&mut world, &[founder, new]);
+    let edit =
+        EditMember { office: new, name: Some("Lakeside".into()), role: None, approver: None };
+    world.ask(founder, edit).unwrap();
+    for (id, name) in [("A", "Lakeside"), ("B", &erie.to_string()[..12])] {
+        world.publish(founder, id, "2030-04-01");
+        let patch = json!({ "fasti:policy": { "offices": [name] } });
+        world.try_patch(founder, &format!("policy-{id}"), patch).unwrap();
+        let content = world.ask(founder, Policy { policy: id.into() }).unwrap().content;
+        assert_eq!(
+            content["fasti:policy"]["offices"],
+            json!([{ "office": erie, "name": "Lakeside" }])
+        );
+    }
 }

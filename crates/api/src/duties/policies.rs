@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_core::CommandError;
 use fasti_core::command::{
-    Decision, DutyView, MemberView, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings, ReadScope,
+    Decision, DutyView, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings, ReadScope,
     SignatureView, WrittenView,
 };
 use fasti_core::policy::DutyState;
-use fasti_core::{CommandError, OfficeId};
 
 use super::item::{Duty, POLICY_PREFIX};
 use crate::Client;
@@ -75,11 +75,6 @@ impl PolicyIndex {
         (self.day, self.change) = (day, change);
         Ok(())
     }
-}
-
-/// Whether this office signed an entry. The name also matches its earlier keys.
-pub(super) fn is_local(own: &MemberView, key: OfficeId, name: &str) -> bool {
-    key == own.office || name == own.name
 }
 
 fn sign_off(id: &str, title: &str, view: &DutyView, today: &str) -> Option<Duty> {

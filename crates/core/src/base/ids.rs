@@ -90,6 +90,22 @@ bytes32! {
     Digest
 }
 
+/// An office, whatever its key. The roster resolves a key to it, so that a key cannot be compared with an office by mistake.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct OfficeIdentity(OfficeId);
+
+impl OfficeIdentity {
+    /// For a stored value that is known to be an office's first key.
+    pub(crate) fn from_first_key(key: OfficeId) -> Self {
+        Self(key)
+    }
+
+    /// The form in stored data, bookings and responses.
+    pub(crate) fn first_key(self) -> OfficeId {
+        self.0
+    }
+}
+
 /// A text that is not 64 hex digits where an id was expected.
 #[derive(Debug, thiserror::Error)]
 #[error("{what} must be 64 hex digits")]

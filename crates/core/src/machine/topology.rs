@@ -155,7 +155,7 @@ impl Topology {
         let mut addresses = advertised(gossip, pages, key);
         let is_new = addresses.is_empty();
         addresses.extend(self.bootstrap.get(key).into_iter().flatten().cloned());
-        if log.roster().identity(key) != *key && !log.is_own_key(key) {
+        if log.roster().identity(key).first_key() != *key && !log.is_own_key(key) {
             let mut others = Vec::from_iter(log.roster().office_keys(key));
             // Newest first, because only a few addresses are dialed.
             others.sort_by_key(|other| {

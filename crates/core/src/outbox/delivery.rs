@@ -12,7 +12,7 @@ use super::holding::{Holding, Ruling, Standing};
 use super::progress::Revision;
 use super::transitions::{is_canceled, kind_of};
 use crate::base::error::Object;
-use crate::base::ids::{OfficeId, ResourceId};
+use crate::base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::privacy::Privacy;
@@ -518,8 +518,8 @@ impl<'a> Current<'a> {
         self.version_for(interest).is_none()
     }
 
-    /// Whether both the working copy and the effective version apply to an office, given the first key that the office had.
-    pub(super) fn applies_to(&self, origin: &OfficeId) -> bool {
+    /// Whether both the working copy and the effective version apply to an office.
+    pub(super) fn applies_to(&self, origin: &OfficeIdentity) -> bool {
         let mut timelines =
             self.decisions.iter().flat_map(|all| [&all.working_timeline, &all.effective.timeline]);
         timelines.all(|timeline| {

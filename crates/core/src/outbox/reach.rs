@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::concern::{Concern, Coverage};
 use crate::base::codec::exactly;
 use crate::base::error::CommandError;
-use crate::base::ids::EntryHash;
+use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::systems::System;
 use crate::model::{OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView};
 use crate::outbox;
@@ -21,8 +21,10 @@ pub(crate) fn unconfirmed(
     gossip: &Gossip,
     office: &str,
 ) -> Result<(Vec<UnconfirmedView>, u64), CommandError> {
-    let mut members = cx.log.roster().members().iter();
-    let found = members.find(|(key, it)| it.name == office || key.to_string() == office);
+    let (roster, given) = (cx.log.roster(), office.parse::<OfficeId>().ok());
+    let found = roster.members_in_use().find(|(key, member)| {
+        member.name == office || given.is_some_and(|given| roster.is_same_office(key, &given))
+    });
     let (key, member) = found.ok_or_else(|| CommandError::UnknownMember(office.to_owned()))?;
     let systems = said(gossip, key).map_or_else(Vec::new, |it| it.systems);
     let named: BTreeSet<u64> =
@@ -63,10 +65,12 @@ pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<Reach
     };
     let own = log.office();
     let mut offices = Vec::new();
-    for (office, member) in log.roster().members() {
+    for (office, member) in log.roster().members_in_use() {
         let acknowledged = gossip.acknowledgment(office);
-        let wrote = graph.first_descendant(*office, entry).next().is_some();
-        let holds = *office == own || wrote || acknowledged.is_some_and(|it| covers(&it.heads));
+        let keys = log.roster().office_keys(office);
+        let wrote = keys.iter().any(|key| graph.first_descendant(*key, entry).next().is_some());
+        let holds =
+            keys.contains(&own) || wrote || acknowledged.is_some_and(|it| covers(&it.heads));
         let replied = gossip.replied_systems(office).and_then(|body| exactly(body).ok());
         let status = replied.or_else(|| said(gossip, office));
         let heard = status.as_ref().is_some_and(|it| covers(&it.heads));

@@ -14,7 +14,7 @@ use super::fields::{DUE, REQUEST};
 use super::timeline::{Standing, Timeline};
 use super::{comparable, parse_day};
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::policy_terms::Policy;
 
 /// The time that an office gets after it is added, and how early a sign-off answers a request by default.
@@ -98,7 +98,7 @@ impl Request {
     pub(crate) fn state(
         &self,
         timeline: &Timeline,
-        office: &OfficeId,
+        office: &OfficeIdentity,
         day: Date,
         signed: Option<Date>,
     ) -> DutyState {
@@ -122,7 +122,7 @@ impl Request {
 }
 
 /// Whether an office can sign off: the policy binds it now or later, or ran until its last day.
-pub(crate) fn may_sign(timeline: &Timeline, office: &OfficeId, today: Date) -> bool {
+pub(crate) fn may_sign(timeline: &Timeline, office: &OfficeIdentity, today: Date) -> bool {
     timeline.nearest_standing(office, today) <= Standing::Suspended
         || timeline
             .periods(office)

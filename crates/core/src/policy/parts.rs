@@ -14,7 +14,7 @@ use super::meeting::Meeting;
 use super::timeline::{Period, Standing, Timeline};
 use super::{amended_fields, amendments, display, parse_day};
 use crate::base::error::Object;
-use crate::base::ids::{OfficeId, ResourceId};
+use crate::base::ids::{OfficeIdentity, ResourceId};
 use crate::events::place::{CALENDAR, REMOVED};
 use crate::events::policy_terms::Policy;
 use crate::events::status::Status;
@@ -60,7 +60,7 @@ pub(crate) fn of(
     uid: &str,
     policy: &Object,
     timeline: &Timeline,
-    office: &OfficeId,
+    office: &OfficeIdentity,
 ) -> Vec<(String, Object)> {
     let Some(terms) = Policy::of(policy) else { return Vec::new() };
     let id = terms.id().unwrap_or(uid);

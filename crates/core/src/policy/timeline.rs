@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::amendments;
 use super::fields::{OFFICES, SUSPENDED, Term};
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::policy_terms::{Policy, office_keys};
 use crate::events::schedule::Schedule;
 
@@ -61,7 +61,7 @@ impl fmt::Display for Standing {
     }
 }
 
-/// The dated facts of one version of a policy. Offices are identified by their first keys.
+/// The dated facts of one version of a policy.
 #[derive(Clone, Debug)]
 pub(crate) struct Timeline {
     pub(crate) first: Date,
@@ -94,7 +94,7 @@ pub(crate) struct Period {
 }
 
 /// `None` stands for all offices.
-type Offices = Option<Vec<OfficeId>>;
+type Offices = Option<Vec<OfficeIdentity>>;
 
 impl Timeline {
     /// The timeline of some content, without cancellations and successors. An ordinary event begins with its start.
@@ -111,14 +111,14 @@ impl Timeline {
             cancellations: BTreeMap::new(),
             successors: Vec::new(),
             amendments: amendments::all(event).into_keys().collect(),
-            audiences: by_day(&OFFICES, office_keys),
+            audiences: by_day(&OFFICES, offices_in),
             stays: by_day(&SUSPENDED, |stay| {
-                (stay != true).then(|| office_keys(stay).unwrap_or_default())
+                (stay != true).then(|| offices_in(stay).unwrap_or_default())
             }),
         }
     }
 
-    pub(crate) fn standing(&self, office: &OfficeId, day: Date) -> Standing {
+    pub(crate) fn standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
         if self.is_draft {
             Standing::Draft
         } else if !self.covers(office, day) {
@@ -140,7 +140,7 @@ impl Timeline {
 
     /// The standing on the nearest day of the policy's term, for deliveries and deadlines, which can precede or follow it.
     /// It is never `Upcoming` or `Ended`.
-    pub(crate) fn nearest_standing(&self, office: &OfficeId, day: Date) -> Standing {
+    pub(crate) fn nearest_standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
         let nearest = day.min(self.last.unwrap_or(day)).max(self.first);
         match self.standing(office, nearest) {
             standing @ (Standing::NotApplicable | Standing::Draft) => standing,
@@ -151,18 +151,18 @@ impl Timeline {
     }
 
     /// The latest successor that displaces this policy.
-    pub(crate) fn successor(&self, office: &OfficeId, day: Date) -> Option<&Successor> {
+    pub(crate) fn successor(&self, office: &OfficeIdentity, day: Date) -> Option<&Successor> {
         let active = self.successors.iter().filter(|later| later.timeline.replaces(office, day));
         active.max_by_key(|later| (later.timeline.first, &later.id))
     }
 
     /// The periods from the first day on. Never empty.
-    pub(crate) fn periods(&self, office: &OfficeId) -> Vec<Period> {
+    pub(crate) fn periods(&self, office: &OfficeIdentity) -> Vec<Period> {
         self.periods_among(&[*office])
     }
 
     /// The most binding standing among several offices.
-    pub(crate) fn standing_among(&self, offices: &[OfficeId], day: Date) -> Standing {
+    pub(crate) fn standing_among(&self, offices: &[OfficeIdentity], day: Date) -> Standing {
         offices
             .iter()
             .map(|office| self.standing(office, day))
@@ -171,7 +171,7 @@ impl Timeline {
     }
 
     /// Like [`Self::periods`], with each day's most binding standing.
-    pub(crate) fn periods_among(&self, offices: &[OfficeId]) -> Vec<Period> {
+    pub(crate) fn periods_among(&self, offices: &[OfficeIdentity]) -> Vec<Period> {
         let mut periods: Vec<Period> = Vec::new();
         for from in self.turning_days().split_off(&self.first) {
             let standing = self.standing_among(offices, from);
@@ -188,7 +188,7 @@ impl Timeline {
     }
 
     /// The first day of the supersession that applies on a day, or else of the next one.
-    pub(crate) fn superseded_from(&self, office: &OfficeId, day: Date) -> Option<Date> {
+    pub(crate) fn superseded_from(&self, office: &OfficeIdentity, day: Date) -> Option<Date> {
         self.successors.first()?;
         let (periods, day) = (self.periods(office), day.min(self.last.unwrap_or(day)));
         let mut runs = periods.chunk_by(|a, b| a.standing == b.standing);
@@ -205,7 +205,7 @@ impl Timeline {
     }
 
     /// The day from which the policy never again binds any of these offices.
-    pub(crate) fn retired_from(&self, offices: &[OfficeId]) -> Option<Date> {
+    pub(crate) fn retired_from(&self, offices: &[OfficeIdentity]) -> Option<Date> {
         let retired = |office| {
             let periods = self.periods(office).into_iter().rev();
             // A stay can be lifted.
@@ -215,21 +215,21 @@ impl Timeline {
     }
 
     /// Whether an office is in the audience on any day.
-    pub(crate) fn ever_covers(&self, office: &OfficeId) -> bool {
+    pub(crate) fn ever_covers(&self, office: &OfficeIdentity) -> bool {
         [&self.first].into_iter().chain(self.audiences.keys()).any(|day| self.covers(office, *day))
     }
 
     /// An office in the first audience, if that is limited.
-    pub(crate) fn some_office(&self) -> Option<OfficeId> {
+    pub(crate) fn some_office(&self) -> Option<OfficeIdentity> {
         self.audiences.range(..=self.first).next_back()?.1.as_ref()?.first().copied()
     }
 
-    pub(crate) fn covers(&self, office: &OfficeId, day: Date) -> bool {
+    pub(crate) fn covers(&self, office: &OfficeIdentity, day: Date) -> bool {
         self.includes(&self.audiences, office, day).unwrap_or(true)
     }
 
     /// Like [`Self::covers`], but a policy that has ended keeps the audience of its last day.
-    pub(crate) fn covers_nearest(&self, office: &OfficeId, day: Date) -> bool {
+    pub(crate) fn covers_nearest(&self, office: &OfficeIdentity, day: Date) -> bool {
         self.covers(office, day.min(self.last.unwrap_or(day)))
     }
 
@@ -237,14 +237,14 @@ impl Timeline {
         self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
     }
 
-    fn is_suspended(&self, office: &OfficeId, day: Date) -> bool {
+    fn is_suspended(&self, office: &OfficeIdentity, day: Date) -> bool {
         self.includes(&self.stays, office, day).unwrap_or(false)
     }
 
     fn includes(
         &self,
         by_day: &BTreeMap<Date, Offices>,
-        office: &OfficeId,
+        office: &OfficeIdentity,
         day: Date,
     ) -> Option<bool> {
         let (_, offices) = by_day.range(..=day.max(self.first)).next_back()?;
@@ -252,7 +252,7 @@ impl Timeline {
     }
 
     /// Whether this policy displaces its predecessors. One that was canceled after it started still does.
-    fn replaces(&self, office: &OfficeId, day: Date) -> bool {
+    fn replaces(&self, office: &OfficeIdentity, day: Date) -> bool {
         let mut starts = [&self.first].into_iter().chain(self.cancellations.keys());
         starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on))
             && self.covers(office, day)
@@ -268,4 +268,8 @@ impl Timeline {
         days.extend(self.successors.iter().flat_map(|later| later.timeline.turning_days()));
         days
     }
+}
+
+fn offices_in(list: &Value) -> Offices {
+    Some(office_keys(list)?.into_iter().map(OfficeIdentity::from_first_key).collect())
 }

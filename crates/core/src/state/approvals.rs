@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 pub(crate) use self::quoted::Quoted;
-use crate::base::ids::OfficeId;
+use crate::base::ids::{OfficeId, OfficeIdentity};
 use crate::events::origin::INVITE;
 use crate::events::personal::{self, Aspect};
 use crate::events::{event, responses};
@@ -50,7 +50,7 @@ pub(crate) struct Said {
     pub(crate) by: OfficeId,
     pub(crate) what: What,
     /// The first key of the author's office.
-    office: OfficeId,
+    office: OfficeIdentity,
     spans_keys: bool,
 }
 
@@ -66,7 +66,7 @@ impl Said {
 pub(crate) struct Author {
     pub(crate) key: OfficeId,
     /// The office's first key.
-    pub(crate) office: OfficeId,
+    pub(crate) office: OfficeIdentity,
     pub(crate) approves: bool,
     /// Whether the entry's feature level lets it retract the proposals of the office's other keys.
     pub(crate) spans_keys: bool,

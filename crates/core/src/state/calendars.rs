@@ -480,7 +480,7 @@ impl StateMachine for CalendarState {
         // A later key needs no proposal, because a verdict must not depend on those of another key's entries.
         let may_retract = |uid: &str| {
             self.approvals.has_proposed(graph, author, uid, parents)
-                || roster.origin(graph, *author, parents) != *author
+                || roster.origin(graph, *author, parents).first_key() != *author
                     && self.documents.has_level(graph, KEY_REPLACEMENT.level, parents)
         };
         match proposal.statement {
@@ -597,7 +597,7 @@ impl People for Members<'_> {
     }
 
     fn origin(&self, key: OfficeId, at: Index) -> OfficeId {
-        self.roster.origin(self.graph, key, &[at])
+        self.roster.origin(self.graph, key, &[at]).first_key()
     }
 
     fn is_admin(&self, at: Index) -> bool {

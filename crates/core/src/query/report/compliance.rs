@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::offices::Offices;
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::policy_terms::Policy;
 use crate::model::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, PeriodView, ReportDetail,
@@ -44,7 +44,7 @@ impl Audit<'_> {
         let Self { scope, uid, adopted, day, .. } = *self;
         let (timeline, requests) = (&adopted.timeline, Request::all(adopted.content()));
         let additions = Additions::new(scope, uid, adopted);
-        let mut by_office: BTreeMap<OfficeId, Vec<&Signed>> = BTreeMap::new();
+        let mut by_office: BTreeMap<OfficeIdentity, Vec<&Signed>> = BTreeMap::new();
         for signed in
             self.versions.sign_offs.iter().filter(|signed| scope.log.is_accepted(signed.at))
         {
@@ -116,7 +116,7 @@ impl Audit<'_> {
     /// `own` are the office's accepted sign-offs, and `added` is the day on which it entered the audience.
     pub(super) fn duty(
         &self,
-        origin: &OfficeId,
+        origin: &OfficeIdentity,
         own: &[&Signed],
         request: &Request,
         added: Option<Date>,
@@ -138,7 +138,7 @@ impl Audit<'_> {
         let (log, mut all) = (self.scope.log, Vec::new());
         for (&at, &key) in log.roster().replacements() {
             if (self.scope.includes)(at) && log.roster().is_admitted(&key) {
-                let (office, name) = (log.roster().identity(&key), log.name_of(&key));
+                let (office, name) = (log.roster().identity(&key).first_key(), log.name_of(&key));
                 all.push(KeyReplacement { office, name, key, by: signature(log, at) });
             }
         }

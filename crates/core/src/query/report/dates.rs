@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::ids::OfficeId;
+use crate::base::ids::{OfficeId, OfficeIdentity};
 use crate::replication::gossip::clocks::APART;
 use crate::replication::log::graph::{Clock, Graph, Index};
 use crate::replication::replica::Replica;
@@ -27,7 +27,7 @@ pub(super) fn there_by(log: &Replica, until: i64, made: i64) -> Clock {
 }
 
 /// The offices by their keys: one that took new ones still is one.
-pub(super) struct Writers(BTreeMap<OfficeId, OfficeId>);
+pub(super) struct Writers(BTreeMap<OfficeId, OfficeIdentity>);
 
 impl Writers {
     pub(super) fn of(log: &Replica) -> Self {
@@ -37,18 +37,18 @@ impl Writers {
         Self(roster.offices().map(origin).collect())
     }
 
-    fn of_entry(&self, graph: &Graph, at: Index) -> OfficeId {
+    fn of_entry(&self, graph: &Graph, at: Index) -> OfficeIdentity {
         let key = graph.author(at);
-        self.0.get(&key).copied().unwrap_or(key)
+        self.0.get(&key).copied().unwrap_or(OfficeIdentity::from_first_key(key))
     }
 }
 
 /// What the dates of all entries say of a moment.
 struct Said {
     /// Of each office what it had seen with all that has a date by then.
-    seen: BTreeMap<OfficeId, Clock>,
+    seen: BTreeMap<OfficeIdentity, Clock>,
     /// Of each office from where on its histories have entries with later dates.
-    later: BTreeMap<OfficeId, Clock>,
+    later: BTreeMap<OfficeIdentity, Clock>,
 }
 
 impl Said {
@@ -61,11 +61,11 @@ impl Said {
             let after = graph.first_dated(branch, &(until.saturating_add(1)..=made));
             first.extend(after.and_then(|nth| graph.nth(branch, nth)).map(|at| (branch, at)));
         }
-        let mut of_office: BTreeMap<OfficeId, Vec<Index>> = BTreeMap::new();
+        let mut of_office: BTreeMap<OfficeIdentity, Vec<Index>> = BTreeMap::new();
         for at in last {
             of_office.entry(writers.of_entry(graph, at)).or_default().push(at);
         }
-        let mut later: BTreeMap<OfficeId, Clock> = BTreeMap::new();
+        let mut later: BTreeMap<OfficeIdentity, Clock> = BTreeMap::new();
         for (branch, at) in first {
             later
                 .entry(writers.of_entry(graph, at))
@@ -127,7 +127,7 @@ impl Bounds {
         at: Index,
     ) -> Self {
         let (author, time) = (writers.of_entry(graph, at), graph.node(at).time);
-        let mut below: BTreeMap<OfficeId, i64> = BTreeMap::new();
+        let mut below: BTreeMap<OfficeIdentity, i64> = BTreeMap::new();
         for last in graph.ends(&graph.clock([at])) {
             let date = graph.node(last).time;
             if date <= made {
@@ -135,7 +135,7 @@ impl Bounds {
                 *latest = date.max(*latest);
             }
         }
-        let mut above: BTreeMap<OfficeId, i64> = BTreeMap::new();
+        let mut above: BTreeMap<OfficeIdentity, i64> = BTreeMap::new();
         for (key, office) in &writers.0 {
             let first = graph.first_descendant(*key, at).filter(|it| graph.is_in(*it, inside));
             for date in first.map(|it| graph.node(it).time) {

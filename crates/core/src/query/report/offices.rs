@@ -7,7 +7,7 @@ use jiff::civil::Date;
 use super::Cut;
 use super::confirmed::Rivals;
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::{OfficeId, OfficeIdentity};
 use crate::model::{
     Compliance, EvidenceView, HolderView, OfficeEvidence, VersionReport, VersionTotals,
 };
@@ -36,7 +36,7 @@ pub(super) struct Offices<'a> {
 
 /// One office across key rotations.
 pub(super) struct Office {
-    pub(super) origin: OfficeId,
+    pub(super) origin: OfficeIdentity,
     keys: Vec<OfficeId>,
     /// The keys that were members. Empty for a removed office.
     member_keys: Vec<OfficeId>,
@@ -52,21 +52,21 @@ impl<'a> Offices<'a> {
         day: Date,
     ) -> Self {
         let (graph, roster) = (log.graph(), log.roster());
-        let mut by_origin: BTreeMap<OfficeId, Vec<OfficeId>> = BTreeMap::new();
+        let mut by_origin: BTreeMap<OfficeIdentity, Vec<OfficeId>> = BTreeMap::new();
         for (key, member) in roster.members().iter().chain(roster.removed()) {
             if member.admissions().any(|at| cut.has(graph, at)) {
                 by_origin.entry(roster.origin(graph, *key, &cut.heads)).or_default().push(*key);
             }
         }
         let members: BTreeSet<OfficeId> = super::offices(log, cut).into_iter().collect();
-        let office = |(origin, keys): (OfficeId, Vec<OfficeId>)| {
+        let office = |(origin, keys): (OfficeIdentity, Vec<OfficeId>)| {
             let is_replaced = |old: &OfficeId| keys.iter().any(|new| roster.succeeds(new, old));
             let newest =
                 keys.iter().min_by_key(|key| (!members.contains(key), is_replaced(key), *key));
             Office {
                 origin,
                 member_keys: keys.iter().copied().filter(|key| members.contains(key)).collect(),
-                newest_key: newest.copied().unwrap_or(origin),
+                newest_key: newest.copied().unwrap_or(origin.first_key()),
                 is_auditor: newest
                     .and_then(|key| roster.known(key))
                     .is_some_and(|member| member.roles == [Role::Auditor]),

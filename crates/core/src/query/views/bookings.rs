@@ -65,7 +65,7 @@ fn resource_view(
     shared: &BTreeSet<String>,
 ) -> ResourceView {
     let (id, description) = (register.id, register.description().clone());
-    let is_own = register.owner() == log.origin();
+    let is_own = register.owner() == log.origin().first_key();
     let may = permissions::actions(
         log,
         actor,
@@ -83,7 +83,7 @@ fn resource_view(
 /// An office that owns something.
 fn owner(log: &Replica, office: &OfficeId) -> OwnerView {
     let member = log.roster().has_member(office);
-    OwnerView { office: *office, name: log.name_of(&log.roster().current_key(office)), member }
+    OwnerView { office: *office, name: log.current_name(office), member }
 }
 
 /// One step of a page: reads a few resources.
@@ -277,7 +277,7 @@ fn booking(
         reason = why(log, register, key);
         next_free = fits(register, key);
     }
-    let is_ours = [booked.author, register.owner()].contains(&log.origin());
+    let is_ours = [booked.author, register.owner()].contains(&log.origin().first_key());
     let is_live = state != BookingState::Cancelled;
     let may =
         permissions::actions(log, actor, [(Act::Cancel, PersonRole::Editor, is_ours && is_live)]);
@@ -292,7 +292,7 @@ fn booking(
         start: utc(slot.start),
         end: utc(slot.end),
         office: booked.author,
-        name: log.name_of(&booked.author),
+        name: log.current_name(&booked.author),
         entry: booked.hash,
         state,
         waits_for: waits.then(|| owner(log, &register.owner())),
@@ -321,7 +321,7 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
         WinnerView {
             uid: booked.uid.clone(),
             office: booked.author,
-            name: log.name_of(&booked.author),
+            name: log.current_name(&booked.author),
             entry: booked.hash,
             start: utc(span.start),
             end: utc(span.end),
@@ -343,7 +343,7 @@ fn why(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
         }
         Some(State::Held | State::Released) => String::new(),
         None => {
-            let owner = log.name_of(&register.owner());
+            let owner = log.current_name(&register.owner());
             format!("a previous owner granted it, and {owner} has not confirmed it yet")
         }
     }
@@ -378,7 +378,7 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
     };
     let sides = holders(register, key).into_iter().map(|it| it.0).chain([key]);
     let booked = register.book(key.book);
-    let name = log.name_of(&booked.author);
+    let name = log.current_name(&booked.author);
     let mut choices = Vec::new();
     if can_move(cx, &booked.uid) {
         choices.extend(fits(register, key).into_iter().map(|free| ChoiceView {

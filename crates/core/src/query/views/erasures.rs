@@ -110,7 +110,7 @@ pub(crate) fn of_person(cx: Context<'_>, request: Index) -> PersonErasureView {
     let results: BTreeMap<_, u64> = results.map(|(at, count)| (log.origin_of(at), count)).collect();
     let tips: Vec<Index> = log.graph().tips().collect();
     let (mut pending, mut remaining) = (Vec::new(), BTreeMap::new());
-    for (office, member) in log.roster().members() {
+    for (office, member) in log.roster().members_in_use() {
         match results.get(&log.roster().origin(log.graph(), *office, &tips)) {
             None if member.roles != [Role::Auditor] => pending.push(member.name.clone()),
             None | Some(0) => {}

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::ids::OfficeId;
+use crate::base::ids::{OfficeId, OfficeIdentity};
 use crate::model::{KeyView, OfficeView};
 use crate::replication::replica::Replica;
 use crate::state::rules::history::signature;
@@ -10,20 +10,20 @@ use crate::state::rules::history::signature;
 pub(crate) fn all(log: &Replica) -> Vec<OfficeView> {
     let roster = log.roster();
     let admitted = roster.offices().filter(|key| roster.is_admitted(key));
-    let ids: BTreeSet<OfficeId> = admitted.map(|key| roster.identity(key)).collect();
-    ids.iter().map(|id| one(log, id)).collect()
+    let ids: BTreeSet<OfficeIdentity> = admitted.map(|key| roster.identity(key)).collect();
+    ids.iter().map(|id| one(log, &id.first_key())).collect()
 }
 
 /// The office that has or had a key.
 pub(crate) fn one(log: &Replica, key: &OfficeId) -> OfficeView {
     let roster = log.roster();
     let (id, key) = (roster.identity(key), roster.current_key(key));
-    let keys = keys(log, &id);
+    let (keys, id) = (keys(log, &id), id.first_key());
     OfficeView { id, name: log.name_of(&key), key, member: roster.member(&key).is_some(), keys }
 }
 
 /// An office's keys, oldest first.
-fn keys(log: &Replica, id: &OfficeId) -> Vec<KeyView> {
+fn keys(log: &Replica, id: &OfficeIdentity) -> Vec<KeyView> {
     let (roster, mut keys) = (log.roster(), Vec::new());
     for key in roster.keys(id) {
         let Some(member) = roster.known(&key) else { continue };

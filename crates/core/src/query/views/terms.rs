@@ -3,7 +3,7 @@
 use jiff::civil::Date;
 
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::model::{
     ApprovalView, DatedPolicy, FieldView, PeriodView, PolicySettingsView, PolicyView, TermsView,
 };
@@ -45,18 +45,17 @@ pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
     DatedPolicy { policy, terms, adopted, content_today }
 }
 
-/// `office` is the office's first key.
 pub(crate) fn view(
     scope: Scope<'_>,
     id: &str,
     adopted: &Adopted<'_>,
-    office: &OfficeId,
+    office: &OfficeIdentity,
     day: Date,
 ) -> TermsView {
-    let (payload, roster) = (payload(adopted, day), scope.log.roster());
+    let payload = payload(adopted, day);
     TermsView {
         policy: id.to_owned(),
-        office: scope.log.name_of(&roster.current_key(office)),
+        office: scope.log.current_name(&office.first_key()),
         on: day.to_string(),
         time_zone: zone_name(scope),
         standing: adopted.timeline.standing(office, day),
@@ -90,7 +89,7 @@ pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
 }
 
 /// Each period has the most binding standing among the offices.
-pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeId]) -> Vec<PeriodView> {
+pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeIdentity]) -> Vec<PeriodView> {
     let mut amendments = amendments::all(adopted.content()).into_iter().peekable();
     let mut wording = text::of(adopted.content()).unwrap_or_default();
     let view = |Period { from, until, standing }| {

@@ -1,7 +1,7 @@
 //! Queries about this office and the other members.
 
 use super::Replica;
-use crate::base::ids::OfficeId;
+use crate::base::ids::{OfficeId, OfficeIdentity};
 use crate::replication::log::graph::Index;
 use crate::replication::membership::Membership;
 use crate::replication::membership::roster::{Member, Roster};
@@ -47,14 +47,14 @@ impl Replica {
             || self.levels().active() >= KEY_REPLACEMENT.level && self.is_own_key(key)
     }
 
-    /// This office's first key, which identifies it across key rotations.
-    pub(crate) fn origin(&self) -> OfficeId {
+    /// This office, whatever its key.
+    pub(crate) fn origin(&self) -> OfficeIdentity {
         let tips: Vec<_> = self.graph.tips().collect();
         self.roster().origin(&self.graph, self.admitted_key(), &tips)
     }
 
-    /// The first key of the office that wrote an entry.
-    pub(crate) fn origin_of(&self, at: Index) -> OfficeId {
+    /// The office that wrote an entry.
+    pub(crate) fn origin_of(&self, at: Index) -> OfficeIdentity {
         self.roster().origin(&self.graph, self.graph.author(at), &[at])
     }
 
@@ -88,7 +88,15 @@ impl Replica {
         self.roster().member(&self.office()).is_some_and(|member| member.roles != [Role::Auditor])
     }
 
-    /// An office's name. Empty for an unknown key.
+    /// Today's name of the office that has or had a key.
+    pub(crate) fn current_name(&self, key: &OfficeId) -> String {
+        match self.roster().member(key) {
+            Some(member) => member.name.clone(),
+            None => self.name_of(&self.roster().current_key(key)),
+        }
+    }
+
+    /// The name that an office had last with this key. Empty for an unknown key.
     pub(crate) fn name_of(&self, office: &OfficeId) -> String {
         self.named(office).map(|member| member.name.clone()).unwrap_or_default()
     }

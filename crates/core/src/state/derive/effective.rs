@@ -78,7 +78,7 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<S
     let Some(uids) = calendars.conflicts_mut().take_replayed_policies() else {
         return BTreeSet::new();
     };
-    if calendars.projection_mut().begin_effective_check(log.origin()) {
+    if calendars.projection_mut().begin_effective_check(log.origin().first_key()) {
         calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
         return uids;
     }

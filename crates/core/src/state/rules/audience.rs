@@ -6,7 +6,7 @@ use jiff::civil::Date;
 
 use super::adoption::Scope;
 use super::timelines::Adopted;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::event::{self, Flat};
 use crate::policy::amendments;
 use crate::policy::fields::{OFFICES, START, Term};
@@ -31,22 +31,26 @@ impl<'a> Additions<'a> {
     }
 
     /// The day on which an office first joined or entered the audience, if that was after the first publication.
-    pub(crate) fn day(&self, origin: &OfficeId) -> Option<Date> {
+    pub(crate) fn day(&self, origin: &OfficeIdentity) -> Option<Date> {
         self.day_with(origin, None)
     }
 
     /// Like [`Self::day`], if a pending version were approved on the given day.
     pub(crate) fn day_with(
         &self,
-        origin: &OfficeId,
+        origin: &OfficeIdentity,
         pending: Option<(Date, &Timeline)>,
     ) -> Option<Date> {
         let (scope, versions) = (self.scope, self.versions.get_or_init(|| self.read()));
         let Some(&(first, _)) = versions.first() else {
             return first_covered(pending?.1, origin, None).filter(|day| *day > Date::MIN);
         };
-        let admissions =
-            scope.log.roster().known(origin)?.admissions().filter(|at| (scope.includes)(*at));
+        let admissions = scope
+            .log
+            .roster()
+            .known(&origin.first_key())?
+            .admissions()
+            .filter(|at| (scope.includes)(*at));
         let joined =
             admissions.min_by_key(|at| scope.rank(*at)).filter(|at| !scope.precedes(*at, first));
         // An audience from before the office joined does not count.
@@ -107,7 +111,11 @@ impl<'a> Additions<'a> {
 }
 
 /// The day on which an office enters a version's audience. `Date::MIN` if it is there from the policy's first day.
-fn first_covered(timeline: &Timeline, origin: &OfficeId, joined: Option<Date>) -> Option<Date> {
+fn first_covered(
+    timeline: &Timeline,
+    origin: &OfficeIdentity,
+    joined: Option<Date>,
+) -> Option<Date> {
     let period = timeline.periods(origin).into_iter().find(|period| {
         period.standing != Standing::NotApplicable
             && period.until.is_none_or(|until| Some(until) >= joined)

@@ -71,7 +71,7 @@ pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) 
     let (bookings, mut claims) = (calendars.bookings(), Vec::new());
     let mut follows = false;
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
-        follows |= register.follows(uid, &log.origin());
+        follows |= register.follows(uid, &log.origin().first_key());
         claims.extend(register.live(uid, |_| true).map(|key| (register, key)));
     }
     if claims.is_empty() && !follows {

@@ -21,7 +21,7 @@ use super::adoption::{Basis, Scope};
 use super::policies::{self, Subject};
 use super::timelines::Adopted;
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::status::Status;
@@ -87,7 +87,7 @@ impl<'a> Choice<'a> {
         Some(Self { event: chosen, adopted, timeline, is_proposal, view })
     }
 
-    fn notes(&self, copy: &WorkingCopy, office: &OfficeId, today: Date) -> Vec<String> {
+    fn notes(&self, copy: &WorkingCopy, office: &OfficeIdentity, today: Date) -> Vec<String> {
         let (mut notes, timeline) = (Vec::new(), &self.timeline);
         match &self.view {
             _ if self.is_proposal => notes.push("This proposal has not been approved.".into()),
@@ -130,7 +130,12 @@ impl<'a> Choice<'a> {
     }
 
     /// See [`Effective::validity`]. Subscribers to the working copy also follow its amendments.
-    fn validity(&self, copy: &WorkingCopy, office: &OfficeId, today: Date) -> Option<Range<Date>> {
+    fn validity(
+        &self,
+        copy: &WorkingCopy,
+        office: &OfficeIdentity,
+        today: Date,
+    ) -> Option<Range<Date>> {
         let (timeline, pending) = (&self.timeline, Timeline::of(copy.event.object()));
         let periods = timeline.periods(office).into_iter().skip(1);
         let changes =

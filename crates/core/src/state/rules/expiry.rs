@@ -7,7 +7,7 @@ use jiff::{Timestamp, ToSpan as _};
 use super::adoption::Scope;
 use super::timelines::Adopted;
 use super::{conflicts, history, holds, policies, privacy};
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR, says_when};
 use crate::events::policy_terms::Policy;
@@ -99,7 +99,7 @@ pub(crate) fn has_requested(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
-    office: OfficeId,
+    office: OfficeIdentity,
     clock: i64,
 ) -> bool {
     let retention = calendars.retention();

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{effective, meetings, policies};
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Object, invalid};
-use crate::base::ids::OfficeId;
+use crate::base::ids::{OfficeId, OfficeIdentity};
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED};
 use crate::events::privacy::Privacy;
 use crate::policy::{self, POLICIES, PolicyKind};
@@ -181,16 +181,21 @@ fn fold(name: &str) -> String {
     name.trim().to_lowercase()
 }
 
-/// The first key of the office with a name or a key. `path` names the input in errors.
-pub(crate) fn origin(log: &Replica, path: &str, name: &str) -> Result<OfficeId, CommandError> {
+/// The office with a name, or with a current or earlier key. `path` names the input in errors.
+pub(crate) fn origin(
+    log: &Replica,
+    path: &str,
+    name: &str,
+) -> Result<OfficeIdentity, CommandError> {
     let roster = log.roster();
-    let mut found: Vec<OfficeId> = match name.parse().ok().filter(|key| roster.known(key).is_some())
-    {
+    let members = roster.members().iter().flat_map(|(key, member)| {
+        roster.office_keys(key).into_iter().map(move |key| (key, &*member.name))
+    });
+    let keys: Vec<OfficeId> = match name.parse().ok().filter(|key| roster.known(key).is_some()) {
         Some(key) => vec![key],
-        None => offices(roster.members().iter().map(|(key, member)| (*key, &*member.name)), name),
+        None => offices(members, name),
     };
-    let tips: Vec<_> = log.graph().tips().collect();
-    found.iter_mut().for_each(|key| *key = roster.origin(log.graph(), *key, &tips));
+    let mut found = Vec::from_iter(keys.iter().map(|key| roster.identity(key)));
     found.sort();
     found.dedup();
     match found[..] {

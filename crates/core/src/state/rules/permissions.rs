@@ -214,12 +214,12 @@ pub(crate) fn check_claim_change(
     key: Key,
     is_cancellation: bool,
 ) -> Result<(), CommandError> {
-    let (office, register) = (log.origin(), bookings::register(calendars, resource)?);
+    let (office, register) = (log.origin().first_key(), bookings::register(calendars, resource)?);
     let (author, owner) = (register.author(key), register.owner());
     if author == office || is_cancellation && owner == office {
         return Ok(());
     }
-    let (author, owner) = (log.name_of(&author), log.name_of(&owner));
+    let (author, owner) = (log.current_name(&author), log.current_name(&owner));
     Err(CommandError::NotAllowed(if is_cancellation {
         format!(
             "only {author}, which booked it, or {owner}, which owns the resource, can release this booking"
@@ -271,13 +271,13 @@ pub(crate) fn check_decision(
         }
         (Conflict::Moved { resource, office, .. }, _) => {
             let owner = bookings::register(calendars, resource)?.owner();
-            if [*office, owner].contains(&log.origin()) {
+            if [*office, owner].contains(&log.origin().first_key()) {
                 return Ok(());
             }
             Err(CommandError::NotAllowed(format!(
                 "only {}, which booked it, or {}, which owns the resource, can decide",
-                log.name_of(office),
-                log.name_of(&owner)
+                log.current_name(office),
+                log.current_name(&owner)
             )))
         }
         (Conflict::Fork { .. }, _) => {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::history;
-use crate::base::ids::OfficeId;
+use crate::base::ids::OfficeIdentity;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::place::{CALENDAR, CALENDAR_UIDS, is_calendar};
 use crate::events::privacy::Privacy;
@@ -49,8 +49,12 @@ pub(crate) fn changes_privacy(edits: &FieldEdits) -> bool {
     edits.contains_key(Privacy::FIELD) || edits.contains_key(CALENDAR)
 }
 
-/// The offices that made an event private and have not made it public again, by their first keys.
-pub(crate) fn owners(log: &Replica, calendars: &CalendarState, uid: &str) -> BTreeSet<OfficeId> {
+/// The offices that made an event private and have not made it public again.
+pub(crate) fn owners(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+) -> BTreeSet<OfficeIdentity> {
     let (mut owners, graph) = (BTreeSet::new(), log.graph());
     let entries = history::entries(calendars, uid);
     for &at in &entries {
@@ -77,7 +81,7 @@ pub(crate) fn other_owners(
     log: &Replica,
     calendars: &CalendarState,
     uid: &str,
-) -> BTreeSet<OfficeId> {
+) -> BTreeSet<OfficeIdentity> {
     let mut owners = owners(log, calendars, uid);
     if calendars.private().contains(uid) {
         owners.remove(&log.origin());

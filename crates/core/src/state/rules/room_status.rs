@@ -46,9 +46,11 @@ pub(crate) fn notes(
     let is_meeting = parts::is_meeting(uid);
     let mut rooms = rooms_among(match only {
         Some(room) => vec![room],
-        None if is_meeting => {
-            meeting_rooms::chosen(calendars, &meeting_rooms::base_uid(uid), &log.origin())
-        }
+        None if is_meeting => meeting_rooms::chosen(
+            calendars,
+            &meeting_rooms::base_uid(uid),
+            &log.origin().first_key(),
+        ),
         None => calendars.bookings().of_event(uid).collect(),
     });
     let mut location = None;

@@ -33,7 +33,7 @@ pub(crate) fn times(
     demand: Demand<'_>,
     now: i64,
 ) -> Option<Times> {
-    let (office, resource) = (log.origin(), register.id);
+    let (office, resource) = (log.origin().first_key(), register.id);
     let is_ours = |author: &OfficeId| *author == office;
     let applies = match demand {
         Demand::Follow => follows(log, calendars, register, uid),
@@ -83,8 +83,8 @@ pub(crate) fn follows(
     register: ResourceBookings<'_>,
     uid: &str,
 ) -> bool {
-    register.follows(uid, &log.origin())
-        && moved::by_third_party(log, calendars, register, uid, &log.origin()).is_none()
+    register.follows(uid, &log.origin().first_key())
+        && moved::by_third_party(log, calendars, register, uid, &log.origin().first_key()).is_none()
 }
 
 /// A canceled event invites nothing, so reinstating it invites its resources again.
@@ -116,7 +116,7 @@ pub(crate) fn approved_when_booked(
     uid: &str,
 ) -> Option<Invited> {
     let statements = &calendars.approvals().policy(uid)?.said;
-    let booked = register.live(uid, |author| *author == log.origin()).last()?.book;
+    let booked = register.live(uid, |author| *author == log.origin().first_key()).last()?.book;
     let mut approvals = statements.iter().filter_map(|(at, said)| match &said.what {
         What::Approved(content) => Some((*at, content)),
         _ => None,

@@ -22,12 +22,14 @@ use crate::write::transaction::Transaction;
 /// Whether other offices wait for this one to grant their requests.
 pub(crate) fn has_requests(log: &Replica, calendars: &CalendarState) -> bool {
     let bookings = calendars.bookings();
-    bookings.is_asked() && log.may_write() && bookings.next_grant(&log.origin()).is_some()
+    bookings.is_asked()
+        && log.may_write()
+        && bookings.next_grant(&log.origin().first_key()).is_some()
 }
 
 /// Grants all requests. Their order in this office's log decides which are held.
 pub(crate) fn grant_requests(tx: &mut Transaction<'_>) {
-    let (office, mut previous) = (tx.log().origin(), None);
+    let (office, mut previous) = (tx.log().origin().first_key(), None);
     // A repeated grant would mean that the last one had no effect.
     while let Some(next) = tx.calendars().bookings().next_grant(&office)
         && previous.as_ref() != Some(&next)
@@ -191,7 +193,7 @@ pub(super) fn release(
     uid: &str,
     resources: &[ResourceId],
 ) -> Result<(), CommandError> {
-    let office = tx.log().origin();
+    let office = tx.log().origin().first_key();
     for resource in resources {
         // A resource whose definition is rejected has no claims.
         let Some(register) = tx.calendars().bookings().register(resource) else { continue };
@@ -250,7 +252,7 @@ pub(super) fn check_caught_up(
     resource: &ResourceId,
 ) -> Result<(), CommandError> {
     if tx.is_catching_up()
-        && bookings::register(tx.calendars(), resource)?.owner() == tx.log().origin()
+        && bookings::register(tx.calendars(), resource)?.owner() == tx.log().origin().first_key()
     {
         return Err(CommandError::CatchingUp);
     }

@@ -30,7 +30,7 @@ pub(super) fn choose(
     if !series(tx.calendars(), base).iter().any(is_upcoming) {
         return Err(invalid("uid", "this policy has no upcoming meeting at this office"));
     }
-    if !chosen(tx.calendars(), base, &tx.log().origin()).contains(&resource) {
+    if !chosen(tx.calendars(), base, &tx.log().origin().first_key()).contains(&resource) {
         reconcile::release(tx, resource, base, &[], Some(Flag::Adopt))?;
     }
     update(tx, base, Some(resource))
@@ -43,7 +43,7 @@ pub(super) fn abandon(
     base: &str,
     only: Option<ResourceId>,
 ) -> Result<bool, CommandError> {
-    let office = tx.log().origin();
+    let office = tx.log().origin().first_key();
     let mut resources = chosen(tx.calendars(), base, &office);
     if let Some(only) = only {
         let register = bookings::register(tx.calendars(), &only)?;
@@ -68,7 +68,7 @@ fn update(
     uid: &str,
     requested: Option<ResourceId>,
 ) -> Result<(), CommandError> {
-    let (base, office) = (base_uid(uid), tx.log().origin());
+    let (base, office) = (base_uid(uid), tx.log().origin().first_key());
     let uids: BTreeSet<String> =
         series(tx.calendars(), &base).into_iter().chain([uid.to_owned()]).collect();
     let events: Vec<(&str, Option<Event>)> =

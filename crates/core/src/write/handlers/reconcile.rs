@@ -32,7 +32,8 @@ pub(super) fn reconcile(
     is_request: bool,
 ) -> Result<(), CommandError> {
     tx.refresh_bookings();
-    let (office, register) = (tx.log().origin(), bookings::register(tx.calendars(), &resource)?);
+    let (office, register) =
+        (tx.log().origin().first_key(), bookings::register(tx.calendars(), &resource)?);
     let plan = |(uid, times)| Plan::new(register, &office, uid, times, is_request);
     let mut plans: Vec<Plan<'_>> = wanted.into_iter().map(plan).collect();
     let can_exchange = tx.log().levels().active() >= EXCHANGE_LEVEL;

@@ -49,19 +49,19 @@ pub(crate) fn edit(
     if description.name != old.name {
         check_unused(tx, &description.name)?;
     }
-    let (office, owner) = (log.origin(), register.owner());
+    let (office, owner) = (log.origin().first_key(), register.owner());
     if let Some(new_owner) = &edit.owner {
         tx.actor().require(PersonRole::Operator, "change a resource's owner")?;
         check_owner(log, new_owner)?;
         if owner != office && !log.has_role(Role::Admin) {
-            let name = log.name_of(&owner);
+            let name = log.current_name(&owner);
             let action =
                 format!("take over another office's resource; its owner, {name}, can transfer it");
             return Err(only(Who::Admins, &action));
         }
     }
-    let new_owner = edit.owner.filter(|key| !log.roster().keys(&owner).contains(key));
-    let takes_over = new_owner.is_some_and(|key| log.roster().keys(&office).contains(&key));
+    let new_owner = edit.owner.filter(|key| !log.roster().is_same_office(&owner, key));
+    let takes_over = new_owner.is_some_and(|key| log.is_own_key(&key));
     let describe = (description != *old).then_some(Describe { resource, description });
     if describe.is_some() && owner != office && !takes_over {
         return Err(not_the_owner(log, &owner));
@@ -78,7 +78,7 @@ pub(crate) fn edit(
 }
 
 fn not_the_owner(log: &Replica, owner: &OfficeId) -> CommandError {
-    let name = log.name_of(owner);
+    let name = log.current_name(owner);
     CommandError::NotAllowed(if log.roster().has_member(owner) {
         format!("only its owner, {name}, can change it")
     } else {

@@ -161,7 +161,7 @@ fn claims_from(
         }
         if !claims.is_empty() {
             claims::check_caught_up(tx, &register.id)?;
-            claims.retain(|key| register.author(*key) != tx.log().origin());
+            claims.retain(|key| register.author(*key) != tx.log().origin().first_key());
             rooms.push((register.id, claims));
         }
     }

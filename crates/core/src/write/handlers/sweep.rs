@@ -281,5 +281,5 @@ fn is_first_admin(log: &Replica) -> bool {
     let mut members = log.roster().members().iter();
     members
         .find(|(_, member)| member.roles.contains(&Role::Admin))
-        .is_some_and(|(office, _)| *office == log.office())
+        .is_some_and(|(office, _)| log.is_own_key(office))
 }

@@ -114,7 +114,7 @@ pub(super) fn check_stay(
     {
         Some(creator) if creator != log.origin() => Err(CommandError::NotAllowed(format!(
             "only {}, which created this policy, or an approver office can begin or end a stay",
-            log.name_of(&creator)
+            log.current_name(&creator.first_key())
         ))),
         _ => Ok(()),
     }
@@ -185,8 +185,8 @@ fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, Comm
     let mut offices = BTreeMap::new();
     for office in list.as_array().ok_or_else(expected)? {
         let name = office.get("office").unwrap_or(office).as_str().ok_or_else(expected)?;
-        let origin = names::origin(log, path, name)?;
-        offices.insert(origin, json!({ "office": origin, "name": log.name_of(&origin) }));
+        let origin = names::origin(log, path, name)?.first_key();
+        offices.insert(origin, json!({ "office": origin, "name": log.current_name(&origin) }));
     }
     let list: Vec<Value> = offices.into_values().collect();
     Ok((!list.is_empty()).then(|| Leaf::Json(event::canonical(&Value::Array(list)))))

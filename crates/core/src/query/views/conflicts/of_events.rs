@@ -174,7 +174,7 @@ pub(super) fn moved(
 ) -> Option<ConflictView> {
     let register = calendars.bookings().register(resource)?;
     let at = moved::by_third_party(log, calendars, register, uid, office)?;
-    let (room, booker) = (&register.description().name, log.name_of(office));
+    let (room, booker) = (&register.description().name, log.current_name(office));
     let (path, value) = moved::moved_field(log, calendars, uid);
     let (action, effect) = if Status::FIELDS.contains(&path) {
         ("canceled", format!("{room} is released"))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Admission, Member, Roster};
-use crate::base::ids::{EntryHash, OfficeId};
+use crate::base::ids::{EntryHash, OfficeId, OfficeIdentity};
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::statement::Replace;
 
@@ -16,8 +16,13 @@ impl Roster {
 
     /// The office as others knew it first, whatever key it writes under: the one that this key succeeds, by an
     /// admission under these, and so on.
-    pub(crate) fn origin(&self, graph: &Graph, office: OfficeId, parents: &[Index]) -> OfficeId {
-        self.first_key(office, |at| graph.is_ancestor(at, parents))
+    pub(crate) fn origin(
+        &self,
+        graph: &Graph,
+        office: OfficeId,
+        parents: &[Index],
+    ) -> OfficeIdentity {
+        OfficeIdentity::from_first_key(self.first_key(office, |at| graph.is_ancestor(at, parents)))
     }
 
     fn first_key(&self, office: OfficeId, includes: impl Fn(Index) -> bool) -> OfficeId {
@@ -35,8 +40,12 @@ impl Roster {
     }
 
     /// The keys that an office has or had, by all that is known.
-    pub(crate) fn keys(&self, origin: &OfficeId) -> BTreeSet<OfficeId> {
-        let mut keys = BTreeSet::from([*origin]);
+    pub(crate) fn keys(&self, office: &OfficeIdentity) -> BTreeSet<OfficeId> {
+        self.with_successors(office.first_key())
+    }
+
+    fn with_successors(&self, key: OfficeId) -> BTreeSet<OfficeId> {
+        let mut keys = BTreeSet::from([key]);
         loop {
             let all = self.members.iter().chain(&self.removed);
             let succeeds = |it: &Member| {
@@ -54,9 +63,9 @@ impl Roster {
         }
     }
 
-    /// The first key of a key's office, by all known entries. An unknown key is its own office.
-    pub(crate) fn identity(&self, key: &OfficeId) -> OfficeId {
-        self.first_key(*key, |_| true)
+    /// A key's office, by all known entries. An unknown key is its own office.
+    pub(crate) fn identity(&self, key: &OfficeId) -> OfficeIdentity {
+        OfficeIdentity::from_first_key(self.first_key(*key, |_| true))
     }
 
     pub(crate) fn is_same_office(&self, one: &OfficeId, other: &OfficeId) -> bool {
@@ -82,7 +91,7 @@ impl Roster {
 
     /// Whether an office is a member, under whatever key.
     pub(crate) fn has_member(&self, origin: &OfficeId) -> bool {
-        self.keys(origin).iter().any(|key| self.member(key).is_some())
+        self.with_successors(*origin).iter().any(|key| self.member(key).is_some())
     }
 
     /// The members that have a place in the network, where others connect with them. All do, but for new keys
@@ -123,6 +132,11 @@ impl Roster {
             .collect()
     }
 
+    /// The members, without the new keys that await their node's restart.
+    pub(crate) fn members_in_use(&self) -> impl Iterator<Item = (&OfficeId, &Member)> {
+        self.members.iter().filter(|(key, _)| self.old_keys(key).is_empty())
+    }
+
     /// The keys that an office has left and that are members still.
     pub(crate) fn old_keys(&self, office: &OfficeId) -> BTreeSet<OfficeId> {
         let admissions = self.known(office).into_iter().flat_map(|it| it.admissions.values());
@@ -154,7 +168,7 @@ impl Roster {
             return None;
         }
         // Revoking a key again would accept the entries that its first revocation cut off.
-        let kept = self.keys(&replace.request.key);
+        let kept = self.with_successors(replace.request.key);
         Some(keys.difference(&kept).copied().filter(|key| self.member(key).is_some()).collect())
     }
 

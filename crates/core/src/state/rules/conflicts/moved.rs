@@ -29,7 +29,7 @@ pub(crate) fn by_third_party(
     office: &OfficeId,
 ) -> Option<Index> {
     let mut moves = last_moves(log, calendars, register, uid, office).into_iter();
-    moves.find(|at| log.origin_of(*at) != register.owner())
+    moves.find(|at| log.origin_of(*at).first_key() != register.owner())
 }
 
 /// The path and the value of the field that moved or canceled the event.
@@ -93,7 +93,7 @@ fn last_moves(
     let entries = history::entries(calendars, uid).into_iter().rev();
     let mut moves =
         tips(graph, entries.filter(|at| !graph.is_ancestor(*at, &booked) && is_move(graph, *at)));
-    moves.retain(|at| log.origin_of(*at) != *office);
+    moves.retain(|at| log.origin_of(*at).first_key() != *office);
     // A room that another system invited moves with that system's meeting, whichever office imports the move.
     let is_by_system =
         |at: &Index| log.person_of(*at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));

@@ -109,10 +109,11 @@ pub(super) fn check_arrived(tx: &Transaction<'_>, edit: &ImportEdit) -> Result<(
         && !parts::is_part(&edit.uid)
         && tx.event(&edit.uid).is_err()
         && let Some(office) =
-            log.roster().members().keys().find(|office| office.to_string().starts_with(&writer))
-        && *office != log.office()
+            log.roster().offices().find(|office| office.to_string().starts_with(&writer))
+        && log.roster().has_member(office)
+        && !log.is_own_key(office)
     {
-        let name = log.name_of(office);
+        let name = log.current_name(office);
         return Err(invalid(
             "uid",
             format!("{name} wrote this copy of an event that has not reached this office"),
