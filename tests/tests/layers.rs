@@ -49,7 +49,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "resolve websocket",
             "sockets",
             "key config wire addresses transport redial",
-            "identity inbox pending",
+            "identity inbox members_only pending",
             "event",
             "counters outbox",
             "shared lane handle",

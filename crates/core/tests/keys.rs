@@ -85,7 +85,7 @@ fn relay(world: &mut World, from: OfficeId, to: OfficeId) {
 }
 
 fn introduce(world: &mut World, dialer: OfficeId, listener: OfficeId) {
-    let message = world.ask(dialer, Introduce).unwrap();
+    let message = world.ask(dialer, Introduce { peer: listener }).unwrap();
     let message = world.ask(listener, AcceptIntroduction { message, dialed: None }).unwrap();
     let dialed = Some((listener, "/memory/1".into()));
     world.ask(dialer, AcceptIntroduction { message, dialed }).unwrap();
@@ -299,7 +299,7 @@ fn an_introduction_needs_the_signature_of_a_current_member() {
     let (mut world, all @ [founder, _, erie, _]) = network();
     isolate(&mut world, &all);
     let new = rotate(&mut world, erie, 50);
-    let genuine = world.ask(new, Introduce).unwrap();
+    let genuine = world.ask(new, Introduce { peer: founder }).unwrap();
     let (before, stranger) = (world.offices[&founder].admits.clone(), signer(70).office());
     // The key appears as the sender, and in the signed entry.
     let mut message = genuine.clone();
@@ -352,5 +352,30 @@ fn an_audience_takes_the_permanent_id_and_has_the_name_given_after_a_rotation() 
             content["fasti:policy"]["offices"],
             json!([{ "office": erie, "name": "Lakeside" }])
         );
+    }
+}
+
+#[test]
+fn only_the_holder_of_a_key_gets_a_response_to_its_introduction() {
+    let (mut world, all @ [founder, admin, erie, waco]) = network();
+    isolate(&mut world, &all);
+    world.ask(founder, Remove { office: waco }).unwrap();
+    let for_another = world.ask(erie, Introduce { peer: admin }).unwrap();
+    let genuine = world.ask(erie, Introduce { peer: founder }).unwrap();
+    let naming = |key: OfficeId| [&key.0[..], &genuine[32..]].concat();
+
+    // A stranger's own key and proof, before the chain of a removed office's rotation.
+    let rotated = rotate(&mut world, waco, 50);
+    let chain = world.ask(rotated, Introduce { peer: founder }).unwrap();
+    let stranger = restart_as(&mut world, rotated, 70);
+    let own = world.ask(stranger, Introduce { peer: founder }).unwrap();
+    // Its empty chain and its absent revocation take one byte each.
+    let borrowed = [&own[..own.len() - 2], &chain[own.len() - 2..]].concat();
+
+    for message in [for_another, naming(admin), naming(waco), own, borrowed] {
+        world.ask(founder, AcceptIntroduction { message, dialed: None }).unwrap_err();
+    }
+    for message in [genuine, chain] {
+        world.ask(founder, AcceptIntroduction { message, dialed: None }).unwrap();
     }
 }

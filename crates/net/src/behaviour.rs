@@ -8,6 +8,7 @@ use libp2p::{PeerId, identify, mdns, ping};
 
 use crate::config::Config;
 use crate::links::Links;
+use crate::members_only::MembersOnly;
 use crate::pending::Pending;
 
 #[derive(NetworkBehaviour)]
@@ -15,10 +16,11 @@ pub(crate) struct Behaviour {
     /// First: strangers are refused before anything is spent on them.
     pub(crate) allowed: allow_block_list::Behaviour<AllowedPeers>,
     limits: connection_limits::Behaviour,
-    pending: Pending,
+    pub(crate) pending: Pending,
     pub(crate) links: Links,
     ping: ping::Behaviour,
-    identify: identify::Behaviour,
+    /// It discloses the version and the listen addresses.
+    pub(crate) identify: MembersOnly<identify::Behaviour>,
     mdns: Toggle<mdns::tokio::Behaviour>,
 }
 
@@ -52,7 +54,7 @@ impl Behaviour {
             pending: Pending::new(limits),
             links,
             ping: ping::Behaviour::new(ping),
-            identify: identify::Behaviour::new(identify),
+            identify: MembersOnly::new(identify::Behaviour::new(identify)),
             mdns: mdns.flatten().into(),
         }
     }

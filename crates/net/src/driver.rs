@@ -139,6 +139,8 @@ impl Driver {
         let changes = self.admission.update(&desired, |peer| swarm.is_connected(peer), now);
         let links = &mut self.swarm.behaviour_mut().links;
         links.admit(self.admission.members.clone(), self.admission.tickets.clone());
+        self.swarm.behaviour_mut().identify.members =
+            self.admission.members.keys().copied().collect();
         // Whom we couldn't reach because we refused them ourselves.
         let allowed = changes.allow.clone();
         self.apply(changes);
@@ -269,6 +271,9 @@ impl Driver {
         match event {
             SwarmEvent::Behaviour(event) => self.handle_behaviour_event(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
+                if self.admission.members.contains_key(&peer_id) {
+                    self.swarm.behaviour_mut().pending.remember(endpoint.get_remote_address());
+                }
                 if endpoint.is_dialer() {
                     self.dialed.insert(peer_id, endpoint.get_remote_address().clone());
                 }

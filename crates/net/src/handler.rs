@@ -303,7 +303,8 @@ impl ConnectionHandler for Handler {
             if let Some(join) = &mut self.join
                 && join.poll_unpin(cx).is_ready()
             {
-                self.join = None;
+                // A connection carries only one request.
+                self.join = Some(std::future::pending::<()>().boxed());
             }
         }
         if let Some(report) = self.reports.pop_front() {

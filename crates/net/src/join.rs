@@ -324,8 +324,8 @@ pub(crate) async fn answer(mut stream: Stream, version: Version, ticket: Key, sh
     };
     match tokio::time::timeout(shared.limits.join_time_max, exchange).await {
         Ok(Ok(())) => tracing::debug!(%ticket, "answered a join request"),
-        Ok(Err(error)) => tracing::info!(%ticket, %error, "a join request was interrupted"),
-        Err(_) => tracing::info!(%ticket, "a join request timed out"),
+        Ok(Err(error)) => tracing::debug!(%ticket, %error, "a join request was interrupted"),
+        Err(_) => tracing::debug!(%ticket, "a join request timed out"),
     }
 }
 

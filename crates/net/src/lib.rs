@@ -59,6 +59,7 @@ mod join;
 mod key;
 mod lane;
 mod links;
+mod members_only;
 mod outbox;
 mod pending;
 mod proxy;

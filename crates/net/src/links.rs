@@ -76,6 +76,8 @@ pub(crate) struct Links {
     grace: Duration,
     members: BTreeMap<PeerId, Key>,
     tickets: BTreeMap<PeerId, Key>,
+    /// The connections of ticket holders, and when each must close.
+    joins: BTreeMap<ConnectionId, (PeerId, Instant)>,
     banned: BTreeMap<PeerId, Instant>,
     peers: BTreeMap<PeerId, Peer>,
     /// Of members that were connected.
@@ -122,6 +124,7 @@ impl Links {
             grace,
             members: BTreeMap::new(),
             tickets: BTreeMap::new(),
+            joins: BTreeMap::new(),
             banned: BTreeMap::new(),
             peers: BTreeMap::new(),
             starts: BTreeMap::new(),
@@ -162,7 +165,8 @@ impl Links {
         self.banned.retain(|_, until| *until > now);
         let patience = self.shared.open_timeout * 3;
         let mut switch = Vec::new();
-        let mut useless = Vec::new();
+        let overdue = self.joins.iter().filter(|(_, (_, deadline))| *deadline <= now);
+        let mut useless = Vec::from_iter(overdue.map(|(id, (peer, _))| (*peer, *id)));
         for (peer, it) in &self.peers {
             for (id, connection) in &it.connections {
                 if connection.closing || it.chosen == Some(*id) || it.next == Some(*id) {
@@ -201,6 +205,7 @@ impl Links {
 
     fn established(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
         let Some(&office) = self.members.get(&peer) else {
+            self.joins.insert(id, (peer, Instant::now() + self.shared.limits.join_time_max));
             return;
         };
         let it = self.peers.entry(peer).or_insert_with(|| Peer {
@@ -284,6 +289,7 @@ impl Links {
     }
 
     fn closed(&mut self, peer: PeerId, id: ConnectionId, cause: Option<String>) {
+        self.joins.remove(&id);
         let Some(it) = self.peers.get_mut(&peer) else {
             return;
         };

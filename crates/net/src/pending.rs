@@ -40,6 +40,13 @@ impl Pending {
         Self { most, most_of_each, all: HashMap::new(), known: HashSet::new() }
     }
 
+    /// Lets a member's address use the reserved handshakes.
+    pub(crate) fn remember(&mut self, address: &Multiaddr) {
+        if self.known.len() < KNOWN_MAX {
+            self.known.extend(source(address));
+        }
+    }
+
     /// Whether one more may say who it is.
     fn has_room(&self, source: Option<IpAddr>) -> bool {
         let of_source = self.all.values().filter(|it| **it == source).count();
@@ -99,15 +106,8 @@ impl NetworkBehaviour for Pending {
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
-        match event {
-            FromSwarm::ListenFailure(ListenFailure { connection_id, .. }) => {
-                self.all.remove(&connection_id);
-            }
-            // Nobody else gets so far.
-            FromSwarm::ConnectionEstablished(it) if self.known.len() < KNOWN_MAX => {
-                self.known.extend(source(it.endpoint.get_remote_address()));
-            }
-            _ => {}
+        if let FromSwarm::ListenFailure(ListenFailure { connection_id, .. }) = event {
+            self.all.remove(&connection_id);
         }
     }
 

@@ -13,7 +13,8 @@ use std::time::{Duration, Instant};
 use common::raw::{PUSH, Raw, SYNC};
 use common::{Node, TCP, chooser_and_follower, config, eventually, linked, office};
 use fasti_net::{Config, DownReason, Event, Lane, Multiaddr};
-use futures::AsyncWriteExt;
+use futures::{AsyncReadExt, AsyncWriteExt};
+use libp2p::StreamProtocol;
 use libp2p::multiaddr::Protocol;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
@@ -349,4 +350,52 @@ async fn a_join_can_be_refused_by_the_consumer() {
     node.until(|event| matches!(event, Event::Join { .. }).then_some(())).await;
     let error = joining.await.unwrap().unwrap_err();
     assert!(error.to_string().contains("refused"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_members_learn_the_version_and_the_listen_addresses() {
+    let node = Node::start(1, &[TCP]).await;
+    node.handle.admit([office(2)].into(), [common::ticket(9)].into());
+    for (seed, is_member) in [(9, false), (2, true)] {
+        let mut raw = Raw::dial(seed, &node.addresses[0]).await;
+        raw.accept_lanes();
+        let identify = raw.control.open_stream(raw.to, StreamProtocol::new("/ipfs/id/1.0.0")).await;
+        assert_eq!(identify.is_ok(), is_member);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_ticket_holder_gets_one_response_and_cannot_keep_its_connection() {
+    const JOIN: StreamProtocol = StreamProtocol::new("/fasti/join/1");
+    async fn ask(raw: &mut Raw) -> Option<Vec<u8>> {
+        let (mut stream, mut response) =
+            (raw.control.open_stream(raw.to, JOIN).await.ok()?, Vec::new());
+        if stream.write_all(&[0; 4]).await.is_ok() {
+            let _ = stream.read_to_end(&mut response).await;
+        }
+        Some(response)
+    }
+    // Unanswered pings must not be what closes the connection.
+    let mut settings = Config { ping_timeout: Duration::from_secs(600), ..config(1, &[TCP]) };
+    settings.limits.join_time_max = Duration::from_secs(3);
+    let mut node = Node::with(settings).await;
+    node.handle.admit([].into(), [common::ticket(9)].into());
+    let mut raw = Raw::dial(9, &node.addresses[0]).await;
+    let responding = node.until(|event| {
+        if let Event::Join { reply, .. } = event {
+            reply.send(vec![7]).unwrap();
+        }
+        None::<()>
+    });
+    let asking = async {
+        assert_eq!(ask(&mut raw).await.unwrap(), [1, 0, 0, 0, 7]);
+        while let Some(response) = ask(&mut raw).await {
+            assert!(response.is_empty());
+        }
+    };
+    tokio::select! {
+        () = responding => unreachable!(),
+        () = asking => {}
+    }
+    raw.closed().await;
 }

@@ -265,7 +265,9 @@ impl Dispatcher<'_> {
             Command::Succeed(succeed) => self.write(actor, succeed, members::rotate_key),
             Command::ReplaceKey(request) => self.write(actor, request, members::replace_key),
             Command::Offices(query) => query.reply(|_| Ok(views::offices::all(log))),
-            Command::Introduce(query) => query.reply(|_| introductions::message(log, None)),
+            Command::Introduce(query) => {
+                query.reply(|query| introductions::message(log, &query.peer, None))
+            }
             Command::AcceptIntroduction(request) => {
                 request.reply(|request| self.introductions.accept(log, gossip, request))
             }

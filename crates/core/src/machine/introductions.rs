@@ -7,13 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::AcceptIntroduction;
 use crate::query::report::signed_runs;
 use crate::replication::gossip::Gossip;
-use crate::replication::log::entry::Run;
+use crate::replication::log::entry::{Run, Signature};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 
@@ -43,6 +44,8 @@ struct Guest {
 #[derive(Serialize, Deserialize)]
 struct Message {
     key: OfficeId,
+    /// By `key`. The connection does not authenticate a requester, and public keys are no secret.
+    proof: Signature,
     /// Each run starts with an entry that admits the previous run's author, or `key`.
     chain: Vec<Run>,
     /// In a response, an entry that revokes the requester's key.
@@ -65,6 +68,10 @@ impl Introductions {
             .filter(|bytes| bytes.len() <= MESSAGE_BYTES_MAX)
             .and_then(|bytes| postcard::from_bytes::<Message>(bytes).ok())
             .filter(|received| peer.is_none_or(|peer| peer == received.key))
+            .filter(|received| {
+                let claim = claim(log, &log.office());
+                log.context().verifier.verify(&received.key, &claim, &received.proof)
+            })
             .ok_or_else(|| invalid("message", "expected the peer's introduction"))?;
         let key = received.key;
         let (signers, revocation) = (self.verify(log, &received), revocation(log, &received));
@@ -85,7 +92,7 @@ impl Introductions {
                 self.add(Guest { key, signers, address });
             }
         }
-        message(log, revocation)
+        message(log, &key, revocation)
     }
 
     /// The guests that may connect, with the address at which each was found.
@@ -142,20 +149,12 @@ impl Introductions {
     /// The signers from the sender's key up to the first known key, if that is a member's.
     fn verify(&self, log: &Replica, received: &Message) -> Option<Vec<OfficeId>> {
         let (mut key, mut signers) = (received.key, Vec::new());
-        let mut chain = received.chain.iter().take(CHAIN_MAX);
+        let mut chain = admissions(log, received);
         loop {
             if let Some(is_member) = self.is_member(log, &key) {
                 return is_member.then_some(signers);
             }
-            let run = chain.next().filter(|run| run.check_shape().is_ok())?;
-            let admitted = Statement::of(run.links.first()?).ok()?.admits()?;
-            let last = run.hashes().pop()?;
-            if admitted != key
-                || !log.context().verifier.verify(&run.log.author, &last.0, &run.signature)
-            {
-                return None;
-            }
-            key = run.log.author;
+            key = chain.next()?.0;
             signers.push(key);
         }
     }
@@ -174,6 +173,7 @@ impl Introductions {
 /// This node's introduction.
 pub(super) fn message(
     log: &Replica,
+    recipient: &OfficeId,
     revocation: Option<EntryHash>,
 ) -> Result<Vec<u8>, CommandError> {
     let (graph, roster) = (log.graph(), log.roster());
@@ -185,17 +185,36 @@ pub(super) fn message(
         chain.extend(signed_runs(graph, log.network(), BTreeSet::from([at]))?);
         key = graph.author(at);
     }
-    Ok(postcard::to_stdvec(&Message { key: log.office(), chain, revocation }).unwrap_or_default())
+    let proof = log.writer().signer.sign(&claim(log, recipient));
+    let message = Message { key: log.office(), proof, chain, revocation };
+    Ok(postcard::to_stdvec(&message).unwrap_or_default())
 }
 
 /// The entry that revoked the sender's key, or the earlier key from which the sender rotated concurrently.
 fn revocation(log: &Replica, received: &Message) -> Option<EntryHash> {
-    let is_rotation = |run: &&Run| {
-        matches!(run.links.first().map(Statement::of), Some(Ok(Statement::Succeed(_))))
-    };
-    let earlier =
-        received.chain.iter().take(CHAIN_MAX).take_while(is_rotation).map(|run| run.log.author);
+    let earlier = admissions(log, received).map_while(|(signer, statement)| {
+        matches!(statement, Statement::Succeed(_)).then_some(signer)
+    });
     let newest =
         std::iter::once(received.key).chain(earlier).find_map(|key| log.roster().known(&key))?;
     Some(log.graph().node(newest.removal()?.at).hash)
+}
+
+/// The chain's signers and statements, for as long as each validly admits the previous key.
+fn admissions(log: &Replica, received: &Message) -> impl Iterator<Item = (OfficeId, Statement)> {
+    let mut key = received.key;
+    received.chain.iter().take(CHAIN_MAX).map_while(move |run| {
+        run.check_shape().ok()?;
+        let (statement, last) = (Statement::of(run.links.first()?).ok()?, run.hashes().pop()?);
+        let is_valid = statement.admits() == Some(key)
+            && log.context().verifier.verify(&run.log.author, &last.0, &run.signature);
+        key = run.log.author;
+        is_valid.then_some((key, statement))
+    })
+}
+
+/// The digest that a sender signs. It names the recipient, which therefore cannot pass the message on.
+fn claim(log: &Replica, recipient: &OfficeId) -> [u8; 32] {
+    let hash = Sha256::new().chain_update(b"fasti/introduction/1\0");
+    hash.chain_update(log.network().0).chain_update(recipient.0).finalize().into()
 }

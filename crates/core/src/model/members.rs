@@ -49,7 +49,10 @@ requests! {
     /// All current and former offices, with their keys.
     Offices {} for Anyone, query = true;
     /// The message that introduces this node's key to a peer that does not know it.
-    Introduce {} for Anyone, query = true;
+    Introduce {
+        /// The peer's key. No other node accepts the message.
+        peer: OfficeId,
+    } for Anyone, query = true;
     /// Check a peer's introduction, and return the response to it.
     AcceptIntroduction {
         /// The peer's request or response.

@@ -19,6 +19,8 @@ use tokio::sync::oneshot;
 const PAUSE: Duration = Duration::from_secs(1);
 /// The maximum number of requests in that time.
 const RECENT_MAX: usize = 8;
+/// The maximum number of inbound requests in that time. The core's thread checks them, and strangers can send them.
+const INBOUND_MAX: usize = 16;
 
 pub(crate) struct Introducer {
     seed: [u8; 32],
@@ -26,13 +28,21 @@ pub(crate) struct Introducer {
     proxy: Proxy,
     runtime: tokio::runtime::Handle,
     recent: BTreeMap<Key, Instant>,
+    inbound: Vec<Instant>,
 }
 
 impl Introducer {
     pub(crate) fn new(network: NetworkId, client: Client, proxy: Proxy) -> Self {
         let hash = Sha256::new().chain_update(b"fasti/introduce/1\0").chain_update(network.0);
         let runtime = tokio::runtime::Handle::current();
-        Self { seed: hash.finalize().into(), client, proxy, runtime, recent: BTreeMap::new() }
+        Self {
+            seed: hash.finalize().into(),
+            client,
+            proxy,
+            runtime,
+            recent: BTreeMap::new(),
+            inbound: Vec::new(),
+        }
     }
 
     /// The key with which requesters connect.
@@ -55,7 +65,12 @@ impl Introducer {
         }));
     }
 
-    pub(crate) fn respond(&self, message: Vec<u8>, reply: oneshot::Sender<Vec<u8>>) {
+    pub(crate) fn respond(&mut self, message: Vec<u8>, reply: oneshot::Sender<Vec<u8>>) {
+        self.inbound.retain(|arrived| arrived.elapsed() < PAUSE);
+        if self.inbound.len() >= INBOUND_MAX {
+            return;
+        }
+        self.inbound.push(Instant::now());
         let client = self.client.clone();
         self.runtime.spawn(async move {
             match client.ask(AcceptIntroduction { message, dialed: None }).await {
@@ -73,7 +88,7 @@ async fn exchange(
     address: Multiaddr,
 ) -> anyhow::Result<()> {
     let dialed = Some((OfficeId(peer.0), address.to_string()));
-    let request = client.ask(Introduce).await?;
+    let request = client.ask(Introduce { peer: OfficeId(peer.0) }).await?;
     let message = net::join_v2(seed, &[address], request, Vec::new()).await?;
     client.ask(AcceptIntroduction { message, dialed }).await?;
     Ok(())
