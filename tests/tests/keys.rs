@@ -161,6 +161,24 @@ fn an_office_keeps_everything_when_its_stolen_key_is_replaced() {
         "{verified}"
     );
 
+    // Erie signed off with its old key, and received the update with its new one.
+    let new_key = compliance["key_replacements"][0]["key"].as_str().unwrap();
+    let export =
+        |format: &str| hub.api().bytes(&format!("/v1/report?policy=P&format={format}")).unwrap();
+    let [text, html, csv] =
+        ["text", "html", "csv"].map(|format| String::from_utf8(export(format)).unwrap());
+    for report in [text.split_whitespace().collect::<Vec<_>>().join(" "), html] {
+        assert!(report.contains(&format!("Hub gave Erie the key {new_key}")), "{report}");
+        for key in [hub.office.as_str(), erie.office.as_str(), new_key] {
+            assert!(report.contains(&format!("(key {key:.16})")), "{key}: {report}");
+        }
+    }
+    assert!(csv.contains(&format!(",{},{new_key},", hub.office)), "{csv}");
+    assert!(csv.contains(&format!(",{},Hub gave Erie the key {new_key}", erie.office)), "{csv}");
+    fs::write(&bundle, export("receipts")).unwrap();
+    let verified = hub.call(&["report", "verify", bundle.to_str().unwrap()]).unwrap();
+    assert!(verified.contains(new_key) && verified.contains("given to Erie by Hub"), "{verified}");
+
     copy.call(&["restore", backup.to_str().unwrap()]).unwrap();
     copy.start().unwrap();
     wait_for("the old key to be refused", || Ok(not_admitted(&copy).is_string())).unwrap();

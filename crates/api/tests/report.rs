@@ -146,3 +146,14 @@ fn the_text_report_shows_an_approved_events_time_and_recurrence() {
         assert!(text.contains(part), "{part}: {text}");
     }
 }
+
+#[test]
+fn every_format_names_approvals_without_four_eyes_even_after_the_rule_is_back_on() {
+    let node = at_level_two();
+    approve_policy(&node);
+    send(&node, "PUT /v1/four-eyes", &json!({ "on": true }));
+    for report in [flat_text(&node), report(&node, "html"), report(&node, "csv")] {
+        assert!(report.contains("OFF for the approval by Denver"), "{report}");
+        assert!(report.contains("turned off by Denver"), "{report}");
+    }
+}

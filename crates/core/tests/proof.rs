@@ -7,10 +7,10 @@ use common::history::History;
 use common::mallory::Mallory;
 use common::{World, signer};
 use fasti_core::command::{
-    ActivateLevel, Approve, AsOf, Condition, EvidenceQuery, PolicyState, ReportQuery, ReportView,
-    Reported, Written,
+    ActivateLevel, Approve, AsOf, Condition, EvidenceQuery, FourEyes, PolicyState, ReportQuery,
+    ReportView, Reported, Written,
 };
-use fasti_core::entry::Link;
+use fasti_core::entry::{Erased, Link};
 use fasti_core::event::Leaf;
 use fasti_core::level::Level;
 use fasti_core::message::Message;
@@ -446,4 +446,28 @@ fn a_bundle_is_verified_at_the_feature_level_of_its_author() {
         }
     }
     assert!(matches!(verify(&records), Err(ProofError::Missing(_))));
+}
+
+#[test]
+fn a_bundle_shows_which_approvals_lacked_four_eyes_and_cannot_hide_the_setting() {
+    let (mut world, founder) = World::new();
+    world.ask(founder, ActivateLevel { level: Level(3), force: true }).unwrap();
+    let steps = [("BEFORE", true), ("DURING", false), ("AFTER", true)];
+    for (policy, on) in steps {
+        world.ask(founder, FourEyes { on }).unwrap();
+        world.publish(founder, policy, "2030-04-01");
+        approve(&mut world, founder, policy);
+    }
+    for (policy, on) in steps {
+        let mut records = bundle(&mut world, founder, query(Some(policy), AsOf::Now));
+        let compliance = verify(&records).unwrap().dated_report().compliance.remove(0).unwrap();
+        assert_eq!(compliance.without_four_eyes.len(), usize::from(!on), "{policy}");
+
+        let Record::Entries(all) = &mut records[1] else { unreachable!() };
+        let links = all.iter_mut().flat_map(|sealed| &mut sealed.run.links);
+        for link in links.filter(|link| matches!(Statement::of(link), Ok(Statement::FourEyes(_)))) {
+            link.body = Err(Erased(link.body.as_ref().unwrap().commitment()));
+        }
+        assert!(matches!(verify(&records), Err(ProofError::Missing(_))));
+    }
 }

@@ -42,6 +42,20 @@ pub struct ProvenReceipts {
     pub uid: String,
     /// The approvals or edits that make up the version, oldest first.
     pub entries: Vec<ProvenEntry>,
+    /// The keys that admins gave to offices, oldest first.
+    pub key_replacements: Vec<ProvenReplacement>,
+}
+
+/// An admin's replacement of an office's key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct ProvenReplacement {
+    /// The office's name.
+    pub name: String,
+    /// The new key.
+    pub key: OfficeId,
+    /// The admin, and the time.
+    pub by: SignatureView,
 }
 
 /// An approval or an edit, and the statements that name it.
@@ -175,7 +189,23 @@ impl ReceiptProof {
         for entry in &mut entries {
             entry.claims.sort_by_key(|claim| (claim.by.time, claim.by.entry));
         }
-        Ok(ProvenReceipts { network: self.network, uid: self.uid.clone(), entries })
+        let mut key_replacements = Vec::new();
+        for (by, statement) in &signed {
+            if let Statement::Replace(Replace { request, .. }) = statement
+                && members.get(&by.office).is_some_and(|author| author.is_admin)
+                && let Some(member) = members.get(&request.key)
+            {
+                let (name, key) = (member.name.clone(), request.key);
+                key_replacements.push(ProvenReplacement { name, key, by: named(by)? });
+            }
+        }
+        key_replacements.sort_by_key(|new| (new.by.time, new.by.entry));
+        Ok(ProvenReceipts {
+            network: self.network,
+            uid: self.uid.clone(),
+            entries,
+            key_replacements,
+        })
     }
 
     /// Each entry that has a readable body, once.

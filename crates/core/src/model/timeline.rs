@@ -1,11 +1,13 @@
 //! Requests about a policy's terms over time and its sign-off duties, and their responses. Days are `YYYY-MM-DD`.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{ApprovalView, PolicyView, SignOff, SignOffView, SignatureView};
 use crate::base::error::Object;
-use crate::base::ids::OfficeId;
+use crate::base::ids::{EntryHash, OfficeId};
 use crate::policy::{ChangedParagraph, DutyState, Standing, text};
 
 requests! {
@@ -230,6 +232,24 @@ pub struct Compliance {
     /// The keys that admins gave to offices in place of stolen or lost ones, oldest first. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub key_replacements: Vec<KeyReplacement>,
+    /// The key that signed an entry in `holders` or in a version's evidence, by the entry's hash. Only for entries that
+    /// were not signed with the listed office's key. Absent if there are none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<String, OfficeId>")]
+    pub evidence_keys: BTreeMap<EntryHash, OfficeId>,
+    /// The approvals that were given while the four-eyes rule was off, oldest first. Absent in an overview, and if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub without_four_eyes: Vec<UncheckedApproval>,
+}
+
+/// An approval that needed no second user, because the four-eyes rule was off.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct UncheckedApproval {
+    /// The approval.
+    pub by: SignatureView,
+    /// The admin that had turned the rule off, and the time.
+    pub disabled_by: SignatureView,
 }
 
 /// An admin's replacement of an office's key.

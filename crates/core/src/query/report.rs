@@ -337,6 +337,9 @@ fn describe(
                 audience.report((uid, &edits), version, current == Some(nth), audit.as_ref())
             }));
             omitted_versions = all.omitted;
+            if let Some(audit) = &mut audit {
+                audit.evidence_keys = audience.evidence_keys(&holders, &versions);
+            }
         }
         let PolicyView { approved, proposed, .. } = &mut policy;
         (approved.iter_mut().chain(proposed).flat_map(|version| &mut version.by))

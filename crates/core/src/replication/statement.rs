@@ -241,6 +241,7 @@ const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 
 /// The kind of [`Activate`], the first one that Fasti 0.1 does not know.
 pub(crate) const ACTIVATE: u16 = 18;
+pub(crate) const FOUR_EYES: u16 = 17;
 
 /// The kind of [`Receipt`].
 pub const RECEIPT: u16 = 24;
@@ -355,7 +356,7 @@ pub enum Statement {
 /// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
 /// Of other kinds the bodies can be left out where somebody else's events are nobody's business.
 pub(crate) fn is_for_all(kind: u16) -> bool {
-    matches!(kind, 0..=2 | 4 | 5 | 15 | ACTIVATE | AMEND | SETTING | REPLACE)
+    matches!(kind, 0..=2 | 4 | 5 | 15 | FOUR_EYES | ACTIVATE | AMEND | SETTING | REPLACE)
 }
 
 /// Why a body could not be read.
@@ -554,7 +555,7 @@ impl Statement {
             Self::Review(it) => (14, postcard::to_stdvec(it)),
             Self::Erase(it) => (15, postcard::to_stdvec(it)),
             Self::Keep(it) => (16, postcard::to_stdvec(it)),
-            Self::FourEyes(it) => (17, postcard::to_stdvec(it)),
+            Self::FourEyes(it) => (FOUR_EYES, postcard::to_stdvec(it)),
             Self::Activate(activate) => (ACTIVATE, postcard::to_stdvec(activate)),
             Self::Cleanup(Cleanup::Expire(events)) => (19, postcard::to_stdvec(events)),
             Self::Cleanup(Cleanup::ErasePerson(names)) => (20, postcard::to_stdvec(names)),
@@ -601,7 +602,7 @@ impl Statement {
             14 => exactly(body).map(Self::Review),
             15 => exactly(body).map(Self::Erase),
             16 => exactly(body).map(Self::Keep),
-            17 => exactly(body).map(Self::FourEyes),
+            FOUR_EYES => exactly(body).map(Self::FourEyes),
             ACTIVATE => exactly(body).map(Self::Activate),
             19 => exactly(body).map(Cleanup::Expire).map(Self::Cleanup),
             20 => exactly(body).map(Cleanup::ErasePerson).map(Self::Cleanup),

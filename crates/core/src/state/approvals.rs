@@ -181,8 +181,26 @@ impl Approvals {
 
     /// Whether policies take four eyes: unless all that admins said last is that they don't.
     pub(crate) fn take_four_eyes(&self, graph: &Graph) -> bool {
-        let last = graph.standing(&self.four_eyes);
-        last.is_empty() || last.iter().any(|it| it.on)
+        self.four_eyes_disabled_by(graph, |at| graph.node(at).verdict == Verdict::Accepted)
+            .is_none()
+    }
+
+    /// The setting that turned the four-eyes rule off, if the included settings leave it off.
+    pub(crate) fn four_eyes_disabled_by(
+        &self,
+        graph: &Graph,
+        includes: impl Fn(Index) -> bool,
+    ) -> Option<Index> {
+        let mut latest = Vec::new();
+        for (&at, setting) in self.four_eyes.iter().rev() {
+            if includes(at) && !graph.is_ancestor(at, &latest) {
+                if setting.on {
+                    return None;
+                }
+                latest.push(at);
+            }
+        }
+        latest.into_iter().min_by_key(|at| (graph.node(*at).time, graph.node(*at).hash))
     }
 
     /// An event is there again or no longer, or was folded anew: what was decided on it may stand again, or fall.

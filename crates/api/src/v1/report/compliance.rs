@@ -1,6 +1,8 @@
 //! Phrases for a policy's standing, timeline and sign-off duties, which the text, CSV and HTML reports share.
 
-use fasti_core::command::{Compliance, DutyView, FlagView, OfficeDuties, SignOffRecord};
+use fasti_core::command::{
+    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, SignOffRecord, UncheckedApproval,
+};
 use fasti_core::policy::DutyState;
 
 use super::schedule;
@@ -18,24 +20,30 @@ fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
     facts.extend(fields.map(|field| ("term", format!("{}: {}", field.label, field.text))));
     facts.extend(timeline(compliance).into_iter().map(|period| ("timeline", period)));
     facts.extend(flags(compliance).into_iter().map(|flag| ("review", flag)));
-    facts.extend(compliance.key_replacements.iter().map(|new| {
-        (
-            "new key",
-            format!(
-                "{} gave {} the key {} at {}",
-                signer(&new.by),
-                new.name,
-                new.key,
-                dated(&new.by)
-            ),
-        )
-    }));
+    facts.extend(without_four_eyes(compliance).into_iter().map(|phrase| ("four eyes", phrase)));
+    facts.extend(key_replacements(compliance).into_iter().map(|phrase| ("new key", phrase)));
     facts.extend(
         conflicts
             .iter()
             .map(|field| ("conflict", format!("{field}: concurrent values await a decision"))),
     );
     facts
+}
+
+pub(super) fn key_replacements(compliance: &Compliance) -> Vec<String> {
+    let describe = |KeyReplacement { name, key, by, .. }: &KeyReplacement| {
+        format!("{} gave {name} the key {key} at {}", signer(by), dated(by))
+    };
+    compliance.key_replacements.iter().map(describe).collect()
+}
+
+pub(super) fn without_four_eyes(compliance: &Compliance) -> Vec<String> {
+    let describe = |UncheckedApproval { by, disabled_by, .. }: &UncheckedApproval| {
+        let [approval, setting] =
+            [by, disabled_by].map(|by| format!("by {} at {}", signer(by), dated(by)));
+        format!("OFF for the approval {approval}: turned off {setting}")
+    };
+    compliance.without_four_eyes.iter().map(describe).collect()
 }
 
 pub(super) fn timeline(compliance: &Compliance) -> Vec<String> {

@@ -2,16 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{DatedReport, HolderView, OfficeDuties, OfficeEvidence, VersionReport};
+use fasti_core::command::{
+    Compliance, DatedReport, HolderView, OfficeDuties, OfficeEvidence, VersionReport,
+};
 use serde_json::json;
 
-use super::compliance::{duties, flags, own_timeline, sign_offs, timeline};
+use super::compliance::{
+    duties, flags, key_replacements, own_timeline, sign_offs, timeline, without_four_eyes,
+};
 use super::schedule;
 use super::wording::{
-    Section, clean, content, day, pending, rejections, reported, sections, signer, state, utc,
+    Section, clean, content, day, evidence_key, pending, rejections, reported, sections, signer,
+    state, utc,
 };
 
 const EVIDENCE_COLUMNS: usize = 15;
+
+/// A version's evidence at one office, and the keys that signed it. New columns go last, so the two are not adjacent.
+type EvidenceCells = ([String; EVIDENCE_COLUMNS], [String; 4]);
 
 /// RFC 4180: a row for each policy and holder. Rows for other versions and former members follow, with `holds` empty.
 pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> String {
@@ -20,7 +28,8 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
          office,office_key,holds,holds_since,proof_entry,\
          evidence_version,evidence_approved,evidence_current,implement_by,received_at,received_entry,confirmed_at,confirmed_entry,\
          signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
-         changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline\r\n",
+         changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline,\
+         evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes\r\n",
     );
     for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
@@ -78,10 +87,13 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
             .iter()
             .map(|office| (office.office.to_string(), duty_cells(section, office)))
             .collect();
+        let caveats = [compliance.map(key_replacements), compliance.map(without_four_eyes)]
+            .map(|phrases| phrases.unwrap_or_default().join("; "));
         let no_duties = Default::default();
-        let mut row = |office: [String; 5], evidence: [String; EVIDENCE_COLUMNS]| {
+        let mut row = |office: [String; 5], (evidence, keys): EvidenceCells| {
             let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
             let cells = cells.chain(duties.get(&office[1]).unwrap_or(&no_duties));
+            let cells = cells.chain(&keys).chain(&caveats);
             out.push_str(&cells.map(|cell| quoted(cell)).collect::<Vec<_>>().join(","));
             out.push_str("\r\n");
         };
@@ -91,7 +103,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
             let evidence = current.and_then(|version| {
                 let office =
                     version.offices.iter().find(|office| office.office == holder.office)?;
-                Some(evidence(version, office))
+                Some(evidence(version, office, compliance))
             });
             row(of_office(holder), evidence.unwrap_or_default());
         }
@@ -107,7 +119,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
                 }
                 let mut cells: [String; 5] = Default::default();
                 (cells[0], cells[1]) = (office.name.clone(), office.office.to_string());
-                row(cells, evidence(version, office));
+                row(cells, evidence(version, office, compliance));
             }
         }
         // An amendment can add an office that no version lists yet.
@@ -138,7 +150,11 @@ fn duty_cells(section: Section<'_>, office: &OfficeDuties) -> [String; 5] {
     ]
 }
 
-fn evidence(version: &VersionReport, office: &OfficeEvidence) -> [String; EVIDENCE_COLUMNS] {
+fn evidence(
+    version: &VersionReport,
+    office: &OfficeEvidence,
+    compliance: Option<&Compliance>,
+) -> EvidenceCells {
     let all = [&office.received, &office.confirmed, &office.signed_off].map(Option::as_ref);
     let [received_at, confirmed_at, signed_off_at] =
         all.map(|found| found.map(|found| utc(found.time)).unwrap_or_default());
@@ -148,7 +164,11 @@ fn evidence(version: &VersionReport, office: &OfficeEvidence) -> [String; EVIDEN
     let signed_off = office.signed_off.clone().unwrap_or_default();
     let cut_off = ["received", "confirmed", "signed_off"].into_iter().zip(all);
     let cut_off = cut_off.filter(|(_, found)| found.is_some_and(|found| found.cut_off));
-    [
+    let [received_key, confirmed_key, signed_off_key] = all.map(|found| {
+        let key = evidence_key(compliance, office.office, found.and_then(|found| found.entry));
+        key.map(|key| key.to_string()).unwrap_or_default()
+    });
+    let cells = [
         version.version.clone(),
         version.approved.to_string(),
         version.current.to_string(),
@@ -164,7 +184,8 @@ fn evidence(version: &VersionReport, office: &OfficeEvidence) -> [String; EVIDEN
         office.overdue.to_string(),
         office.removed.to_string(),
         cut_off.map(|(name, _)| name).collect::<Vec<_>>().join(" "),
-    ]
+    ];
+    (cells, [version.by.office.to_string(), received_key, confirmed_key, signed_off_key])
 }
 
 /// A cell of CSV. One that a spreadsheet would take for a formula is made a text: names and titles come from

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use fasti_core::command::{Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
 use fasti_core::policy::{DutyState, Standing};
 
-use super::wording::{Section, signer, utc};
+use super::wording::{Section, dated, evidence_key, short_key, signer, utc};
 
 pub(super) fn heading(section: Section<'_>, position: usize) -> String {
     let version = &section.policy.versions[position];
@@ -19,7 +19,7 @@ pub(super) fn heading(section: Section<'_>, position: usize) -> String {
         section.version_at(position),
         if version.approved { "approved" } else { "published" },
         signer(&version.by),
-        utc(version.by.time)
+        dated(&version.by)
     )
 }
 
@@ -59,12 +59,17 @@ pub(super) fn office_name(office: &OfficeEvidence) -> String {
     }
 }
 
-/// The time of a statement, with its user, its note and any caveat.
-pub(super) fn describe(evidence: &EvidenceView) -> String {
+/// The time of a statement, with its user, its note, its key and any caveat.
+pub(super) fn describe(
+    evidence: &EvidenceView,
+    office: &OfficeEvidence,
+    compliance: Option<&Compliance>,
+) -> String {
     let parts = [
         Some(utc(evidence.time)),
         evidence.person.as_ref().map(|person| format!("by {person}")),
         evidence.note.as_ref().map(|note| format!("with the note {note:?}")),
+        evidence_key(compliance, office.office, evidence.entry).map(short_key),
         evidence.entry.is_none().then(|| "(acknowledgment)".into()),
         evidence.cut_off.then(|| "(VOIDED by the office's removal)".into()),
     ];

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::command::{Compliance, DatedReport, EvidenceView};
+use fasti_core::command::{Compliance, DatedReport, EvidenceView, OfficeEvidence};
 
 use super::compliance::{
     duties, facts, notable_offices, own_timeline, sign_offs, successor_caveat,
@@ -176,22 +176,25 @@ fn html_version(out: &mut String, section: Section<'_>, position: usize) {
         escaped(&heading(section, position)),
         escaped(&summary(version, compliance))
     );
-    let cell = |evidence: Option<&EvidenceView>, warning: Option<&str>| match (evidence, warning) {
-        (Some(evidence), _) => {
-            let entry = evidence.entry.map(|hash| format!("<br><code>entry {hash}</code>"));
-            escaped(&describe(evidence)) + &entry.unwrap_or_default()
-        }
-        (None, Some(warning)) => format!("<span class=\"missing\">{warning}</span>"),
-        (None, None) => String::new(),
-    };
+    let cell =
+        |office: &OfficeEvidence, evidence: Option<&EvidenceView>, warning: Option<&str>| match (
+            evidence, warning,
+        ) {
+            (Some(evidence), _) => {
+                let entry = evidence.entry.map(|hash| format!("<br><code>entry {hash}</code>"));
+                escaped(&describe(evidence, office, compliance)) + &entry.unwrap_or_default()
+            }
+            (None, Some(warning)) => format!("<span class=\"missing\">{warning}</span>"),
+            (None, None) => String::new(),
+        };
     for office in &version.offices {
         let _ = writeln!(
             out,
             "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>",
             escaped(&office_name(office)),
-            cell(office.received.as_ref(), Some("not confirmed")),
-            cell(office.confirmed.as_ref(), None),
-            cell(office.signed_off.as_ref(), office.overdue.then_some("overdue"))
+            cell(office, office.received.as_ref(), Some("not confirmed")),
+            cell(office, office.confirmed.as_ref(), None),
+            cell(office, office.signed_off.as_ref(), office.overdue.then_some("overdue"))
         );
     }
     out.push_str("</tbody></table>");

@@ -145,16 +145,20 @@ fn versions(out: &mut String, section @ Section { policy, compliance }: Section<
         wrap(out, "  version   ", &heading(section, position));
         wrap(out, INDENT, &summary(version, compliance));
         for office in &version.offices {
-            let received =
-                office.received.as_ref().map(|found| format!("received {}", describe(found)));
+            let received = office
+                .received
+                .as_ref()
+                .map(|found| format!("received {}", describe(found, office, compliance)));
             let received = received.unwrap_or_else(|| NO_RECEIPT.into());
             wrap(out, INDENT, &format!("{}: {received}", office_name(office)));
             let details = [
+                office.confirmed.as_ref().map(|found| {
+                    format!("systems confirmed {}", describe(found, office, compliance))
+                }),
                 office
-                    .confirmed
+                    .signed_off
                     .as_ref()
-                    .map(|found| format!("systems confirmed {}", describe(found))),
-                office.signed_off.as_ref().map(|found| format!("signed off {}", describe(found))),
+                    .map(|found| format!("signed off {}", describe(found, office, compliance))),
                 office.overdue.then(|| "SIGN-OFF OVERDUE".into()),
             ];
             for detail in details.into_iter().flatten() {

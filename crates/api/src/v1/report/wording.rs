@@ -7,6 +7,7 @@ use fasti_core::command::{
     ReportView, SignatureView,
 };
 use fasti_core::policy::{differences, path_label};
+use fasti_core::{EntryHash, OfficeId};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -176,12 +177,26 @@ pub(super) fn signer(by: &SignatureView) -> String {
     }
 }
 
-/// When somebody wrote something, by their own clock; and whether others' say that this can't be.
+/// A signature's time by its author's clock, and its key.
 pub(super) fn dated(by: &SignatureView) -> String {
-    match by.impossible {
+    let time = match by.impossible {
         true => format!("{} (IMPOSSIBLE DATE, according to other offices' entries)", utc(by.time)),
         false => utc(by.time),
-    }
+    };
+    format!("{time} {}", short_key(by.office))
+}
+
+pub(super) fn short_key(key: OfficeId) -> String {
+    format!("(key {})", hex::encode(&key.0[..8]))
+}
+
+/// The key that signed an office's evidence. Unknown for an acknowledgment, and in a bundle from release 0.1 or 0.2.
+pub(super) fn evidence_key(
+    compliance: Option<&Compliance>,
+    office: OfficeId,
+    entry: Option<EntryHash>,
+) -> Option<OfficeId> {
+    Some(compliance?.evidence_keys.get(&entry?).copied().unwrap_or(office))
 }
 
 /// Those whose proposals wait for a decision.

@@ -11,17 +11,18 @@ use crate::base::ids::OfficeIdentity;
 use crate::events::policy_terms::Policy;
 use crate::model::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, PeriodView, ReportDetail,
-    SignOffRecord,
+    SignOffRecord, UncheckedApproval,
 };
 use crate::policy::duties::Request;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, TITLE, Term};
 use crate::policy::{amendments, display, marks, text};
 use crate::query::views::terms;
 use crate::replication::log::graph::Index;
+use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::statement::Role;
 use crate::state::calendars::documents::edit_of;
 use crate::state::policy_versions::PolicyVersions;
-use crate::state::rules::adoption::Scope;
+use crate::state::rules::adoption::{Scope, approvals_in};
 use crate::state::rules::audience::Additions;
 use crate::state::rules::history::{self, signature};
 use crate::state::rules::timelines::Adopted;
@@ -110,6 +111,11 @@ impl Audit<'_> {
             flags: self.flags(&edits),
             conflicts: self.conflicts(&edits),
             key_replacements: self.key_replacements(),
+            evidence_keys: BTreeMap::new(),
+            without_four_eyes: match detail {
+                ReportDetail::Full => self.without_four_eyes(),
+                ReportDetail::Overview => Vec::new(),
+            },
         }
     }
 
@@ -132,6 +138,29 @@ impl Audit<'_> {
             state: request.state(&self.adopted.timeline, origin, self.day, signed),
             signed: signed.map(|day| day.to_string()),
         }
+    }
+
+    fn without_four_eyes(&self) -> Vec<UncheckedApproval> {
+        let (scope, log, graph) = (self.scope, self.scope.log, self.scope.log.graph());
+        let unchecked = |approval: Index| {
+            let was_valid = |setting: Index| match graph.node(setting).verdict {
+                // The approving node obeyed the setting until it learned of the admin's removal.
+                Verdict::Rejected(Rejection::Removed) => {
+                    !log.roster().is_removed_under(graph, &graph.author(setting), &[approval])
+                }
+                verdict => verdict == Verdict::Accepted,
+            };
+            let applied = |setting| scope.precedes(setting, approval) && was_valid(setting);
+            let setting = scope.calendars.approvals().four_eyes_disabled_by(graph, applied)?;
+            Some(UncheckedApproval {
+                by: signature(log, approval),
+                disabled_by: signature(log, setting),
+            })
+        };
+        let mut all =
+            Vec::from_iter(approvals_in(&scope.statements(self.uid)).filter_map(unchecked));
+        all.sort_by_key(|approval| (approval.by.time, approval.by.entry));
+        all
     }
 
     fn key_replacements(&self) -> Vec<KeyReplacement> {

@@ -37,6 +37,7 @@ pub(super) fn gather(
     let statements = (log.membership().statements().iter().map(|(at, _)| *at))
         .chain(log.levels().activations())
         .chain(log.erasures().all().iter().copied())
+        .chain(calendars.approvals().four_eyes_settings())
         .chain(calendars.settings().entries())
         .chain(decisions)
         .collect();

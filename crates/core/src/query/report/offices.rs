@@ -7,7 +7,7 @@ use jiff::civil::Date;
 use super::Cut;
 use super::confirmed::Rivals;
 use crate::base::error::Object;
-use crate::base::ids::{OfficeId, OfficeIdentity};
+use crate::base::ids::{EntryHash, OfficeId, OfficeIdentity};
 use crate::model::{
     Compliance, EvidenceView, HolderView, OfficeEvidence, VersionReport, VersionTotals,
 };
@@ -182,6 +182,30 @@ impl<'a> Offices<'a> {
             totals: totals(&offices),
             offices,
         }
+    }
+
+    /// See [`Compliance::evidence_keys`].
+    pub(super) fn evidence_keys(
+        &self,
+        holders: &[HolderView],
+        versions: &[VersionReport],
+    ) -> BTreeMap<EntryHash, OfficeId> {
+        let (graph, rekeyed) =
+            (self.log.graph(), self.all.iter().filter(|office| office.keys.len() > 1));
+        let rekeyed = BTreeSet::from_iter(rekeyed.flat_map(|office| &office.keys));
+        let evidence = versions.iter().flat_map(|version| &version.offices).flat_map(|row| {
+            [&row.received, &row.confirmed, &row.signed_off]
+                .map(|found| (row.office, found.as_ref().and_then(|found| found.entry)))
+        });
+        let signer = |(listed, entry): (OfficeId, Option<EntryHash>)| {
+            let entry = entry.filter(|_| rekeyed.contains(&listed))?;
+            let key = graph.author(graph.index(&entry)?);
+            (key != listed).then_some((entry, key))
+        };
+        evidence
+            .chain(holders.iter().map(|holder| (holder.office, holder.entry)))
+            .filter_map(signer)
+            .collect()
     }
 
     fn audience(&self, content: &Object) -> impl Iterator<Item = &Office> {

@@ -17,8 +17,8 @@ use crate::events::event::canonical;
 pub use crate::model::evidence::{Evidence, Question};
 use crate::model::evidence::{Selection, digest};
 pub use crate::model::receipt_proof::{
-    ClaimKind, ProvenClaim, ProvenEntry, ProvenReceipts, RECEIPT_PROOF_BYTES_MAX, ReceiptProof,
-    ReceiptProofError,
+    ClaimKind, ProvenClaim, ProvenEntry, ProvenReceipts, ProvenReplacement,
+    RECEIPT_PROOF_BYTES_MAX, ReceiptProof, ReceiptProofError,
 };
 use crate::model::{Compliance, DatedReport, ReportView};
 use crate::policy;
@@ -31,7 +31,7 @@ use crate::replication::log::graph::Index;
 use crate::replication::log::{Chunks, Entries};
 use crate::replication::notice::{SignedNotice, Topic};
 use crate::replication::replica::{Limits, Refused, Replica};
-use crate::replication::statement::{RECEIPT, is_for_all, is_replayed};
+use crate::replication::statement::{FOUR_EYES, RECEIPT, is_for_all, is_replayed};
 use crate::state::{CalendarState, derive};
 
 /// Most bytes of entries, by a count that is above what they need in memory: some 400,000 changes of an event. What a
@@ -495,6 +495,13 @@ impl Gathering {
         }
         // Without an activation's body, all later entries would be deferred and missing from the report.
         if let Some(at) = left_out.iter().find(|at| log.graph().deferred.contains(*at)) {
+            return Err(ProofError::Missing(log.graph().node(*at).hash));
+        }
+        // Releases 0.1 and 0.2 omit the four-eyes settings, which their reports do not mention.
+        if !question.has_legacy_report()
+            && !question.has_rules_of_0_2()
+            && let Some(at) = left_out.iter().find(|at| log.graph().node(**at).kind == FOUR_EYES)
+        {
             return Err(ProofError::Missing(log.graph().node(*at).hash));
         }
         let left_out = left_out.len() as u64;

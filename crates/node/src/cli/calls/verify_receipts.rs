@@ -22,14 +22,21 @@ pub(super) fn check(source: impl Read) -> anyhow::Result<ProvenReceipts> {
 }
 
 pub(super) fn facts(proven: &ProvenReceipts) -> Value {
-    let ProvenReceipts { network, uid, entries } = proven;
-    json!({ "network": network, "uid": uid, "entries": entries, "not_proven": NOT_PROVEN })
+    let ProvenReceipts { network, uid, entries, key_replacements } = proven;
+    json!({
+        "network": network,
+        "uid": uid,
+        "entries": entries,
+        "key_replacements": key_replacements,
+        "not_proven": NOT_PROVEN,
+    })
 }
 
 /// `is_network_checked` says whether the caller named the expected network.
 pub(super) fn text(name: &str, proven: &ProvenReceipts, is_network_checked: bool) -> String {
     let signed = |by: &SignatureView| {
-        format!("by {} at {}", signer(&by.name, by.person.as_deref()), time(by.time))
+        let (name, key) = (signer(&by.name, by.person.as_deref()), by.office.to_string());
+        format!("by {name} at {} (key {key:.16})", time(by.time))
     };
     let mut facts = vec![("network", cell(proven.network.to_string()))];
     if !is_network_checked {
@@ -55,6 +62,12 @@ pub(super) fn text(name: &str, proven: &ProvenReceipts, is_network_checked: bool
             let removed = if claim.removed { " (this key was removed)" } else { "" };
             facts.push((label, cell(format!("{}{removed}{note}", signed(&claim.by)))));
         }
+    }
+    for new in &proven.key_replacements {
+        facts.push((
+            "new key",
+            cell(format!("{} given to {} {}", new.key, new.name, signed(&new.by))),
+        ));
     }
     facts.extend(NOT_PROVEN.map(|limit| ("not proven", cell(limit))));
     facts.push(("", cell("a bundle (--format bundle) proves validity and membership")));
