@@ -182,6 +182,11 @@ fn an_office_keeps_everything_when_its_stolen_key_is_replaced() {
     copy.call(&["restore", backup.to_str().unwrap()]).unwrap();
     copy.start().unwrap();
     wait_for("the old key to be refused", || Ok(not_admitted(&copy).is_string())).unwrap();
+    let advice = copy.api().text("/v1/doctor").unwrap();
+    assert!(
+        advice.contains("do not accept this node's key") && !advice.contains("firewall"),
+        "{advice}"
+    );
     assert!(copy.api().event("policy-B").unwrap().is_none());
 }
 
@@ -235,4 +240,25 @@ fn a_lost_key_is_replaced_with_or_without_the_database() {
     refuses(hub.dir(), &["key", "replace"], "restart it");
     restart(hub);
     assert_replicates(hub, erie, "A");
+}
+
+#[test]
+fn an_unfinished_rotation_causes_warnings_and_hides_no_duty() {
+    let mut cluster = Cluster::found(&fasti(), "Hub").unwrap();
+    let (file, hub) = (cluster.root().join("hub.backup"), &mut cluster.nodes[0]);
+    let warns = |node: &Node| {
+        let backup = fasti().says(node.dir(), &["backup", "--force", file.to_str().unwrap()]);
+        backup.unwrap().err.contains("take a new backup")
+    };
+    call(
+        hub,
+        "policy publish policy_start --policy P --start 2024-04-01 --title Leave --implement-by 2024-05-01",
+    );
+    call(hub, "key rotate");
+    assert!(warns(hub));
+    let advice = hub.api().text("/v1/doctor").unwrap();
+    assert!(advice.contains("rotation is unfinished") && !advice.contains("firewall"), "{advice}");
+    assert!(call(hub, "duties").contains("Leave"));
+    restart(hub);
+    assert!(!warns(hub));
 }

@@ -5,6 +5,7 @@ mod background;
 mod host;
 mod network;
 
+use fasti_core::OfficeId;
 use fasti_core::command::{AwaitedOffice, StatusView, SubscriptionView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -70,6 +71,8 @@ pub(crate) struct Facts {
     pub(crate) erasures: Vec<AwaitedOffice>,
     pub(crate) schedule: Option<Backups>,
     pub(crate) not_admitted: Option<String>,
+    /// The current and earlier keys of this office.
+    pub(crate) own_keys: Vec<OfficeId>,
     pub(crate) is_catching_up: bool,
     /// The core's status, or the reason that it did not respond.
     pub(crate) status: Result<StatusView, String>,

@@ -23,7 +23,8 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
         Check::error(
             ID,
             format!("This office is not admitted: {reason}."),
-            "After a key change, restore a newer backup. Otherwise run `fasti key replace`, and send its request to an admin.",
+            "After a key change, restore a newer backup. Otherwise run `fasti key replace`, and send its request to an admin. \
+             If the admin has accepted it, check that this node can reach another office.",
         )
     } else if status.elsewhere > 0 {
         Check::error(
@@ -42,6 +43,16 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
             ID,
             "This node has not received its admission yet.",
             "Check that the inviting office's node is running and reachable.",
+        )
+    } else if status
+        .members
+        .iter()
+        .any(|member| !member.this && facts.own_keys.contains(&member.office))
+    {
+        Check::warning(
+            ID,
+            "This office has two valid keys, because a key rotation is unfinished.",
+            "When `fasti key rotate` has succeeded, restart the node and take a new backup. If you did not run it, run `fasti key replace`.",
         )
     } else {
         Check::ok(ID, "This office is a member.")
@@ -78,7 +89,10 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
     const ID: &str = "peers";
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
                           changed, run `fasti member address OFFICE ADDRESS`.";
-    let others = status.members.iter().filter(|member| !member.this);
+    let others = status
+        .members
+        .iter()
+        .filter(|member| !member.this && !facts.own_keys.contains(&member.office));
     let away: Vec<_> = others.clone().filter(|member| !member.connected).collect();
     let names = list(away.iter().map(|member| match facts.host.dial_errors.get(&member.office) {
         Some(error) => format!("{} (last dial: {error})", member.name),
@@ -90,6 +104,12 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
         Check::error(ID, "Replication is suspended because the disk fails.", "See the disk check.")
     } else if away.is_empty() {
         Check::ok(ID, "All other offices are reachable.")
+    } else if facts.not_admitted.is_some() {
+        Check::error(
+            ID,
+            "Other offices do not accept this node's key.",
+            "See the membership check.",
+        )
     } else if away.len() == others.count() {
         Check::error(ID, format!("No other office is reachable: {names}."), REMEDY)
     } else {

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ErasureBacklog, KeptView, Policy, PolicySettings, SubscriptionView, Subscriptions, SyncLoops,
+    ErasureBacklog, KeptView, OwnKeys, Policy, PolicySettings, SubscriptionView, Subscriptions,
+    SyncLoops,
 };
 use fasti_core::outbox::{AttemptStatus, Target};
 use jiff::Timestamp;
@@ -61,6 +62,7 @@ async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
         erasures: app.handle.ask(ErasureBacklog).await.unwrap_or_default(),
         schedule: services.backups.schedule(),
         not_admitted: services.health.not_admitted(),
+        own_keys: Vec::from_iter(app.handle.ask(OwnKeys).await.unwrap_or_default()),
         is_catching_up: super::backup::is_catching_up(app).await.unwrap_or(false),
         status,
         unmatched,

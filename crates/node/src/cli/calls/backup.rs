@@ -26,6 +26,11 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
     }
     let is_encrypted = !args.recipients.is_empty();
     let key = keys::read(dir)?;
+    if dir.join(keys::SUCCESSOR).exists() {
+        anstream::eprintln!(
+            "warning: this backup has the key that the node gives up at its next start; restart the node, then take a new backup"
+        );
+    }
     let write = |sink: &mut dyn Write| {
         let result = if is_encrypted {
             encryption::encrypt(&args.recipients, sink, |sink| take(dir, *key, sink))
