@@ -79,7 +79,7 @@ scenarios! {
     partitions: 8,
     polls: 6,
     receipts: 10,
-    replicas: 10,
+    replicas: 13,
     rings: 10,
     roles: 20,
     rooms: 6,

@@ -104,6 +104,7 @@ fn without_labels(delivery: &Delivery) -> Object {
 /// Describes how a plain callback's last call differs from a policy's final state.
 pub(super) fn outdated(
     subscription: &Subscription,
+    all: &[PolicyView],
     policy: &PolicyView,
     last: Option<&Delivery>,
 ) -> Option<String> {
@@ -125,6 +126,24 @@ pub(super) fn outdated(
     let stored = last
         .filter(|delivery| delivery.kind != "policy_cancel")
         .map(|delivery| ["start_date", "end_date"].map(|day| json!(delivery.payload)[day].clone()));
+    // An approval that is concurrent with a supersession disputes it, but does not end it.
+    let successor = all.iter().find(|other| policy.superseded_by.as_ref() == Some(&other.policy));
+    if let (Some(successor), Some([start, _])) =
+        (successor.filter(|_| follows_approvals), &expected)
+    {
+        let [stored_start, stored_end] = stored.as_ref()?;
+        let adopted = successor.approved.first().map(|version| &version.content);
+        let takeover = adopted
+            .filter(|event| event.get("status") != Some(&json!("cancelled")))
+            .and_then(|event| event["fasti:policy"]["start"].as_str());
+        let overlaps = takeover.is_some_and(|day| stored_end.as_str().is_none_or(|end| end >= day));
+        return (stored_start != start || overlaps).then(|| {
+            format!(
+                "{} has {stored:?} for {}, superseded from {takeover:?}",
+                subscription.name, policy.uid
+            )
+        });
+    }
     (stored != expected).then(|| {
         format!("{} has {stored:?} for {}, not {expected:?}", subscription.name, policy.uid)
     })

@@ -136,9 +136,9 @@ impl Oracles {
         };
         if world.scenario.systems.plain {
             let subscription = world.offices[at].disk.outbox.subscriptions.get(&id)?;
-            return policies
-                .iter()
-                .find_map(|policy| accepted::outdated(subscription, policy, has(&policy.uid)));
+            return policies.iter().find_map(|policy| {
+                accepted::outdated(subscription, policies, policy, has(&policy.uid))
+            });
         }
         for view in events {
             let policy = policies.iter().find(|it| it.uid == view.uid);
