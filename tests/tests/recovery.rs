@@ -92,6 +92,48 @@ fn the_only_admin_recovers_from_its_key() {
 }
 
 #[test]
+fn the_only_reachable_office_recovers_when_a_branch_dials_in() {
+    let mut cluster = Cluster::of(&fasti(), &["Hub", "Erie"]).unwrap();
+    cluster.nodes[0].call(&["member", "edit", "Erie", "--role", "admin"]).unwrap();
+    cluster.nodes[0].api().publish("A", "2090-04-01", "Before the loss").unwrap();
+    cluster.wait_until_equal().unwrap();
+    let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };
+    let status = erie.api().get("/v1/status").unwrap();
+    let (network, dir) = (status["network"].as_str().unwrap(), hub.dir().to_owned());
+    for has_key in [true, false] {
+        let saved = key(&dir);
+        hub.kill().unwrap();
+        fs::remove_dir_all(&dir).unwrap();
+        if has_key {
+            fs::create_dir(&dir).unwrap();
+            fs::write(dir.join("office.key"), saved).unwrap();
+            refuses(
+                &dir,
+                &["recover", "--wait-for", &hub.office, "--network", network],
+                "another office",
+            );
+        } else {
+            let request = hub.call(&["key", "replace", "--office", &hub.office]).unwrap();
+            erie.call(&["member", "replace-key", "Hub", &request, "--yes"]).unwrap();
+        }
+        for incomplete in [&["recover"][..], &["recover", "--wait-for", &erie.office]] {
+            assert_eq!(fasti().says(&dir, incomplete).unwrap().status, 2);
+        }
+        // The hub gets no address, so only the branch can dial.
+        says(&dir, &["recover", "--wait-for", &erie.office, "--network", network]);
+        hub.start().unwrap();
+        wait_for("readiness", || Ok(hub.api().ask("GET", "/readyz", &[], "")?.status == 200))
+            .unwrap();
+        assert_eq!(hub.api().get("/v1/events/policy-A").unwrap()["title"], "Before the loss");
+        hub.api().publish(&has_key.to_string(), "2090-04-01", "After").unwrap();
+        wait_for("the new policy", || {
+            Ok(erie.api().event(&format!("policy-{has_key}"))?.is_some())
+        })
+        .unwrap();
+    }
+}
+
+#[test]
 #[ignore = "needs the releases' binaries; run .ci/compat"]
 fn previous_release_serves_a_recovering_office() {
     Release::all().for_each(|release| recover_the_only_admin(&release.binary()));

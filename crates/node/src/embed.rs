@@ -51,7 +51,7 @@ pub use fasti_proxy::{Bypass, Proxy};
 
 pub use self::changes::{Change, Changes, ChangesError, Cursor, Since};
 pub use self::node::{InviteError, Node};
-pub use self::recovery::{RecoverError, Recovered, recover};
+pub use self::recovery::{RecoverError, Recovered, recover, recover_inbound};
 pub use self::setup::{
     InitError, JoinError, init, init_at_level, is_initialized, join, join_with_proxy,
 };

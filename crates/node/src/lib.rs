@@ -116,10 +116,16 @@ fn call(cli: Cli) -> anyhow::Result<String> {
             let joined = block_on(through(&proxy, embed::join_and_report(&dir, &ticket)))??;
             Ok(calls::join::joined(&dir, &ticket, &joined, json))
         }
+        Call::Recover(args::RecoverArgs {
+            wait_for: Some(peer), network: Some(network), ..
+        }) => {
+            let recovered = block_on(embed::recover_inbound(&dir, peer, network))??;
+            Ok(calls::join::recovered(&dir, &recovered, false, json))
+        }
         Call::Recover(args) => {
             let recovery = embed::recover(&dir, &args.address, args.network);
             let recovered = block_on(through(&args.proxy, recovery))??;
-            Ok(calls::join::recovered(&dir, &recovered, json))
+            Ok(calls::join::recovered(&dir, &recovered, true, json))
         }
         Call::Repair { dry_run } => calls::repair::repair(&dir, dry_run, json),
         Call::Doctor => calls::doctor::doctor(&dir, json),

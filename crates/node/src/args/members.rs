@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use clap::builder::ArgPredicate;
 use clap::{ArgGroup, Args};
 use fasti_core::statement::Role;
 use fasti_core::{NetworkId, OfficeId};
@@ -59,10 +60,15 @@ pub struct KeyReplaceArgs {
 #[derive(Debug, Args)]
 pub struct RecoverArgs {
     /// Any other office's peer address, as HOST:PORT or a multiaddress
-    #[arg(value_parser = fasti_net::parse_address)]
+    #[arg(value_parser = address_or_empty, required = false, required_unless_present = "wait_for")]
+    #[arg(default_value_if("wait_for", ArgPredicate::IsPresent, ""))]
     pub address: Multiaddr,
+    /// If no other office accepts connections: the node waits for this office to dial in. `fasti status` there shows its ID
+    #[arg(long, value_name = "OFFICE_ID", value_parser = full_id::<OfficeId>)]
+    #[arg(requires = "network", conflicts_with = "address")]
+    pub wait_for: Option<OfficeId>,
     /// Fail unless that office is in the network with this ID
-    #[arg(long, value_name = "ID", value_parser = network_id)]
+    #[arg(long, value_name = "ID", value_parser = full_id::<NetworkId>)]
     pub network: Option<NetworkId>,
     /// The node's configuration file, from which only the proxy options are read [default: /etc/fasti/fasti.toml, if it
     /// exists and --dir is not given]
@@ -73,6 +79,11 @@ pub struct RecoverArgs {
     pub proxy: ProxyArgs,
 }
 
-fn network_id(text: &str) -> Result<NetworkId, &'static str> {
+/// The released field is not optional, so it is empty with `--wait-for`.
+fn address_or_empty(text: &str) -> Result<Multiaddr, fasti_net::InvalidAddress> {
+    if text.is_empty() { Ok(Multiaddr::empty()) } else { fasti_net::parse_address(text) }
+}
+
+fn full_id<T: std::str::FromStr>(text: &str) -> Result<T, &'static str> {
     text.parse().map_err(|_| "expected the 64 hex digits that `fasti status` shows")
 }

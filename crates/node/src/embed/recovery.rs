@@ -14,6 +14,7 @@ use fasti_net::{Event, Key, Multiaddr};
 use fasti_store::{CreateError, Meta, Store};
 use jiff::Timestamp;
 use tokio::sync::mpsc;
+use zeroize::Zeroizing;
 
 use super::setup::blocking;
 use crate::folder::{self, DirectoryError, keys, settings};
@@ -32,7 +33,7 @@ pub struct Recovered {
     pub office: OfficeId,
     /// The network, according to the peer.
     pub network: NetworkId,
-    /// The office at the given address.
+    /// The office from which the node first fetches the log.
     pub peer: OfficeId,
 }
 
@@ -48,7 +49,8 @@ pub enum RecoverError {
     NoKey(std::path::PathBuf),
     /// No node completed a handshake at the address.
     #[error(
-        "cannot reach a node there; use another office's peer port (8378 by default), not its HTTP port"
+        "cannot reach a node there; use another office's peer port (8378 by default), not its HTTP port. If the other \
+         offices can only dial out, use --wait-for"
     )]
     Unreachable(#[from] fasti_net::JoinError),
     /// The peer does not admit the key.
@@ -73,6 +75,9 @@ pub enum RecoverError {
     /// The database cannot be created.
     #[error(transparent)]
     Database(#[from] CreateError),
+    /// The office would wait for itself.
+    #[error("that ID belongs to the saved key; use the ID of another office")]
+    OwnKey,
 }
 
 /// Recreates the node of the office whose `office.key` is in `dir`, through any other member.
@@ -90,15 +95,7 @@ pub async fn recover(
 ) -> Result<Recovered, RecoverError> {
     let dir = dir.as_ref().to_owned();
     let key_dir = dir.clone();
-    let seed = blocking(move || {
-        folder::refuse_if_taken(&key_dir)?;
-        if !keys::exists(&key_dir) {
-            return Err(RecoverError::NoKey(key_dir));
-        }
-        folder::keep_private(&key_dir)?;
-        Ok(keys::read(&key_dir)?)
-    })
-    .await?;
+    let seed = blocking(move || saved_key(&key_dir)).await?;
     let (peer, link, mut events) = fasti_net::contact(*seed, address).await?;
     let found =
         tokio::time::timeout(TIMEOUT, read_network(&link, &mut events, peer, address)).await;
@@ -109,16 +106,55 @@ pub async fn recover(
         return Err(RecoverError::WrongNetwork { expected, found });
     }
 
-    let (office, peer) = (Signer::from_seed(&seed).office(), OfficeId(peer.0));
-    let peers = BTreeMap::from([(peer, vec![address.to_string()])]);
-    let peers = postcard::to_stdvec(&peers).unwrap_or_default();
-    let meta = Meta { network: found, office, name: folder::UNKNOWN_NAME.into() };
-    let create = move || {
-        let settings = [(settings::BOOTSTRAP, &peers[..])];
-        Store::create(&dir, &meta, &settings, &[backup::require_rebuild()]).map(drop)
-    };
-    blocking(create).await?;
-    Ok(Recovered { office, network: found, peer })
+    let office = Signer::from_seed(&seed).office();
+    let recovered = Recovered { office, network: found, peer: OfficeId(peer.0) };
+    let addresses = vec![address.to_string()];
+    blocking(move || create(&dir, recovered, addresses)).await
+}
+
+/// Like [`recover`], for the only office that accepts connections. Its node admits `peer`, and waits for it to dial in.
+///
+/// This call contacts no office, so it cannot check the key or the IDs. The node accepts only the log of `network`.
+///
+/// # Errors
+/// See [`RecoverError`].
+pub async fn recover_inbound(
+    dir: impl AsRef<Path>,
+    peer: OfficeId,
+    network: NetworkId,
+) -> Result<Recovered, RecoverError> {
+    let dir = dir.as_ref().to_owned();
+    blocking(move || {
+        let seed = saved_key(&dir)?;
+        let office = Signer::from_seed(&seed).office();
+        if office == peer {
+            return Err(RecoverError::OwnKey);
+        }
+        create(&dir, Recovered { office, network, peer }, Vec::new())
+    })
+    .await
+}
+
+fn saved_key(dir: &Path) -> Result<Zeroizing<[u8; 32]>, RecoverError> {
+    folder::refuse_if_taken(dir)?;
+    if !keys::exists(dir) {
+        return Err(RecoverError::NoKey(dir.to_owned()));
+    }
+    folder::keep_private(dir)?;
+    Ok(keys::read(dir)?)
+}
+
+/// Creates an empty database, whose node trusts the peer until it has the member list.
+fn create(
+    dir: &Path,
+    recovered: Recovered,
+    addresses: Vec<String>,
+) -> Result<Recovered, RecoverError> {
+    let Recovered { office, network, peer } = recovered;
+    let peers = postcard::to_stdvec(&BTreeMap::from([(peer, addresses)])).unwrap_or_default();
+    let meta = Meta { network, office, name: folder::UNKNOWN_NAME.into() };
+    Store::create(dir, &meta, &[(settings::BOOTSTRAP, &peers[..])], &[backup::require_rebuild()])?;
+    Ok(recovered)
 }
 
 /// Requests the peer's log and returns the hash of the founding entry, which comes first.

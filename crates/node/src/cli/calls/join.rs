@@ -55,7 +55,12 @@ pub(crate) fn joined(dir: &Path, ticket: &Ticket, joined: &Joined, json: bool) -
     outcome + &start_hint(dir)
 }
 
-pub(crate) fn recovered(dir: &Path, recovered: &Recovered, json: bool) -> String {
+pub(crate) fn recovered(
+    dir: &Path,
+    recovered: &Recovered,
+    has_contacted_peer: bool,
+    json: bool,
+) -> String {
     let Recovered { office, network, peer } = recovered;
     if json {
         return print::pretty(
@@ -63,9 +68,16 @@ pub(crate) fn recovered(dir: &Path, recovered: &Recovered, json: bool) -> String
         );
     }
     let lost: String = LOST.iter().map(|item| format!("  - {item}\n")).collect();
+    let (outcome, advice) = match has_contacted_peer {
+        true => ("recovered", "compare that network ID with `fasti status` at another office"),
+        false => (
+            "prepared",
+            "the node must listen at its previous address, and is not ready until the other office has dialed in\n\
+             if that does not happen, check the key and both IDs, and start again with an empty directory",
+        ),
+    };
     format!(
-        "recovered office {office}\nin network {network}\n\
-         compare that network ID with `fasti status` at another office\n\n\
+        "{outcome} office {office}\nin network {network}\n{advice}\n\n\
          The node will fetch the shared calendar, and keeps its name, roles and rooms.\n\
          Without a backup, this local data is gone:\n{lost}\n{}",
         start_hint(dir)
