@@ -237,6 +237,42 @@ fn a_users_office_destroys_their_appointments_except_held_and_later_ones() {
 }
 
 #[test]
+fn an_appointment_of_a_user_without_an_account_is_reported() {
+    let (mut world, [admin, _, boston]) = network();
+    let event = old("Dentist", "default", "secret").as_object().unwrap().clone();
+    let command = Box::new(Put { uid: "a".into(), event, condition: Default::default() }.into());
+    let person = Person { name: "gone".into(), role: PersonRole::Editor };
+    world.ask(boston, Command::By { person, command }).unwrap();
+    let addresses = ["gone@boston.fasti.invalid".to_owned()];
+    world
+        .ask(admin, RequestPersonErasure::with_account(addresses.clone().into(), &addresses))
+        .unwrap();
+    world.settle();
+    assert_eq!(world.ask(admin, PersonErasures).unwrap()[0].remaining["Boston"], 1);
+}
+
+#[test]
+fn a_display_name_in_text_is_reported_until_it_is_edited() {
+    let (mut world, [admin, _, boston]) = network();
+    let events = [(admin, "public"), (boston, "private")];
+    for (at, privacy) in events {
+        let mut event = old("Kim Lee discipline", "default", privacy);
+        event["participants"] = json!({"1": {"name": "Kim Lee", "email": "kim@example.org"}});
+        world.put(at, privacy, event);
+    }
+    for request in 0..2 {
+        let plan = erase_person(&mut world, admin, "kim@example.org", &[], false);
+        assert_eq!(plan.kept[&KeepReason::Text].count, 1);
+        assert_eq!(world.ask(admin, PersonErasures).unwrap()[request].remaining["Boston"], 1);
+    }
+    for (at, uid) in events {
+        world.patch(at, uid, json!({"title": "Discipline"}));
+    }
+    assert!(erase_person(&mut world, admin, "kim@example.org", &[], false).kept.is_empty());
+    assert!(!stores(&world, admin, "Kim Lee") && !stores(&world, boston, "Kim Lee"));
+}
+
+#[test]
 fn an_audit_record_survives_a_crash_after_the_commit() {
     let (mut world, at) = World::new();
     world.put(at, "talk", old("Talk", "default", "public"));

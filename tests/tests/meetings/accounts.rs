@@ -226,6 +226,90 @@ fn the_upgrade_separates_accounts_that_shared_an_address() {
 }
 
 #[test]
+fn a_user_whom_an_earlier_release_removed_is_erased_apart_from_a_newcomer() {
+    let home = tempfile::tempdir().unwrap();
+    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
+    node.start().unwrap();
+    User::add(&node, "gone", "editor");
+    assert_eq!(node.api().get("/v1/records?person=gone").unwrap()["records"], json!([]));
+    let output = run(&node, "event erase --person gone --yes");
+    assert!(output.contains("erased: 0 events") && output.contains("can also mean"), "{output}");
+    assert!(run(&node, "user removed").contains("gone"));
+    let output = run(&node, "event erase --person gone@denver.fasti.invalid --yes");
+    assert!(output.contains("erased entirely: 2 events"), "{output}");
+    assert!(
+        run(&node, "event erase --person j.smith --dry-run").contains("several users share it")
+    );
+}
+
+#[test]
+fn a_reused_address_opens_no_appointment_that_names_it_as_organizer() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let add = |name: &str| {
+        sign_in(
+            node,
+            name,
+            &run(node, &format!("user add {name} --address {ANN} --reuse-addresses")),
+        )
+    };
+    let rae = add("rae");
+    for class in ["PRIVATE", "CONFIDENTIAL"] {
+        rae.save(class, &with(&event("alone", class, class), &format!("ORGANIZER:mailto:{ANN}")));
+    }
+    rae.save("meeting", &event("meeting", "meeting", "PRIVATE"));
+    for name in ["uma", "vic"] {
+        let (heir, report) = (add(name), run(node, &format!("report --person {name}")));
+        for (uid, expected) in [("PRIVATE", false), ("CONFIDENTIAL", false), ("meeting", true)] {
+            assert_eq!(
+                [reads(&heir, uid), report.contains(&format!("Topic {uid}"))],
+                [expected; 2],
+                "{name}: {uid}"
+            );
+            assert!(reads(&rae, uid));
+        }
+    }
+}
+
+#[test]
+fn the_audit_log_follows_a_user_and_lists_the_private_events_of_a_report() {
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let password = run(node, &format!("user add ann --address {ANN}"));
+    let ann = sign_in(node, "ann", &password);
+    let id = ann.read("/v1/me")["id"].as_str().unwrap().to_owned();
+    ann.save("alone", &event("alone", "alone", "CONFIDENTIAL"));
+    let refused = ["GET /v1/users", "GET /v1/tokens", "GET /v1/doctor"];
+    ann.api(refused[0], &Value::Null);
+    run(node, "user rename ann ann.lee");
+    sign_in(node, "ann.lee", &password).api(refused[1], &Value::Null);
+    User::add(node, "ann", "editor").api(refused[2], &Value::Null);
+    let dir = node.dir().to_owned();
+    let audit = |person: &str| fasti().says(&dir, &["audit", "--person", person]).unwrap();
+    let found = |person: &str| {
+        let output = audit(person).out;
+        refused.map(|request| output.contains(request))
+    };
+    for person in ["ann.lee", "ANN.LEE", ANN, &id] {
+        assert_eq!(found(person), [true, true, false], "{person}");
+    }
+    assert_eq!(found("ann"), [false, false, true]);
+    assert!(audit("ann").err.contains(&id) && audit("anne").err.contains("no user has"));
+    assert!(run(node, "event erase --person ann.lee --dry-run").contains(" ann.lee,"));
+
+    run(node, "report --person ann.lee");
+    let output = audit("the node's token").out;
+    assert!(
+        output.contains(&format!("(user ID {id}); read private events [\"alone\"]")),
+        "{output}"
+    );
+    cluster.nodes[0].stop().unwrap();
+    assert_eq!(found("ann.lee"), [false, true, false]);
+    assert!(audit("ann.lee").err.contains("exact name"));
+}
+
+#[test]
 #[ignore = "writes the fixture if it is missing, with the binary of release 0.2 in FASTI_0_2"]
 fn record_this_release_namesakes() {
     let archive = releases().join(FIXTURE);

@@ -243,6 +243,12 @@ fn a_display_name_matches_an_account_unless_two_people_have_it() {
     let plan = run(network.denver(), "event erase --person cy --dry-run");
     assert!(plan.contains("\"cyrus vance\"") && !plan.contains("Topic public"), "{plan}");
 
+    assert!(
+        !plan.lines().any(|line| line.starts_with("Searched") && line.contains("boston")),
+        "{plan}"
+    );
+    assert!(!api.text("/v1/records?person=cy").unwrap().contains("Topic public"));
+
     let (output, _) = erase(&network, "Cyrus Vance");
     for text in ["appointments erased entirely: 1 event\n  cys", "history erased: 1 event\n  plans"]
     {

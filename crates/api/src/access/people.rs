@@ -15,9 +15,9 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use fasti_core::CommandError;
 use fasti_core::command::{Account, PersonRole, SetAccounts, UnusedTickets};
 use fasti_core::query::{Reader, Viewer};
-use fasti_core::{CommandError, address};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
@@ -25,7 +25,7 @@ pub use self::assignees::{MailRecipient, mail_recipients};
 pub(crate) use self::error::PeopleError;
 use self::passwords::new_password;
 pub(crate) use self::passwords::{AppPassword, Hash, Proof, Unknown};
-use self::registry::{Office, Registry, digest};
+use self::registry::{Office, Registry};
 pub(crate) use self::user::{User, UserEdit};
 use crate::access::identity::PROXY_SUBJECT;
 use crate::http::problem::Problem;
@@ -151,15 +151,7 @@ impl People {
         if let Some(user) = self.resolve(text) {
             return Ok(Some(user));
         }
-        let has_events = is_name(text)
-            && !address::is_of_network(text)
-            && self.office()?.private_owners.contains(&digest(text));
-        Ok(has_events.then(|| User {
-            name: text.into(),
-            account: Account::new(text),
-            removed: Some(0),
-            ..User::default()
-        }))
+        Ok(self.office()?.unlisted_user(text))
     }
 
     /// Adds a user, and returns their password, which is not stored. Like every change, it blocks on the disk.

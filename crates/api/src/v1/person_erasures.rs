@@ -150,7 +150,13 @@ async fn erase(
     }
     let (offices, active) =
         (other_offices(&app).await?, app.handle.ask(StatusWithoutConflicts).await?.level.active);
-    let mut action = describe(&plan);
+    let whom = subject::for_audit(user.as_ref());
+    let mut action = describe(&plan, &whom);
+    if let Some(address) =
+        account_addresses.first().filter(|_| !plan.plan.kept.is_empty() && !person.contains('@'))
+    {
+        warnings.push(format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address"));
+    }
     if !offices.is_empty() && !account_addresses.is_empty() && active >= PERSON_ERASURE.level {
         warnings.push(format!(
             "if a user at another office has the address {}, that office destroys their private appointments, which this plan cannot list",
@@ -183,7 +189,7 @@ async fn erase(
     }
     if dry_run {
         return Ok((
-            audit::did("previewed the erasure of a person"),
+            audit::did(format!("previewed the erasure of a person{whom}")),
             EraseResponse::Plan(Json(outcome)),
         ));
     }
@@ -217,9 +223,9 @@ async fn unsearched_names(
 }
 
 /// The result for the audit log, without names.
-fn describe(result: &UserErasurePlan) -> String {
+fn describe(result: &UserErasurePlan, whom: &str) -> String {
     let mut text = format!(
-        "erased a person from {} events and destroyed {} private appointments",
+        "erased a person{whom} from {} events and destroyed {} private appointments",
         result.edited.count, result.destroyed.count
     );
     for (reason, sample) in &result.plan.kept {

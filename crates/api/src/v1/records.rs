@@ -100,6 +100,7 @@ pub(crate) async fn read(
     let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();
     let Match { subject, user, warnings, .. } = subject::find(&app, &person).await?;
+    let mut action = format!("exported a person's data{}", subject::for_audit(user.as_ref()));
     let matched = user.map(|user| user.label());
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.records_index().await;
@@ -109,8 +110,12 @@ pub(crate) async fn read(
     let Page { items: records, next } = found.await?;
     let (more, next) = (next.is_some(), Next::at(next));
     let offices = other_offices(&app).await?;
-    // Not of whom: what is erased of them must not stand there.
-    let done = audit::did("exported a person's data");
+    let private = records.iter().filter(|record| record.said["private"] == true);
+    let private: Vec<String> = private.filter_map(|record| record.event.clone()).collect();
+    if !private.is_empty() {
+        action.push_str(&format!("; read private events {}", audit::uids(&private)));
+    }
+    let done = audit::did(action);
     Ok((
         done,
         Json(PersonRecords { records, more, other_offices: offices, matched, warnings, next }),

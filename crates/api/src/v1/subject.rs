@@ -35,8 +35,9 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
         Match { subject, user: None, account_addresses: Vec::new(), warnings: Vec::new() };
     if let Some(user) = user {
         if !person.contains('@') {
-            found.subject.names =
-                user.account.authors.iter().chain([&user.name]).cloned().collect();
+            // Text never has the number of an author name such as `dana (2)`.
+            let authors = user.account.authors.iter().filter(|author| !author.ends_with(')'));
+            found.subject.names = authors.chain([&user.name]).cloned().collect();
         }
         return found.with_user(app, user, users, &office).await;
     }
@@ -77,6 +78,11 @@ pub(super) async fn known_as(
     app.handle.read(move |reader| Ok(reader.known_as(&mut index, &terms)?)).await
 }
 
+/// Identifies the person in the audit log, which must not keep an erased name.
+pub(super) fn for_audit(user: Option<&User>) -> String {
+    user.map(|user| format!(" (user ID {})", user.account.id())).unwrap_or_default()
+}
+
 impl Match {
     async fn with_user(
         mut self,
@@ -87,25 +93,58 @@ impl Match {
     ) -> Result<Self, Problem> {
         let (account, subject) = (&user.account, &mut self.subject);
         others.retain(|other| other.account.id() != account.id());
+        subject.account = Some(account.clone());
         subject.addresses = user.all_addresses(office).into_iter().collect();
         subject.excluded = others.iter().flat_map(|other| other.all_addresses(office)).collect();
-        others.retain(|other| other.account.authors.iter().any(|author| account.resembles(author)));
-        let mut namesakes: Vec<String> = others.iter().map(User::label).collect();
-        for addresses in bearers(app, subject, &[], office).await? {
-            if !addresses.iter().any(|address| subject.addresses.contains(address)) {
-                // An internal address shows that this is another user, and not a further mailbox of this one.
-                namesakes.extend(addresses.into_iter().find(|other| address::is_of_network(other)));
+        for name in std::mem::take(&mut subject.names) {
+            let namesakes = namesakes(app, subject, &name, &others).await?;
+            if namesakes.is_empty() && (name != user.name || account.has_author(&name)) {
+                subject.names.insert(name);
+                continue;
             }
+            // A user has a numbered author name if another had their name, or a similar one.
+            let whom = if namesakes.is_empty() {
+                "an earlier user".into()
+            } else {
+                namesakes.join(" and ")
+            };
+            self.warnings.push(format!("text was searched for the user's addresses but not for {name:?}, which can also mean {whom}"));
         }
-        if !namesakes.is_empty() {
-            subject.names.clear();
-            self.warnings.push(format!("text was searched for the user's addresses but not their name, which also belongs to {}", namesakes.join(" and ")));
+        if let Some(shared) =
+            address::shared_by(account, office).filter(|shared| subject.excluded.contains(shared))
+        {
+            self.warnings.push(format!("{shared} was not searched for, because several users share it; assign it with fasti user addresses"));
         }
-        subject.account = Some(account.clone());
         self.account_addresses = address::of_account(account, office);
         self.account_addresses.retain(|address| !subject.excluded.contains(address));
         Ok(Self { user: Some(user), ..self })
     }
+}
+
+/// Describes the other people who have a name. The subject gains the addresses of its own accounts at other offices.
+async fn namesakes(
+    app: &AppState,
+    subject: &mut Subject,
+    name: &str,
+    others: &[User],
+) -> Result<Vec<String>, Problem> {
+    let mut named = subject.clone();
+    named.names = [name.to_owned()].into();
+    let mut found = BTreeSet::new();
+    for addresses in bearers(app, &named, &[], "").await? {
+        if addresses.iter().any(|address| subject.addresses.contains(address)) {
+            subject.addresses.extend(addresses);
+        } else {
+            found.extend(addresses.into_iter().next());
+        }
+    }
+    named.addresses.clone_from(&subject.addresses);
+    let mut index = app.handle.records_index().await;
+    let authors =
+        app.handle.read(move |reader| Ok::<_, Problem>(reader.namesakes(&mut index, &named)?));
+    found.extend(authors.await?);
+    found.extend(others.iter().filter(|other| other.account.resembles(name)).map(User::label));
+    Ok(found.into_iter().collect())
 }
 
 /// The user of this office with a lowercase name or address.

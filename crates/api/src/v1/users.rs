@@ -30,6 +30,8 @@ pub(crate) struct UserSummary {
     name: String,
     /// The name in the user's new changes. It has a number if another user has or had a similar name.
     author: String,
+    /// Every author name that the user has had, oldest first.
+    authors: Vec<String>,
     /// The assigned mail addresses, starting with the primary one.
     addresses: Vec<String>,
     /// All addresses by which meetings can name the user, starting with the primary one.
@@ -56,6 +58,7 @@ impl UserSummary {
             id: user.account.id().to_string(),
             name: user.name,
             author: user.account.author().to_owned(),
+            authors: user.account.authors.clone(),
             calendar_addresses: address::of_account(&user.account, office),
             ambiguous: address::shared_by(&user.account, office).is_some(),
             addresses: user.account.addresses,

@@ -2,6 +2,7 @@
 //!
 //! Entries carry an *author name*. An office never gives one to a second user, so a namesake of `dana` writes as `dana (2)`.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,9 @@ pub struct Account {
     pub lost_addresses: Vec<String>,
     /// Whether an earlier release gave the address of the first author name to several users.
     pub is_ambiguous: bool,
+    /// Identifies the earlier users of these addresses: the ID of a new account for each of their author names and its address.
+    #[serde(default)]
+    pub predecessors: BTreeSet<String>,
 }
 
 impl Account {

@@ -1,5 +1,7 @@
 //! The people of an office, as its node knows them: for other nodes they are names that the office tells.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -83,6 +85,8 @@ pub(crate) struct User {
     pub(crate) author_tags: Vec<Tag>,
     /// The author names, oldest first.
     pub(crate) name_tags: Vec<Tag>,
+    /// The name and author tags, in hex, of the users who had one of `addresses` earlier.
+    pub(crate) predecessors: BTreeSet<String>,
 }
 
 /// The name of a viewer who takes part in no event. User names cannot contain a colon.

@@ -76,6 +76,7 @@ pub(crate) fn user(account: &Account, office: &str) -> User {
         addresses,
         shared_tag: shared_by(account, office).as_deref().map(Tag::of),
         author_tags: own.map(|address| Tag::of(&address)).collect(),
+        predecessors: account.predecessors.clone(),
         name_tags: account.authors.iter().map(|author| Tag::of(author)).collect(),
     }
 }

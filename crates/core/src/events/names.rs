@@ -6,6 +6,8 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use crate::base::person::Tag;
+
 /// Names in a form that can be replicated. It confirms a guess, but cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HashedNames {
@@ -96,8 +98,8 @@ impl Names {
 }
 
 /// The name by which an erasure request selects the user with an address. Its other addresses may be a namesake's.
-pub(crate) fn account_term(address: &str) -> String {
-    format!("fasti-account {address}")
+pub(crate) fn account_term(address: Tag) -> String {
+    format!("fasti-account-{}", hex::encode(address.0))
 }
 
 /// Lowercase, from the first token to the last, with single spaces and no backslashes.

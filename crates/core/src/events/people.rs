@@ -82,6 +82,12 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Whether the rest of the event names the person only by the display name of a removed participant, so that no
+    /// later search would find it.
+    pub(crate) fn would_lose(&self, rest: &Value) -> bool {
+        self.mentions(rest) && !Search::new(self.person, rest).mentions(rest)
+    }
+
     pub(crate) fn is_in(&self, text: &str) -> bool {
         let is_zone_line = || {
             let head = text.split(':').next().unwrap_or_default();

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::base::error::Object;
 use crate::base::ids::{EntryHash, OfficeId};
+use crate::base::person::Tag;
 use crate::events::names::{NAMES_MAX, account_term};
 use crate::model::SignatureView;
 use crate::replication::bodies::retention::Kept;
@@ -74,7 +75,7 @@ impl RequestPersonErasure {
     /// A request that also destroys the private appointments of the user with one of these addresses, at any office.
     pub fn with_account(mut names: BTreeSet<String>, addresses: &[String]) -> Self {
         let room = NAMES_MAX.saturating_sub(names.len());
-        names.extend(addresses.iter().take(room).map(|address| account_term(address)));
+        names.extend(addresses.iter().take(room).map(|address| account_term(Tag::of(address))));
         Self { names }
     }
 }

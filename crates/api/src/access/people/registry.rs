@@ -34,6 +34,21 @@ pub(super) struct Office {
     pub(super) private_owners: BTreeSet<String>,
 }
 
+impl Office {
+    /// The removed user whom private events show to have had a name.
+    pub(super) fn unlisted_user(&self, name: &str) -> Option<User> {
+        let has_events = is_name(name)
+            && !address::is_of_network(name)
+            && self.private_owners.contains(&digest(name));
+        has_events.then(|| User {
+            name: name.into(),
+            account: Account::new(name),
+            removed: Some(0),
+            ..User::default()
+        })
+    }
+}
+
 impl Registry {
     /// Reads the format of any release.
     pub(super) fn parse(bytes: &[u8]) -> io::Result<Self> {
@@ -87,7 +102,7 @@ impl Registry {
 
     /// Names a user who is not in the registry, and gives them an author name that no other user ever had.
     pub(super) fn set_name(
-        &self,
+        &mut self,
         user: &mut User,
         name: &str,
         office: &Office,
@@ -98,6 +113,7 @@ impl Registry {
         if self.named(name).is_some() {
             return Err(PeopleError::Exists);
         }
+        self.record_unlisted(name, &user.account, office);
         let author =
             self.free_author(name, &address::of_account(&user.account, &office.name), office);
         let authors = &mut user.account.authors;
@@ -129,7 +145,7 @@ impl Registry {
         for text in typed {
             let address = parse_address(text).ok_or_else(|| PeopleError::Address(text.clone()))?;
             if !addresses.contains(&address) {
-                self.release(&address, reuses, office)?;
+                self.release(&address, &mut user.account, reuses, office)?;
                 addresses.push(address);
             }
         }
@@ -147,7 +163,25 @@ impl Registry {
         self.erased.extend(derived(account, office).map(|address| digest(&address)));
     }
 
-    fn release(&mut self, address: &String, reuses: bool, office: &str) -> Result<(), PeopleError> {
+    /// Lists a user whom an earlier release removed, before their name passes to `heir` and no longer finds them.
+    fn record_unlisted(&mut self, name: &str, heir: &Account, office: &Office) {
+        let Some(former) = office.unlisted_user(name) else { return };
+        let address = address::of_person(name, &office.name);
+        let has_address =
+            |account: &Account| derived(account, &office.name).any(|own| own == address);
+        let is_known = has_address(heir) || self.all().any(|user| has_address(&user.account));
+        if !is_known && !self.erased.contains(&digest(&address)) {
+            self.removed.insert(0, former);
+        }
+    }
+
+    fn release(
+        &mut self,
+        address: &String,
+        heir: &mut Account,
+        reuses: bool,
+        office: &str,
+    ) -> Result<(), PeopleError> {
         let others = self.current.values_mut().chain(&mut self.removed);
         for other in others.filter(|other| other.all_addresses(office).contains(address)) {
             let is_fixed = other.removed.is_none()
@@ -159,6 +193,10 @@ impl Registry {
                     is_fixed,
                 });
             }
+            let names =
+                other.account.authors.iter().cloned().chain(derived(&other.account, office));
+            heir.predecessors
+                .extend(names.map(|name| digest(&name)).chain(other.account.predecessors.clone()));
             other.account.addresses.retain(|own| own != address);
             other.former_addresses.retain(|own| own != address);
             if derived(&other.account, office).any(|own| own == *address) {
@@ -189,7 +227,7 @@ impl Registry {
     }
 }
 
-pub(super) fn digest(text: &str) -> String {
+fn digest(text: &str) -> String {
     Account::new(text).id().to_string()
 }
 

@@ -163,6 +163,28 @@ impl Reader<'_> {
         Ok(found)
     }
 
+    /// The addresses of the other users, current or former and at any office, who wrote entries under one of the subject's names.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn namesakes(
+        &self,
+        index: &mut RecordsIndex,
+        subject: &Subject,
+    ) -> Result<Vec<String>, DiskError> {
+        index.update(Reader::office(self.disk))?;
+        let (names, own_office) = (Names::new(&subject.names), self.office_name()?);
+        let others = index
+            .authors()
+            .iter()
+            .filter(|(key, author)| names.contains(author) && !subject.wrote(key, author));
+        Ok(others
+            .map(|(key, author)| {
+                address::of_person(author, subject.offices.get(key).unwrap_or(&own_office))
+            })
+            .collect())
+    }
+
     /// When another office's request erased each of this office's users, by user ID (Unix milliseconds).
     ///
     /// # Errors
@@ -231,15 +253,21 @@ impl Reader<'_> {
                 return Ok(());
             }
         }
-        let owned = match &subject.account {
-            Some(account) => self.private_uids_of(&address::user(account, &self.office_name()?))?,
-            None => BTreeSet::new(),
+        let (user, owned) = match &subject.account {
+            Some(account) => {
+                let user = address::user(account, &self.office_name()?);
+                let owned = self.private_uids_of(&user)?;
+                (user, owned)
+            }
+            None => (User::public(), BTreeSet::new()),
         };
         let uids: BTreeSet<&str> =
             index.private_uids(&words).chain(owned.iter().map(String::as_str)).collect();
         for uid in uids {
             if let Some(record) = self.private_record(uid)?
-                && (owned.contains(uid) || mentions(&record.said))
+                && (owned.contains(uid)
+                    || mentions(&record.said)
+                        && !read_people(self.disk, Tag::of(uid))?.is_predecessors(&user))
                 && !each(record, true)
             {
                 break;

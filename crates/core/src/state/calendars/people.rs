@@ -237,7 +237,18 @@ impl EventPeople {
     }
 
     pub(crate) fn concerns(&self, user: &User) -> bool {
-        self.belongs_to(user) || self.lists(&self.invited, user)
+        self.belongs_to(user) || self.lists(&self.invited, user) && !self.is_predecessors(user)
+    }
+
+    /// Whether it is a private appointment that lists the user's address only because its creator had that address.
+    pub(crate) fn is_predecessors(&self, user: &User) -> bool {
+        self.is_secret.is_some()
+            && self.invited.iter().all(|tag| user.address_tags.contains(tag))
+            && self
+                .owner
+                .iter()
+                .chain(&self.author)
+                .any(|tag| user.predecessors.contains(&hex::encode(tag.0)))
     }
 
     /// Whether one of these addresses identifies the user.

@@ -88,6 +88,8 @@ pub(crate) fn erase(
             && !request.void_approvals.contains(uid)
         {
             Some(KeepReason::Approved)
+        } else if search.would_lose(&json(&new_whole)) {
+            Some(KeepReason::Text)
         } else {
             None
         };

@@ -6,10 +6,22 @@ use fasti_api::Record;
 use fasti_core::command::Person;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
+use serde::Deserialize;
 
 use crate::args::AuditArgs;
+use crate::cli::client::{Client, read};
 use crate::cli::print::{RED, cell, clean, styled, table, time, word};
 use crate::folder::{self, audit};
+
+const NODE_TOKEN: &str = "the node's token";
+
+#[derive(Deserialize)]
+struct User {
+    id: String,
+    name: String,
+    authors: Vec<String>,
+    calendar_addresses: Vec<String>,
+}
 
 pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<String> {
     folder::require_node(dir)?;
@@ -19,6 +31,7 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
         None => Timestamp::now().checked_sub((7 * 24).hours())?,
     };
     let to = args.to.as_ref().map_or(Ok(Timestamp::MAX), |it| it.end(&zone))?;
+    let authors = args.person.as_ref().map(|person| authors_of(dir, person));
     let mut found = Vec::new();
     for record in audit::read(dir)? {
         let (record, at) = match record.and_then(|it| Ok((it.time.parse::<Timestamp>()?, it))) {
@@ -28,7 +41,9 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
                 continue;
             }
         };
-        let is_theirs = args.person.as_ref().is_none_or(|it| record.person.as_ref() == Some(it));
+        let is_theirs = authors.as_ref().is_none_or(|authors| {
+            authors.contains(&record.person.clone().unwrap_or_else(|| who(&record)))
+        });
         if (from..to).contains(&at) && is_theirs {
             found.push((at, record));
         }
@@ -52,13 +67,54 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
     Ok(table(["TIME", "USER", "SOURCE", "ACTION", "OUTCOME"], rows.collect()))
 }
 
+/// The names under which the log has a user, a token or another caller. Says on standard error what matched.
+fn authors_of(dir: &Path, person: &str) -> Vec<String> {
+    if person == NODE_TOKEN || Person::token_name(person).is_some() {
+        return vec![person.to_owned()];
+    }
+    let note = |text: String| anstream::eprintln!("{}", clean(&text));
+    let Ok(mut users) = users(dir) else {
+        note(format!(
+            "warning: the node cannot list its users, so only records with the exact name {person:?} are shown"
+        ));
+        return vec![person.to_owned()];
+    };
+    let lowercase = person.to_lowercase();
+    users.retain(|user| {
+        let mut names =
+            [&user.id, &user.name].into_iter().chain(&user.authors).chain(&user.calendar_addresses);
+        names.any(|name| name.to_lowercase() == lowercase)
+    });
+    users.sort_by_key(|user| user.name != person);
+    let Some((user, others)) = users.split_first() else {
+        note(format!(
+            "warning: no user has the name, address or ID {person:?}; see fasti user list, or give a token as token:NAME"
+        ));
+        return vec![person.to_owned()];
+    };
+    note(format!("Matched: user {:?} (ID {})", user.name, user.id));
+    for other in others {
+        note(format!("warning: {person:?} can also mean user {:?} (ID {})", other.name, other.id));
+    }
+    user.authors.clone()
+}
+
+/// The current users, and then the removed ones.
+fn users(dir: &Path) -> anyhow::Result<Vec<User>> {
+    let (client, mut users) = (Client::open(dir)?, Vec::new());
+    for path in ["/v1/users", "/v1/users?removed=true"] {
+        users.extend(read::<Vec<User>>(&client.get(path)?["users"])?);
+    }
+    Ok(users)
+}
+
 fn who(record: &Record) -> String {
     match (&record.person, record.role) {
         (Some(name), Some(role)) if Person::token_name(name).is_none() => {
             format!("{name} ({})", word(role))
         }
         (Some(name), _) => name.clone(),
-        (None, Some(_)) => "the node's token".into(),
+        (None, Some(_)) => NODE_TOKEN.into(),
         (None, None) if record.request == audit::INTERNAL => "the node".into(),
         (None, None) => "unauthenticated".into(),
     }

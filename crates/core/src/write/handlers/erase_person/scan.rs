@@ -9,7 +9,7 @@ use crate::base::person::{Tag, User};
 use crate::events::address;
 use crate::events::names::{Names, account_term};
 use crate::events::people::Search;
-use crate::events::place::CALENDAR;
+use crate::events::place::{CALENDAR, is_calendar};
 use crate::model::command::PERSON_EVENTS_AT_ONCE;
 use crate::replication::log::graph::Index;
 use crate::state::retention::cleanup::{Cleanup, Completion};
@@ -41,6 +41,8 @@ pub(crate) struct PrivateScan {
     users: Vec<User>,
     /// The user whose appointments the request destroys. Those of other `users` are only reported.
     selected: Option<(Account, User)>,
+    /// The author names of all accounts.
+    listed: BTreeSet<Tag>,
     /// Private appointments of which only the shared times are left.
     to_cancel: Vec<String>,
     after: String,
@@ -61,6 +63,7 @@ impl PrivateScan {
             names: Names::from_hashes(hashed),
             users: Vec::new(),
             selected: None,
+            listed: BTreeSet::new(),
             to_cancel: Vec::new(),
             after: String::new(),
             remaining: 0,
@@ -96,14 +99,14 @@ impl PrivateScan {
             (tx.log().address_name_of(&tx.log().office()), BTreeMap::new());
         for account in tx.calendars().people().accounts() {
             let user = address::user(&account, &office);
-            let selects = |address: &String| {
-                user.shared_tag != Some(Tag::of(address))
-                    && self.names.contains(&account_term(address))
+            let selects = |tag: &Tag| {
+                user.shared_tag != Some(*tag) && self.names.contains(&account_term(*tag))
             };
+            self.listed.extend(&user.name_tags);
             if user.addresses.iter().any(|address| self.names.contains(address)) {
-                self.users.push(address::user(&account, &office));
+                self.users.push(user.clone());
             }
-            if user.addresses.iter().any(selects) {
+            if user.address_tags.iter().any(selects) {
                 selected.insert(account.id(), (account, user));
             }
         }
@@ -145,13 +148,15 @@ impl PrivateScan {
             }
             if let Ok(reduced) = search.remove(&fields)
                 && reduced != fields
+                && !search.would_lose(&json(&reduced))
                 && may_change(tx)
                 && tx.reduce_private(uid, &reduced).is_ok()
             {
                 changed.insert(label(tx, uid, &search));
                 fields = tx.calendars().local_fields(tx.log().graph(), uid);
             }
-            let is_theirs = self.users.iter().any(|user| is_private_appointment(tx, uid, user));
+            let is_theirs = self.users.iter().any(|user| is_private_appointment(tx, uid, user))
+                || self.is_unlisted_users(tx, uid);
             if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
                 remaining.insert(label(tx, uid, &search));
             }
@@ -162,6 +167,17 @@ impl PrivateScan {
         tx.audit(&format!("kept private events that mention {person}"), &remaining);
         self.remaining += remaining.len() as u64;
         uids.pop().map(|last| self.after = last).is_some()
+    }
+
+    /// Whether it is the selected user's appointment, although they have no account. Earlier releases kept none after a removal.
+    fn is_unlisted_users(&self, tx: &Transaction<'_>, uid: &str) -> bool {
+        let people = tx.calendars().people().of(uid);
+        people.author.is_some_and(|author| self.names.contains(&account_term(author)))
+            && people.owner.is_some_and(|owner| !self.listed.contains(&owner))
+            && people.invited.len() <= 1
+            && people.former.is_empty()
+            && !is_calendar(uid)
+            && tx.event(uid).is_ok_and(|copy| !copy.event.is_canceled())
     }
 
     /// Lets the node delete the user's account, unless a further request needs its addresses.
