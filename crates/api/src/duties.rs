@@ -148,7 +148,7 @@ fn add_indexed(
             }
         }
     }
-    for (duty, authors) in index.policies.values().filter_map(|policy| policy.revision.as_deref()) {
+    for (duty, authors) in index.policies.values().flat_map(|policy| &policy.revisions) {
         let local = authors.iter().filter(|by| own_keys.contains(&by.office));
         let authors = Vec::from_iter(local.map(|by| by.person.clone()));
         if !authors.is_empty()

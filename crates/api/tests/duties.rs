@@ -102,6 +102,8 @@ fn sign_offs_go_to_the_responsible_users_or_else_to_approvers() {
     assert_eq!(office.ok("GET /v1/duties?user=dana", Value::Null)["duties"][0]["subject"], "B");
     office.ok("PATCH /v1/users/dana", json!({ "disabled": true }));
     assert_eq!(users[2].duties(), "sign_off B");
+    office.ok("DELETE /v1/users/approver", Value::Null);
+    assert_eq!([office.add("lee", "editor").duties(), users[0].duties()], ["sign_off B", ""]);
 }
 
 #[test]
@@ -154,4 +156,35 @@ fn a_displaced_booking_goes_to_its_owner_and_then_to_operators() {
     assert_eq!(users.each_ref().map(User::duties), ["", conflict.as_str(), ""]);
     office.ok("DELETE /v1/users/bob", Value::Null);
     assert_eq!(users[2].duties(), conflict);
+}
+
+#[test]
+fn each_author_learns_of_a_rejected_or_discarded_change() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let (authors, kim) =
+        (["ann", "bob"].map(|name| office.add(name, "editor")), office.add("kim", "approver"));
+    let ([ann, bob], all) = (&authors, || authors.each_ref().map(User::duties));
+    let amend = |user: &User<'_>, day: &str| {
+        user.publish("P", json!({ "fasti:from": day, "fee": day, "fasti:review": "proposal" }));
+    };
+    let discard = |user: &User<'_>| {
+        let path = format!("POST /v1/conflicts/{}/resolve", office.first()["id"].as_str().unwrap());
+        user.ok(&path, json!({ "keep": "restore" }));
+    };
+    office.publish("P", json!({ "start_date": "2020-01-01" }));
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+    amend(ann, "2021-01-01");
+    amend(bob, "2022-01-01");
+    kim.ok("POST /v1/policies/P/reject", json!({ "reason": "Too high" }));
+    assert_eq!(all(), ["revise P", "revise P"]);
+    amend(ann, "2021-02-01");
+    assert_eq!(all(), ["", "revise P"]);
+    amend(bob, "2022-02-01");
+    discard(bob);
+    assert_eq!(all(), ["revise P", ""]);
+    amend(ann, "2021-03-01");
+    assert_eq!(all(), ["", ""]);
+    discard(&kim);
+    assert_eq!(ann.first()["summary"], "kim, Denver discarded the proposed change.");
 }

@@ -117,7 +117,7 @@
 
   const current = (view: string) => (section === view ? ('page' as const) : undefined);
   const closeMenu = () => document.querySelector<HTMLElement>('.menu:popover-open')?.hidePopover();
-  const person = $derived(login.now?.name ?? t.menu.operator);
+  const person = $derived(login.now?.name ?? (login.isKnown ? t.menu.operator : '…'));
 </script>
 
 <svelte:window onkeydown={keys} onfocusin={({ target }) => target instanceof Element && !target.closest('.menu, [popovertarget]') && closeMenu()} onfocus={() => wasIn && look()} />

@@ -210,3 +210,35 @@ test('the review predicts each office’s due date, and the table shows what is 
   await page.setViewportSize({ width: 320, height: 760 });
   await expect(page.getByText('Overdue: Denver')).toBeInViewport({ ratio: 1 });
 });
+
+test('each rejected amendment is revised by itself, and so is a discarded one', async () => {
+  const { page } = author;
+  const text = (rate: string, rule: string) => `The rate is ${rate}.\n\nAsk ${rule}.`;
+  await publish('BOTH', { description: text('0.10', 'first') });
+  for (const [from, description] of [['2080-04-01', text('0.20', 'first')], ['2080-06-01', text('0.20', 'twice')]]) {
+    await denver.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'BOTH', 'fasti:from': from, description, 'fasti:review': 'proposal' } });
+  }
+  await openReview('BOTH');
+  await expect(review().locator('ins').first()).toHaveText('0.20');
+  await core.post('/v1/policies/BOTH/reject', { reason: 'One at a time' });
+  await expect(page.getByRole('button', { name: 'Revise' })).toHaveCount(2);
+  await look(page, 'policy-revise');
+  await author.button('Revise: Amendment of Jun 1, 2080').click();
+  await expect(page.getByLabel('Text', { exact: true })).toHaveValue(text('0.10', 'twice'));
+  await submit();
+  await expect(page.getByRole('button', { name: 'Revise' })).toHaveText(['Revise: Amendment of Apr 1, 2080']);
+
+  await denver.logIn();
+  await denver.go('policies/BOTH');
+  await denver.button('Discard change').click();
+  await author.go('today');
+  await page.getByRole('article').filter({ hasText: 'discarded your proposed change' }).getByRole('link').click();
+  await page.locator('article .rejection').first().waitFor();
+  await look(page, 'policy-discarded', true);
+  await author.button('Revise').click();
+  await submit();
+  await author.button('Revise: Amendment of Apr 1, 2080').click();
+  await submit();
+  await approve('BOTH');
+  expect([await termsOn('BOTH', '2080-04-01'), await termsOn('BOTH', '2080-06-01')].map(({ payload }) => payload.description)).toEqual([text('0.20', 'first'), text('0.20', 'twice')]);
+});

@@ -49,7 +49,7 @@ pub struct Duty {
     pub link: String,
     /// The user and office that proposed or rejected the policy.
     pub by: Option<String>,
-    /// The reason for a rejection.
+    /// The reason for a rejection. Null if the change was discarded without a decision.
     pub reason: Option<String>,
     /// The sign-off request: `original`, or the day of an amendment.
     pub request: Option<String>,
@@ -95,12 +95,20 @@ impl Duty {
         Self { by, ..Self::new(DutyKind::Approve, id, &policy.policy, &policy.title, summary) }
     }
 
-    pub(super) fn revise(policy: &str, title: &str, by: &SignatureView, reason: &str) -> Self {
+    pub(super) fn revise(
+        policy: &str,
+        title: &str,
+        by: &SignatureView,
+        reason: Option<&str>,
+    ) -> Self {
         let (id, by) = (by.entry.to_string(), signer(&by.name, by.person.as_deref()));
-        let summary = format!("{by} rejected the proposal: {reason}");
+        let summary = reason.map_or_else(
+            || format!("{by} discarded the proposed change."),
+            |reason| format!("{by} rejected the proposal: {reason}"),
+        );
         Self {
             by: Some(by),
-            reason: Some(reason.into()),
+            reason: reason.map(str::to_owned),
             ..Self::new(DutyKind::Revise, id, policy, title, summary)
         }
     }

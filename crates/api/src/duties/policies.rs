@@ -17,6 +17,9 @@ const AHEAD_DAYS: i64 = 30;
 /// A rejection is listed for 30 days.
 const REJECTION_MS: i64 = 30 * 86_400_000;
 
+/// A duty to revise, and the proposal's authors.
+type Revision = (Duty, Vec<SignatureView>);
+
 #[derive(Default)]
 pub(crate) struct PolicyIndex {
     /// By policy ID.
@@ -31,8 +34,7 @@ pub(crate) struct PolicyIndex {
 pub(crate) struct Indexed {
     pub(crate) outline: PolicyOutline,
     pub(super) sign_offs: Vec<Duty>,
-    /// The duty to revise, and the proposal's authors.
-    pub(super) revision: Option<Box<(Duty, Vec<SignatureView>)>>,
+    pub(super) revisions: Vec<Revision>,
 }
 
 impl PolicyIndex {
@@ -47,8 +49,8 @@ impl PolicyIndex {
                 };
                 let duty = |view| sign_off(&id, &outline.title, view, &self.day);
                 let sign_offs = outline.duties.iter().filter_map(duty).collect();
-                let revision = revision(client, &id, &outline).await?.map(Box::new);
-                self.policies.insert(id, Indexed { outline, sign_offs, revision });
+                let revisions = revisions(client, &id, &outline).await?;
+                self.policies.insert(id, Indexed { outline, sign_offs, revisions });
             }
             for id in &batch {
                 self.stale.remove(id);
@@ -84,25 +86,49 @@ fn sign_off(id: &str, title: &str, view: &DutyView, today: &str) -> Option<Duty>
         .filter(|duty| is_owed && (has_begun || duty.days_left <= Some(AHEAD_DAYS)))
 }
 
-async fn revision(
+async fn revisions(
     client: &Client,
     id: &str,
     outline: &PolicyOutline,
-) -> Result<Option<(Duty, Vec<SignatureView>)>, CommandError> {
+) -> Result<Vec<Revision>, CommandError> {
     let oldest = jiff::Timestamp::now().as_millisecond() - REJECTION_MS;
-    let Some((by, reason)) = outline.rejection.as_ref().filter(|(by, _)| by.time >= oldest) else {
-        return Ok(None);
-    };
+    let rejection = outline.rejection.as_ref().filter(|(by, _)| by.time >= oldest);
+    if rejection.is_none() && !outline.discarded {
+        return Ok(Vec::new());
+    }
     let history = client
         .read_planned(ReadScope::One(format!("{POLICY_PREFIX}{id}")), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
-    let history = history.await?.items;
-    let authors = rejected_work(&history).into_iter().map(|edit| edit.by.clone()).collect();
-    Ok(Some((Duty::revise(id, &outline.title, by, reason), authors)))
+    let (history, mut all) = (history.await?.items, Vec::new());
+    let is_same_user =
+        |a: &SignatureView, b: &SignatureView| a.office == b.office && a.person == b.person;
+    if let Some((by, reason)) = rejection
+        && let Some(at) = history.iter().position(|edit| edit.by.entry == by.entry)
+    {
+        let (earlier, later) = history.split_at(at + 1);
+        let has_resubmitted = |author: &SignatureView| {
+            later.iter().any(|edit| {
+                is_same_user(&edit.by, author) && (outline.changed || edit.decision.is_some())
+            })
+        };
+        let authors = rejected_work(earlier).into_iter().map(|edit| edit.by.clone());
+        let authors = Vec::from_iter(authors.filter(|author| !has_resubmitted(author)));
+        all.push((Duty::revise(id, &outline.title, by, Some(reason.as_str())), authors));
+    }
+    let revert = history.iter().rfind(|edit| edit.decision.is_none()).map(|edit| &edit.by);
+    if let Some(by) = revert.filter(|by| outline.discarded && by.time >= oldest) {
+        let decisions = history.iter().rev().filter(|edit| edit.decision.is_some());
+        let proposers = decisions
+            .take_while(|edit| edit.decision == Some(Decision::Proposed))
+            .map(|edit| edit.by.clone());
+        let authors = Vec::from_iter(proposers.filter(|author| !is_same_user(author, by)));
+        all.push((Duty::revise(id, &outline.title, by, None), authors));
+    }
+    Ok(all)
 }
 
-/// The edits and proposals that the last rejection refused. Empty if a later decision or proposal replaced it.
+/// The edits and proposals that the rejection at the end of a history refused.
 fn rejected_work(history: &[WrittenView]) -> Vec<&WrittenView> {
     let mut earlier = history.iter().rev().skip_while(|edit| edit.decision.is_none());
     let Some(last) = earlier.next().filter(|edit| edit.decision == Some(Decision::Rejected)) else {

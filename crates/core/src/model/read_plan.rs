@@ -107,6 +107,10 @@ pub struct PolicyOutline {
     pub spans: Vec<(Date, Option<Date>)>,
     /// The state of each sign-off request.
     pub duties: Vec<DutyView>,
-    /// The last rejection and its reason, unless another change awaits approval.
+    /// The last rejection and its reason, unless it concerns a draft that was submitted again.
     pub rejection: Option<(SignatureView, String)>,
+    /// Whether a change awaits approval.
+    pub changed: bool,
+    /// Whether an edit reverted a proposed change before any decision.
+    pub discarded: bool,
 }

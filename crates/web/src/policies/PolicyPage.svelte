@@ -10,21 +10,24 @@
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { isDay } from '../lib/time';
+  import { atWall, isDay } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { CalendarEvent, Policy, Report } from '../lib/types';
-  import { adoptedOf, amendedDay, contentOn } from './amendments';
+  import { adoptedOf, contentOn } from './amendments';
   import Approvals from './Approvals.svelte';
   import AuthorActions from './AuthorActions.svelte';
+  import { differences } from './differences';
+  import Differences from './Differences.svelte';
   import Editor from './Editor.svelte';
   import { completed, formOf } from './form';
   import History from './History.svelte';
   import PeriodBadge from './PeriodBadge.svelte';
   import Periods from './Periods.svelte';
-  import { draftOf, isUnadopted, type Draft } from './proposal';
+  import { isUnadopted, type Draft } from './proposal';
   import Reach from './Reach.svelte';
   import Rejections from './Rejections.svelte';
   import Review from './Review.svelte';
+  import { revisionsOf } from './revisions';
   import SignOff from './SignOff.svelte';
   import StandingBadge from './StandingBadge.svelte';
   import Terms from './Terms.svelte';
@@ -42,17 +45,11 @@
 
   const request = $derived(route.parts[2] === 'sign-off' ? route.parts[3] : undefined);
   const picked = $derived(request === 'original' ? read.value?.terms?.timeline[0]?.from : route.parts.slice(2).find(isDay));
-  const duties = reading(() => Boolean(read.value?.rejected?.length) && '/v1/duties', (list: DutyList) => list.duties);
+  const duties = reading(() => Boolean(read.value?.rejected?.length || read.value?.proposed.length) && '/v1/duties', (list: DutyList) => list.duties);
   /** Other rejections are history. */
   const needsRevision = $derived((read.value?.state === 'rejected' && isUnadopted(read.value)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === read.value?.policy));
   const number = $derived(/^v\d+$/.test(route.parts[2] ?? '') ? Number(route.parts[2]!.slice(1)) : undefined);
   const previous = $derived(report.value?.compliance?.version_numbers?.filter((other) => other < (number ?? 0)).at(-1));
-
-  function revise(rejected: CalendarEvent) {
-    const policy = read.value!;
-    const { content } = adoptedOf(policy) ?? policy;
-    draft.now = draftOf(policy, amendedDay(content, rejected), content, rejected);
-  }
 
   async function saved() {
     // The next edit must start from this version.
@@ -68,7 +65,25 @@
 </script>
 
 {#snippet rejections(policy: Policy)}
-  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} revise={login.mayEdit && !policy.changed && !isUnadopted(policy) ? revise : undefined} />
+  {#snippet revise(content: CalendarEvent)}
+    {@const revisions = login.mayEdit && !isUnadopted(policy) ? revisionsOf(policy, content) : []}
+    <div class="buttons screen">
+      {#each revisions as revision (revision.day)}
+        {@const name = revision.day ? t.timeline.amendment(atWall(revision.day, true)) : t.timeline.original}
+        <button type="button" class="small" onclick={() => (draft.now = revision.draft)}>{t.authoring.revise}{revisions.length > 1 || policy.changed ? `: ${name}` : ''}</button>
+      {/each}
+    </div>
+  {/snippet}
+  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} {revise} />
+  {#each login.mayEdit && !policy.changed && !isUnadopted(policy) ? policy.proposed : [] as { version, content } (version)}
+    {@const changes = differences(policy.content, content)}
+    {#if changes.length > 0}
+      <div class="rejection screen">
+        <details><summary>{t.rejection.discarded}</summary><Differences {changes} /></details>
+        {@render revise(content)}
+      </div>
+    {/if}
+  {/each}
 {/snippet}
 
 <p class="screen"><a href={back}>‹ {t.policies.all}</a></p>
@@ -89,10 +104,10 @@
         <p class="quiet">{policy.policy}</p>
         <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
         <p class="days">{daysOf(content)}</p>
-        {#if login.mayEdit}<AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
+        {#if login.mayEdit && !request}<AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
         {#if isUnadopted(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
         {#if needsRevision}{@render rejections(policy)}{/if}
-        {#if login.mayEdit && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}<Review {policy} />{/if}
+        {#if login.mayEdit && read.askedAt > 0 && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}<Review {policy} />{/if}
         <button type="button" class="to-approvals screen" onclick={() => document.getElementById('signatures')?.focus()}>{t.reading.toApprovals} ↓</button>
         {#if terms}
           {@const period = terms.timeline.find(({ from, until }) => from <= day && day <= (until ?? day))}
@@ -101,7 +116,7 @@
             <p class="terms-on">
               <label>{t.reading.termsOn} <input type="date" value={day} oninput={({ currentTarget: { value } }) => isDay(value) && route.replace('policies', id, value)} /></label>
               {#if period && day !== terms.on}<PeriodBadge {period} today={terms.on} />{:else}<StandingBadge standing={day === terms.on ? terms.standing : 'upcoming'} />{/if}
-              {#if day !== terms.on}<a class="screen" href={href('policies', id)}>{t.reading.current}</a>{/if}
+              {#if day !== terms.on || request}<a class="screen" href={href('policies', id)}>{t.reading.current}</a>{/if}
             </p>
           {/if}
         {/if}
@@ -113,7 +128,7 @@
       {#if number === undefined}
         <Approvals {policy} isFresh={read.askedAt > 0} isReadOnly={draft.now !== null} />
         {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} {request} />{/if}
-        {#if report.value}<Reach {policy} />{/if}
+        {#if report.value && !policy.changed}<Reach {policy} />{/if}
         {#if !needsRevision && !draft.now && (duties.value || duties.problem)}{@render rejections(policy)}{/if}
       {/if}
       <History {policy} report={report.value} shown={number} />

@@ -1,5 +1,6 @@
 <!-- A policy's rejections, with their reasons. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
   import type { CalendarEvent, Policy } from '../lib/types';
@@ -8,8 +9,8 @@
   import Differences from './Differences.svelte';
   import { differences } from './differences';
 
-  /** `revise` opens a rejected change in the editor. */
-  let { policy, isCanceled, revise }: { policy: Pick<Policy, 'rejected' | 'approved' | 'adopted' | 'state' | 'content'>; isCanceled: boolean; revise?: ((content: CalendarEvent) => void) | undefined } = $props();
+  /** `revise` has the buttons that open a rejected change in the editor. */
+  let { policy, isCanceled, revise }: { policy: Pick<Policy, 'rejected' | 'approved' | 'adopted' | 'state' | 'content'>; isCanceled: boolean; revise?: Snippet<[CalendarEvent]> } = $props();
   const approved = $derived(adoptedOf(policy) ?? policy);
 </script>
 
@@ -19,7 +20,7 @@
     <p><strong>{(changes.length > 0 ? t.rejection.changeRejectedBy : t.rejection.rejectedBy)(signer(by), atMoment(by.time))}</strong></p>
     <blockquote>{reason}</blockquote>
     {#if changes.length > 0}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences {changes} /></details>{/if}
-    {#if revise && changes.length > 0}<button type="button" class="small screen" onclick={() => revise(content)}>{t.authoring.revise}</button>{/if}
+    {@render revise?.(content)}
     {#if policy.state === 'rejected' && isCanceled}<p class="quiet">{t.rejection.isCanceled}</p>{/if}
   </div>
 {/each}

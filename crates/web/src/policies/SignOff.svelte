@@ -64,7 +64,8 @@
     void record(t.signOff.signOff, explanation, () => post(path, body), t.signOff.signed(title));
   }
 
-  const retract = () => record(t.timeline.retract, t.authoring.retractsSignOff, () => post(`${path}/retract`, {}), t.timeline.retracted(title));
+  const nameOf = (request: string) => (isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original);
+  const retract = () => record(t.timeline.retract, [...latest!.requests.map(nameOf), t.authoring.retractsSignOff].join('. '), () => post(`${path}/retract`, {}), t.timeline.retracted(title));
 </script>
 
 {#if (compliance && compliance.standing !== 'draft') || report.problem}
@@ -89,7 +90,7 @@
           {#if next && (own?.duties.length ?? 0) > 1}
             <label for="{id}-request">{t.signOff.request}</label>
             <select id="{id}-request" bind:value={() => next, (value) => route.replace('policies', route.parts[1]!, 'sign-off', value)}>
-              {#each owed as value (value)}<option {value}>{isDay(value) ? t.timeline.amendment(atWall(value, true)) : t.timeline.original}</option>{/each}
+              {#each owed as value (value)}<option {value}>{nameOf(value)}</option>{/each}
             </select>
           {/if}
           <p class="quiet">{explanation} {policy.changed ? t.signOff.notThePending : ''}</p>

@@ -1,6 +1,6 @@
 // Compares two versions of a policy by the terms that they give each day.
 
-import { diffArrays, diffWordsWithSpace } from 'diff';
+import { diffArrays } from 'diff';
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
 import { DAY, atWall, wall } from '../lib/time';
@@ -88,6 +88,8 @@ function changedParagraphs(before: string, after: string): Passage[] {
 }
 
 function changedWords(before: string, after: string): Piece[] {
-  const pieces = diffWordsWithSpace(before, after, { maxEditLength })?.map(({ value, added, removed }): Piece => ({ text: value, is: added ? 'added' : removed ? 'removed' : 'same' }));
+  // A number such as 1,200.50 is one word.
+  const wordsOf = (text: string): string[] => text.match(/\d+(?:[.,:]\d+)*|[\p{L}\p{M}]+|\s+|./gu) ?? [];
+  const pieces = diffArrays(wordsOf(before), wordsOf(after), { maxEditLength })?.map(({ value, added, removed }): Piece => ({ text: value.join(''), is: added ? 'added' : removed ? 'removed' : 'same' }));
   return pieces ?? [{ text: before, is: 'removed' }, { text: '\n', is: 'same' }, { text: after, is: 'added' }];
 }

@@ -25,9 +25,9 @@ export interface Draft {
 }
 
 /** Starts from the working copy's terms on that day, or today. */
-export function draftOf({ content, terms }: Policy, from?: string, base = content, edited = base): Draft {
-  const day = from || (terms?.on ?? '');
-  return { seen: { event: contentOn(base, day) }, form: formOf(contentOn(edited, day)), from, isAmendment: from !== undefined };
+export function draftOf({ content, terms }: Policy, from?: string): Draft {
+  const event = contentOn(content, from || (terms?.on ?? ''));
+  return { seen: { event }, form: formOf(event), from, isAmendment: from !== undefined };
 }
 
 /** Whether no version has been published or approved. */

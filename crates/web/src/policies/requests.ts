@@ -1,7 +1,7 @@
 // Sends publications and decisions, and reports their results.
 
 import { Problem, ask, inTurn, segment } from '../lib/api';
-import { notices } from '../lib/notices.svelte';
+import { notices, type Notice } from '../lib/notices.svelte';
 import { t } from '../lib/texts';
 import type { JsonObject, Policy } from '../lib/types';
 
@@ -9,11 +9,18 @@ export const pathOf = ({ uid }: { uid: string }): string => `/v1/policies/${segm
 export const ifMatch = ({ etag }: { etag: string }) => ({ 'if-match': `"${etag}"` });
 export const isStale = (error: unknown): boolean => error instanceof Problem && error.isStale;
 
-/** Posts a request, and shows the node's warnings until they are dismissed. */
+const warnings: Notice[] = [];
+
+/** Posts a request, and shows the node's warnings until they are dismissed or the next publication succeeds. */
 export async function send(path: string, request: object = {}, headers: Record<string, string> = {}) {
   const { body } = await ask<{ uid: string; etag: string; warnings?: string[] }>('POST', path, request, headers);
+  if (path === '/v1/publish') for (const warning of warnings.splice(0)) notices.dismiss(warning);
   // The page already says that a change is pending, and advice about payload fields is for programs.
-  for (const text of body.warnings ?? []) if (!/fasti:|^this change to .* is pending/.test(text)) notices.show({ text, isReminder: true });
+  for (const text of (body.warnings ?? []).filter((text) => !/fasti:|^this change to .* is pending/.test(text))) {
+    const warning = { text: text.charAt(0).toUpperCase() + text.slice(1), isReminder: true };
+    warnings.push(warning);
+    notices.show(warning);
+  }
   return body;
 }
 

@@ -104,7 +104,7 @@ export function needOf(conflict: Conflict): Need {
         ...named('cancel', t.needs.giveUp),
       ]);
     case 'approval':
-      return need(t.needs.changed(conflict.values[0] ? signer(conflict.values[0]) : '', title), [{ label: t.needs.read, href: href('policies', uid) }, ...named('restore', t.needs.restore)]);
+      return need(t.needs.changed(conflict.values[0] ? signer(conflict.values[0]) : '', title), [{ label: t.needs.read, href: href('policies', uid) }]);
     case 'dispute':
       return need(t.needs.disputed(title), [{ label: t.needs.read, href: href('policies', uid) }]);
     case 'fork':
@@ -126,7 +126,7 @@ export function needOfDuty(duty: UserDuty): Need {
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
-      return { id, title, text: t.needs.rejected(by, title), quote: duty.reason, choices: [open(t.needs.revise), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
+      return { id, title, text: (duty.reason ? t.needs.rejected : t.needs.discarded)(by, title), quote: duty.reason, choices: [open(t.needs.revise), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
     }
     case 'repair': {
       // Resuming retries pending deliveries at once. It does not help with other failures.

@@ -48,7 +48,7 @@ export class Waiting {
     });
   }
 
-  isKnown = $derived.by(() => this.#duties.value !== undefined && (!login.isUser || this.mine.agenda.value !== undefined));
+  isKnown = $derived.by(() => this.#duties.askedAt > 0 && (!login.isUser || this.mine.agenda.value !== undefined));
 
   isCut = $derived.by(() => this.mine.isCut || [this.#duties, this.#others].some((read) => read.value?.next !== undefined));
 

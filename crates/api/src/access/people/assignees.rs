@@ -69,6 +69,7 @@ impl People {
 struct Staff {
     authors: Arc<BTreeSet<String>>,
     has_responsible: bool,
+    has_approver: bool,
 }
 
 impl Staff {
@@ -77,6 +78,7 @@ impl Staff {
         Self {
             authors: Arc::new(active().flat_map(|user| user.account.authors.clone()).collect()),
             has_responsible: active().any(|user| user.responsible),
+            has_approver: active().any(|user| user.role >= PersonRole::Approver),
         }
     }
 
@@ -86,7 +88,8 @@ impl Staff {
             viewer: Viewer::Person(Person { name: user.account.author().to_owned(), role }),
             authors: user.account.authors.clone(),
             staff: Arc::clone(&self.authors),
-            signs_off: user.responsible || !self.has_responsible && role >= PersonRole::Approver,
+            signs_off: user.responsible
+                || !self.has_responsible && (role >= PersonRole::Approver || !self.has_approver),
             dismissed: user.dismissed_duties.clone(),
         }
     }

@@ -52,8 +52,16 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         disputed: decided.as_ref().is_some_and(|view| view.disputed),
         spans: spans(&adopted.timeline.periods(&log.origin())),
         duties: duties(scope, uid, &adopted, copy.event.object()),
+        changed: decided.as_ref().is_some_and(|view| view.changed),
+        discarded: decided.as_ref().is_some_and(|view| {
+            adopted.adoption.content.is_some()
+                && !(adopted.adoption.is_revoked || adopted.timeline.is_draft || view.changed)
+                && view.proposed.iter().any(|proposal| {
+                    policy::comparable(&proposal.content) != policy::comparable(&view.content)
+                })
+        }),
         rejection: decided
-            .filter(|view| !view.changed && view.proposed.is_empty())
+            .filter(|view| !adopted.timeline.is_draft || view.proposed.is_empty())
             .and_then(|mut view| view.rejected.pop())
             .map(|rejection| (rejection.by, rejection.reason)),
     })

@@ -1,0 +1,34 @@
+// Reopens a rejected or discarded change. It can hold several authors' amendments, so each period is revised by itself.
+
+import { isSame } from '../lib/patch';
+import type { CalendarEvent, Policy } from '../lib/types';
+import { adoptedOf, amendmentsOf, contentOn } from './amendments';
+import { datesOf } from './dates';
+import { formOf } from './form';
+import { mergeForms } from './merge';
+import { draftOf, type Draft } from './proposal';
+
+export interface Revision {
+  /** The amendment's day. Empty for the original terms. */
+  day: string;
+  draft: Draft;
+}
+
+/** One draft for each period with changes of its own that the working copy lacks. */
+export function revisionsOf(policy: Policy, declined: CalendarEvent): Revision[] {
+  const adopted = (adoptedOf(policy) ?? policy).content;
+  const { start } = datesOf(adopted);
+  const daysOf = (content: CalendarEvent) => amendmentsOf(content).map(([day]) => day).filter((day) => day > start);
+  const days = ['', ...daysOf(declined)];
+  const today = daysOf(policy.content).filter((day) => day <= (policy.terms?.on ?? '')).at(-1) ?? '';
+  const forms = days.map((day) => ({ old: formOf(contentOn(adopted, day)), wanted: formOf(contentOn(declined, day)) }));
+  return days.flatMap((day, index) => {
+    const [{ old, wanted }, previous] = [forms[index]!, forms[index - 1]];
+    // The period inherited the changes to earlier ones.
+    const base = previous ? mergeForms(previous.old, old, previous.wanted, {}).form : old;
+    if (isSame(base, wanted)) return [];
+    const draft = draftOf(policy, day === today ? undefined : day || start);
+    const { form } = mergeForms(base, wanted, draft.form, {});
+    return isSame(form, draft.form) ? [] : { day, draft: { ...draft, form, isAmendment: day !== '' && !daysOf(policy.content).includes(day) } };
+  });
+}
