@@ -262,3 +262,20 @@ fn an_unfinished_rotation_causes_warnings_and_hides_no_duty() {
     restart(hub);
     assert!(!warns(hub));
 }
+
+#[test]
+fn a_directory_subscription_updates_the_files_of_earlier_keys() {
+    let mut cluster = Cluster::found(&fasti(), "Hub").unwrap();
+    let (out, hub) = (cluster.root().join("out"), &mut cluster.nodes[0]);
+    fs::create_dir(&out).unwrap();
+    call(hub, &format!("system add out file://{}", out.display()));
+    for title in ["First", "Second", "Third"] {
+        let event = json!({ "title": title, "start": "2036-04-01T09:00:00" });
+        hub.api().send("PUT", "/v1/events/review", &event).unwrap();
+        let has_title =
+            || fs::read_to_string(out.join("review.ics")).is_ok_and(|text| text.contains(title));
+        wait_for(title, || Ok(has_title())).unwrap();
+        call(hub, "key rotate");
+        restart(hub);
+    }
+}

@@ -1,5 +1,6 @@
 //! The JSON body of a delivery: a CloudEvent 1.0, or the plain format.
 
+use fasti_core::OfficeId;
 use fasti_core::domain::Status;
 use fasti_core::outbox::{Delivery, DeliveryState, Format};
 use fasti_core::policy;
@@ -109,8 +110,17 @@ fn with_base(mut message: Value, delivery: &Delivery) -> Value {
 }
 
 pub(crate) fn source(delivery: &Delivery) -> String {
-    let (network, office) = delivery.source;
-    format!("/fasti/{network}/{office}")
+    source_with(delivery, delivery.source.1)
+}
+
+/// Whether a source names the delivering office, by any of its keys.
+pub(crate) fn is_own_source(delivery: &Delivery, source: &str) -> bool {
+    let mut keys = delivery.source_keys.iter().chain([&delivery.source.1]);
+    keys.any(|key| source_with(delivery, *key) == source)
+}
+
+fn source_with(delivery: &Delivery, key: OfficeId) -> String {
+    format!("/fasti/{}/{key}", delivery.source.0)
 }
 
 fn time(millis: i64) -> String {

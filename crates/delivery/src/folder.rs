@@ -98,9 +98,8 @@ fn put(path: &Path, delivery: &Delivery) -> Result<u64, FolderError> {
     let folder = open(path)?;
     let name = file_name(&delivery.uid);
     let file = path.join(&name);
-    let source = envelope::source(delivery);
     if let Some(existing) = existing(&file).map_err(FolderError::io(&file))? {
-        if existing.source.as_deref() != Some(&*source) {
+        if !existing.source.is_some_and(|source| envelope::is_own_source(delivery, &source)) {
             return Err(FolderError::ForeignFile(file));
         }
         // The same once more is written: somebody may have edited it, and asks for a replay.

@@ -461,6 +461,7 @@ impl<'a> Current<'a> {
         });
         Delivery {
             source: (log.network(), log.office()),
+            source_keys: Vec::from_iter(log.roster().office_keys(&log.admitted_key())),
             uid: uid.clone(),
             version: owed.version,
             kind: kind.to_owned(),

@@ -241,6 +241,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
     });
     Delivery {
         source: (NetworkId([1; 32]), OfficeId([2; 32])),
+        source_keys: Vec::new(),
         uid: uid.to_owned(),
         version,
         kind: "event_update".into(),

@@ -23,6 +23,7 @@ pub(crate) fn delivery(version: u64) -> Delivery {
     let object = |it: Value| it.as_object().unwrap().clone();
     Delivery {
         source: (NetworkId([1; 32]), OfficeId([2; 32])),
+        source_keys: Vec::new(),
         uid: UID.into(),
         version,
         kind: "policy_start".into(),

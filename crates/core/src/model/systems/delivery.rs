@@ -14,6 +14,8 @@ use crate::base::ids::{EntryHash, NetworkId, OfficeId};
 pub struct Delivery {
     /// The network and the office that deliver.
     pub source: (NetworkId, OfficeId),
+    /// All keys of that office. Earlier deliveries can have any of them as their source.
+    pub source_keys: Vec<OfficeId>,
     /// The event.
     pub uid: String,
     /// Rises with every state of the event, as this office tells it; below 2^53.
