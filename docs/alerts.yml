@@ -148,7 +148,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} erasures at {{ $labels.instance }} wait for another office"
-          description: "`fasti event erase` names the office. Start its node, or remove it."
+          description: "`fasti event erase` names the office. Start its node, or remove it. A wait for a revoked key ends by itself."
       - alert: FastiLogLinesDropped
         expr: increase(fasti_log_dropped_total[1h]) > 0
         labels: {severity: warning}

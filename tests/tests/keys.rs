@@ -50,6 +50,9 @@ fn branches_that_only_dial_out_follow_the_hubs_rotation() {
     call(hub, "key rotate");
     // The hub has two keys now, but is one office.
     call(erie, "member address Hub");
+    let metrics = erie.api().text("/metrics").unwrap();
+    assert_eq!(metrics.matches("fasti_member_connected{office=\"Hub").count(), 1, "{metrics}");
+    assert!(metrics.contains("fasti_member_connected{office=\"Hub\"} 1"), "{metrics}");
     erie.stop().unwrap();
     restart(hub);
 
@@ -259,6 +262,8 @@ fn an_unfinished_rotation_causes_warnings_and_hides_no_duty() {
     let advice = hub.api().text("/v1/doctor").unwrap();
     assert!(advice.contains("rotation is unfinished") && !advice.contains("firewall"), "{advice}");
     assert!(call(hub, "duties").contains("Leave"));
+    let renamed = fasti().says(hub.dir(), &["member", "edit", "Hub", "--name", "Center"]).unwrap();
+    assert_eq!(renamed.err, "");
     restart(hub);
     assert!(!warns(hub));
 }
@@ -278,4 +283,29 @@ fn a_directory_subscription_updates_the_files_of_earlier_keys() {
         call(hub, "key rotate");
         restart(hub);
     }
+}
+
+#[test]
+fn the_wait_of_erasures_for_a_replaced_founder_key_is_reported() {
+    let mut cluster = Cluster::of(&fasti(), &["Hub", "Erie"]).unwrap();
+    let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };
+    let warnings = |node: &Node, args: &[&str]| fasti().says(node.dir(), args).unwrap().err;
+    call(hub, "member edit Erie --role admin");
+    assert_replicates(hub, erie, "A");
+    assert!(warnings(hub, &["key", "replace"]).contains("are discarded"));
+    let request = call(hub, "key replace");
+    hub.stop().unwrap();
+    assert!(
+        warnings(erie, &["member", "replace-key", "Hub", &request, "--yes"]).contains("30 days")
+    );
+    assert!(call(erie, "member list --former").contains("key change"));
+    call(erie, "event erase policy-A --yes");
+    hub.start().unwrap();
+    assert_replicates(erie, hub, "B");
+    for node in [&*hub, &*erie] {
+        for text in [node.api().text("/v1/doctor").unwrap(), call(node, "event erase")] {
+            assert!(text.contains("Hub's revoked key (until 2"), "{text}");
+        }
+    }
+    assert!(warnings(erie, &["member", "remove", "Hub", "--yes"]).contains("Removing Hub affects"));
 }

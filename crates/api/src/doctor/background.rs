@@ -101,6 +101,15 @@ pub(super) fn erasures(awaited: &[AwaitedOffice], is_absent: impl Fn(&str) -> bo
     if offices.is_empty() {
         return Check::ok(ID, "No erasure waits for an absent office.");
     }
+    let revoked = list(awaited.iter().filter(|office| office.is_revoked).map(|key| &key.name));
+    if !revoked.is_empty() {
+        return Check::warning(
+            ID,
+            format!("Erased text stays on every disk while erasures wait for {revoked}."),
+            "Wait until that day. A junior admin revoked the key, so it could still overturn the erasures. Removing offices \
+             does not shorten this wait. `fasti event erase` lists any other awaited offices.",
+        );
+    }
     Check::warning(
         ID,
         format!(

@@ -2,8 +2,8 @@
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, PersonRole, Reach, ReachView,
-    StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, PersonRole, Reach,
+    ReachView, StatusView,
 };
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
@@ -98,6 +98,9 @@ pub(crate) async fn edit(
     let mut members = app.handle.ask(Members).await?;
     let position = members.iter().position(|member| member.office == office).ok_or_else(unknown)?;
     let member = members.remove(position);
+    if let Some(own) = app.handle.ask(Offices).await?.iter().find(|own| own.has_key(&office)) {
+        members.retain(|other| !own.has_key(&other.office));
+    }
     let warnings = duplicate_warning(&members, &member.name).filter(|_| is_renamed);
     let roles: Vec<String> = member.roles.iter().map(ToString::to_string).collect();
     let done = audit::did(format!(

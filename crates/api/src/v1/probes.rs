@@ -1,11 +1,13 @@
 //! For those who operate the node: is it alive, is it ready, and its numbers for Prometheus.
 
+use std::cmp::Reverse;
 use std::fmt::Write as _;
 use std::time::Duration;
 
 use axum::http::StatusCode;
 use fasti_core::command::{
-    ErasureBacklog, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions,
+    ErasureBacklog, MemberView, OfficeView, Offices, StatusView, StatusWithoutConflicts,
+    SubscriptionView, Subscriptions,
 };
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
@@ -88,6 +90,10 @@ async fn of_core(app: &AppState) -> Vec<Metric> {
     let mut metrics = Vec::new();
     if let Ok(status) = app.handle.status().await {
         metrics.extend(of_network(&status));
+        metrics.extend(of_members(
+            &status.members,
+            &app.handle.ask(Offices).await.unwrap_or_default(),
+        ));
         metrics.extend(app.overdue.metrics(&app.handle, &status).await);
     }
     if let Ok(all) = app.handle.ask(Subscriptions).await {
@@ -158,17 +164,32 @@ fn of_network(status: &StatusView) -> Vec<Metric> {
         let help = "Offset of this machine's clock from the median of connected offices.";
         Metric::gauge("fasti_clock_ahead_seconds", help, it.ahead as f64 / 1000.0)
     }));
-    let behind = "Local entries that a member has not acknowledged.";
-    metrics.extend(status.members.iter().filter(|it| !it.this).map(|it| Metric {
-        labels: vec![("office", it.name.clone())],
-        ..Metric::gauge("fasti_member_behind_entries", behind, it.behind as f64)
-    }));
-    let connected = "Whether a member is reachable, directly or through a peer.";
-    metrics.extend(status.members.iter().filter(|it| !it.this).map(|it| Metric {
-        labels: vec![("office", it.name.clone())],
-        ..Metric::gauge("fasti_member_connected", connected, f64::from(u8::from(it.connected)))
-    }));
     metrics
+}
+
+/// One series for each other office, even if it has two keys or a namesake.
+fn of_members(members: &[MemberView], offices: &[OfficeView]) -> Vec<Metric> {
+    const BEHIND: &str = "Local entries that a member has not acknowledged.";
+    const CONNECTED: &str = "Whether a member is reachable, directly or through a peer.";
+    let (mut behind, mut connected, mut names) = (Vec::new(), Vec::new(), Vec::new());
+    for office in offices {
+        let keys = members.iter().filter(|member| office.has_key(&member.office));
+        let in_use = keys.max_by_key(|key| (key.this, key.connected, Reverse(key.behind)));
+        let Some(member) = in_use.filter(|member| !member.this) else { continue };
+        let label = match names.contains(&&office.name) {
+            true => format!("{} ({:?})", office.name, office.id),
+            false => office.name.clone(),
+        };
+        names.push(&office.name);
+        let gauge = |name, help, value: f64| Metric {
+            labels: vec![("office", label.clone())],
+            ..Metric::gauge(name, help, value)
+        };
+        behind.push(gauge("fasti_member_behind_entries", BEHIND, member.behind as f64));
+        connected.push(gauge("fasti_member_connected", CONNECTED, f64::from(member.connected)));
+    }
+    behind.extend(connected);
+    behind
 }
 
 fn of_systems(all: &[SubscriptionView], targets: &dyn Targets) -> Vec<Metric> {

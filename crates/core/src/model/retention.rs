@@ -177,4 +177,6 @@ pub struct AwaitedOffice {
     pub name: String,
     /// The number of those erasures.
     pub erasures: u64,
+    /// Whether they wait for a revoked key, which only time ends. `name` then has the day.
+    pub is_revoked: bool,
 }

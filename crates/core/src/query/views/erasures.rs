@@ -5,13 +5,15 @@ use std::sync::Arc;
 
 use super::ITEMS_PER_STEP;
 use crate::base::actor::RETENTION;
-use crate::base::ids::EntryHash;
+use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::lists::{Batch, ListErasures, Page};
 use crate::model::{AwaitedOffice, ErasureDetails, ErasureState, ErasureView, PersonErasureView};
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
+use crate::replication::gossip::known::awaited_revoked_keys;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::{Role, Statement};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::{count_erased, signature};
 
 /// Each may need a block of the log from the disk.
@@ -29,7 +31,7 @@ pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
             (true, true) => ErasureState::Pending,
             (true, false) => ErasureState::Done,
         },
-        waits_for: unaware.iter().map(|office| log.name_of(office)).collect(),
+        waits_for: unaware.iter().map(|office| awaited_name(cx, office)).collect(),
         held: calendars.cleanup().held_events(at),
     }
 }
@@ -59,13 +61,29 @@ fn count_rewritten(cx: Context<'_>, erasure: Index) -> u64 {
 pub(crate) fn backlog(cx: Context<'_>, gossip: &Gossip) -> Vec<AwaitedOffice> {
     let Context { log, now, .. } = cx;
     let open = log.erasures().open().iter().copied().filter(|at| log.is_accepted(*at)).collect();
-    let mut by_name: BTreeMap<String, u64> = BTreeMap::new();
+    let mut by_name: BTreeMap<(String, bool), u64> = BTreeMap::new();
     for (office, unknown) in gossip.objectors(log, &open, now) {
-        let count = by_name.entry(log.name_of(office)).or_default();
+        let count = by_name
+            .entry((awaited_name(cx, office), log.roster().member(office).is_none()))
+            .or_default();
         *count = (*count).max(unknown.len() as u64);
     }
     by_name.retain(|_, count| *count > 0);
-    by_name.into_iter().map(|(name, erasures)| AwaitedOffice { name, erasures }).collect()
+    by_name
+        .into_iter()
+        .map(|((name, is_revoked), erasures)| AwaitedOffice { name, erasures, is_revoked })
+        .collect()
+}
+
+/// A revoked key must not look like its office, which may be up to date under a new key.
+fn awaited_name(Context { log, calendars, now, .. }: Context<'_>, key: &OfficeId) -> String {
+    let name = log.current_name(key);
+    match awaited_revoked_keys(log, now).find(|(revoked, _)| *revoked == key) {
+        Some((_, until)) => {
+            format!("{name}'s revoked key (until {})", Scope::now(log, calendars).day_at(until))
+        }
+        None => name,
+    }
 }
 
 /// One step of a page: selects among the next erasures in order of arrival or, after the last, describes a few.

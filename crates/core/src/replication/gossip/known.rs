@@ -16,6 +16,17 @@ const OBJECTION: i64 = 30 * 86_400_000;
 /// In a network that is not a full mesh, how recently each admin must have been heard from, in milliseconds.
 const ADMIN_SILENCE_MAX: i64 = 2 * 86_400_000;
 
+/// The revoked admin keys that could still overturn their revocation, and until when erasures wait for each.
+pub(crate) fn awaited_revoked_keys(
+    replica: &Replica,
+    wall: i64,
+) -> impl Iterator<Item = (&OfficeId, i64)> {
+    let contenders = replica.roster().contenders();
+    contenders
+        .map(|(key, revoked)| (key, revoked.saturating_add(OBJECTION)))
+        .filter(move |(_, until)| *until > wall)
+}
+
 /// The other offices that write.
 pub(crate) fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
     let own = replica.office();
@@ -79,8 +90,7 @@ impl Gossip {
             let is_unknown = |at: &&Index| !knows_removals || !graph.is_in(**at, &known);
             (office, erasures.iter().filter(is_unknown).copied().collect())
         };
-        let contenders = replica.roster().contenders();
-        let contenders = contenders.filter(|it| it.1 > wall.saturating_sub(OBJECTION));
+        let contenders = awaited_revoked_keys(replica, wall);
         // An admin that was demoted to auditor may have demoted the eraser concurrently.
         let keys = replica.roster().members().keys();
         let demoted =

@@ -99,6 +99,12 @@ pub(crate) fn replace(dir: &Path, args: &KeyReplaceArgs, json: bool) -> anyhow::
         "the new key is {}\n{unless}have an admin at another office run `fasti member replace-key OFFICE REQUEST` with the request below\nthen {next}, and take a new backup",
         request.key
     );
+    if folder::has_node(dir) {
+        anstream::eprintln!(
+            "warning: until its restart the node writes with the old key, and changes that have not reached the admin are discarded; \
+             restart it now to pause writes"
+        );
+    }
     Ok(fact("request", &request.to_text(), false))
 }
 

@@ -75,7 +75,11 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok("no office was removed\n".into());
     }
     let now = Timestamp::now();
+    let offices = office::all(client)?;
     let row = |member: &FormerMemberView| {
+        let has_new_key = offices
+            .iter()
+            .any(|office| office.has_key(&member.office) && office.key != member.office);
         [
             cell(&member.name),
             cell(roles(&member.roles)),
@@ -86,16 +90,20 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
                 if member.cut > 0 { YELLOW } else { PLAIN },
             ),
             cell(member.office.to_string()),
+            cell(if has_new_key { "key change" } else { "removal" }),
         ]
     };
-    let names = ["NAME", "ROLES", "REMOVED", "BY", "DISCARDED", "OFFICE"];
+    let names = ["NAME", "ROLES", "REMOVED", "BY", "DISCARDED", "OFFICE", "REASON"];
     Ok(table(names, members.iter().map(row).collect()))
 }
 
 fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
     let MemberView { office, name, .. } = find(client, who)?;
-    if !yes {
-        let affected = office::preview_removal(client, office, false)?;
+    office::warn_if_admin(client, office)?;
+    let affected = office::preview_removal(client, office, false)?;
+    if yes {
+        anstream::eprint!("{affected}");
+    } else {
         ask::confirm_effects(
             &affected,
             &format!(

@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 
 use anyhow::{Context as _, bail};
 use fasti_core::OfficeId;
-use fasti_core::command::{KeyView, OfficeView};
-use fasti_core::statement::KeyRequest;
+use fasti_core::command::{KeyView, MemberView, OfficeView};
+use fasti_core::statement::{KeyRequest, Role};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -63,6 +63,7 @@ pub(super) fn replace_key(
     let key = KeyRequest::from_text(&args.request)
         .context("the request is damaged; copy the whole line that `fasti key replace` printed")?
         .key;
+    warn_if_admin(client, id)?;
     if !args.yes {
         let effect = if member {
             "Its old keys become invalid"
@@ -80,6 +81,23 @@ pub(super) fn replace_key(
     } else {
         clean(&format!("{name} now has the key {key}; restart its node\n"))
     })
+}
+
+/// Warns before an admin's key is revoked.
+pub(super) fn warn_if_admin(client: &Client, key: OfficeId) -> anyhow::Result<()> {
+    let office = find(client, &key.to_string())?;
+    let members: Vec<MemberView> = read(&client.get("/v1/members")?["members"])?;
+    if members
+        .iter()
+        .any(|member| office.has_key(&member.office) && member.roles.contains(&Role::Admin))
+    {
+        anstream::eprintln!(
+            "warning: {} is an admin; if it is senior to this office, as the founder is, its old key can overturn this, and \
+             erased text stays on disk for the next 30 days",
+            clean(&office.name)
+        );
+    }
+    Ok(())
 }
 
 pub(super) fn preview_removal(
