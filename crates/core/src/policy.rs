@@ -5,6 +5,7 @@
 
 pub(crate) mod advice;
 pub(crate) mod amendments;
+pub(crate) mod carry;
 pub(crate) mod cells;
 pub(crate) mod dating;
 pub(crate) mod days;

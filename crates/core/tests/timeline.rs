@@ -2,6 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 mod adoption;
+mod discards;
+mod outdated;
 
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,

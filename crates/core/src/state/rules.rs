@@ -4,6 +4,7 @@ pub(crate) mod adoption;
 pub(crate) mod audience;
 pub(crate) mod bookings;
 pub(crate) mod conflicts;
+mod discards;
 pub(crate) mod effective;
 pub(crate) mod expiry;
 pub(crate) mod history;

@@ -46,6 +46,7 @@ use crate::policy::{advice, marks, parts};
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::{conflicts, meetings};
 
 /// The limit on one user's personal data about one event, as JSON.
@@ -309,6 +310,7 @@ fn edit_current_version(
         replace_orphans(log, calendars, &target, &mut edits);
         warnings.extend(schedule_input::warnings(&after, &edits));
         if let Some(copy) = target.current().filter(|copy| copy.event.policy().is_some()) {
+            warnings.extend(conflicts::outdated::warnings(Scope::now(log, calendars), uid, &edits));
             warnings.extend(advice::on_edit(
                 copy.event.object(),
                 &after,

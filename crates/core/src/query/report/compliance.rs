@@ -24,6 +24,7 @@ use crate::state::calendars::documents::edit_of;
 use crate::state::policy_versions::PolicyVersions;
 use crate::state::rules::adoption::{Scope, approvals_in};
 use crate::state::rules::audience::Additions;
+use crate::state::rules::conflicts::outdated::{self, Outdated};
 use crate::state::rules::history::{self, signature};
 use crate::state::rules::timelines::Adopted;
 use crate::state::sign_offs::Signed;
@@ -232,7 +233,9 @@ impl Audit<'_> {
         if edits.is_sorted_by(|a, b| self.scope.precedes(*a, *b)) {
             return Vec::new();
         }
-        labels(history::contested_at(log, calendars, self.uid, includes).iter())
+        let mut paths = history::contested_at(log, calendars, self.uid, includes);
+        paths.extend(outdated::find(self.scope, self.uid).iter().map(Outdated::path));
+        labels(paths.iter())
     }
 }
 

@@ -98,6 +98,10 @@ fn is_visible(Context { log, calendars, actor, .. }: Context<'_>, conflict: &Con
 pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
     let of_mark = |uid: &str, mark: Mark| conflict_id(uid, &mark.to_string());
     match conflict {
+        // Its choices are words, which an ordinary field conflict would take as the value.
+        Conflict::Field { uid, path } if conflicts::outdated::is_listed(calendars, uid, path) => {
+            of_mark(uid, Mark::Outdated(path.clone()))
+        }
         Conflict::Field { uid, path } => conflict_id(uid, path),
         Conflict::Time { uid, id } => of_mark(uid, Mark::Time(id.clone())),
         Conflict::Dropped { uid, id } => of_mark(uid, Mark::Dropped(id.clone())),
@@ -141,6 +145,7 @@ pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView>
     let Context { log, calendars, actor, .. } = cx;
     let mut view = match conflict {
         Conflict::Field { uid, path } => of_policies::removal(log, calendars, uid, path)
+            .or_else(|| of_policies::outdated_amendment(log, calendars, uid, path))
             .unwrap_or_else(|| of_events::field(log, calendars, uid, path)),
         Conflict::Time { uid, id } => of_schedules::time(log, calendars, uid, id),
         Conflict::Dropped { uid, id } => of_schedules::dropped(log, calendars, uid, id)?,

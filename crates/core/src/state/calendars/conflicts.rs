@@ -42,6 +42,8 @@ pub(crate) enum Mark {
     Field(String),
     /// A write-back replaced a value at this path that its sender had not seen.
     Overwritten(String),
+    /// The amendment's field at this path undoes a concurrent change to an earlier period.
+    Outdated(String),
     /// The event was canceled and edited concurrently.
     Canceled,
     /// This occurrence has a time that no office wrote. Empty for the event's whole schedule.
@@ -211,6 +213,8 @@ impl Mark {
             Self::Dropped(id.to_owned())
         } else if let Some(path) = text.strip_prefix("/overwritten/") {
             Self::Overwritten(path.to_owned())
+        } else if let Some(path) = text.strip_prefix("/outdated/") {
+            Self::Outdated(path.to_owned())
         } else if text == "/split" {
             Self::Split
         } else if let Some(path) = text.strip_prefix("/removed/") {
@@ -229,6 +233,7 @@ impl fmt::Display for Mark {
         match self {
             Self::Field(path) => out.write_str(path),
             Self::Overwritten(path) => write!(out, "/overwritten/{path}"),
+            Self::Outdated(path) => write!(out, "/outdated/{path}"),
             Self::Canceled => Ok(()),
             Self::Time(id) => write!(out, "/time/{id}"),
             Self::Dropped(id) => write!(out, "/dropped/{id}"),

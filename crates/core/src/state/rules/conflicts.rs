@@ -5,11 +5,13 @@
 pub(crate) mod guests;
 mod listing;
 pub(crate) mod moved;
+pub(crate) mod outdated;
 pub(crate) mod schedules;
 pub(crate) mod splits;
 mod writes;
 
 pub(crate) use self::listing::{is_open, open, slice};
+use super::adoption::Scope;
 use super::history;
 use crate::events::event::{self, Flat};
 use crate::events::overrides::{self, OVERRIDES};
@@ -104,6 +106,7 @@ pub(crate) fn detect(
     marks.extend(schedule_marks(log, calendars, uid, changed, event, &known));
     marks.extend(guest_marks(log, calendars, uid, changed, &known));
     marks.extend(overwrite_marks(log, calendars, uid, changed, &known));
+    marks.extend(outdated::detect(Scope::now(log, calendars), uid, event, &known));
     let may_be_split = changed.is_concurrent
         && documents.paths(graph, uid).iter().any(|path| time_fields::is_split_link(path));
     if may_be_split || known.contains(&Mark::Split) {
@@ -264,6 +267,9 @@ fn is_covered(calendars: &CalendarState, uid: &str, mark: &Mark) -> bool {
             let field = Mark::Field(path.clone());
             !is_covered(calendars, uid, &field) && has(field)
         }
+        Mark::Outdated(path) => {
+            has(Mark::Field(path.clone())) || has(Mark::Overwritten(path.clone()))
+        }
         Mark::Canceled => has(Mark::Split),
         Mark::Time(id) if id.is_empty() => has(Mark::Split),
         Mark::Time(id) => series_is_open() || occurrence_is_open(id),
@@ -299,7 +305,9 @@ fn from_mark(log: &Replica, calendars: &CalendarState, uid: &str, mark: Mark) ->
         Mark::Field(path) if policy::marks::is_bookkeeping(&path) => None,
         // An attendee replaces a response by responding again.
         Mark::Field(path) if responses::is_response(&path) => None,
-        Mark::Field(path) | Mark::Overwritten(path) => Some(Conflict::Field { uid, path }),
+        Mark::Field(path) | Mark::Overwritten(path) | Mark::Outdated(path) => {
+            Some(Conflict::Field { uid, path })
+        }
         Mark::Moved { resource, office } => {
             let register = calendars.bookings().register(&resource)?;
             moved::by_third_party(log, calendars, register, &uid, &office)?;

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::adoption::{Basis, Scope, approvals_in};
 use super::conflicts::Conflict;
-use super::{bookings, history, holds, meetings, policies};
+use super::{bookings, discards, history, holds, meetings, policies};
 use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
@@ -126,10 +126,18 @@ pub(crate) fn check_four_eyes(
     };
     let is_by_user =
         |at: &Index| !graph.is_ancestor(*at, &reviews) && !restores(*at) && is_same_person(*at);
+    let edits = history::edits(log, calendars, uid);
+    let discarded = discards::edits(Scope::now(log, calendars), uid, &adoption, &reviews);
+    // A proposal of a discarded change does not propose the edits after it.
+    let is_obsolete = |proposal: Index| {
+        let proposed = edits.iter().rfind(|at| graph.is_ancestor(**at, &[proposal]));
+        proposed.is_some_and(|at| discarded.contains(at)) && proposed != edits.last()
+    };
     let is_involved = reviewed
         .proposals
         .iter()
-        .chain(history::edits(log, calendars, uid).iter().filter(|at| !is_adopted(at)))
+        .filter(|at| !is_obsolete(**at))
+        .chain(edits.iter().filter(|at| !is_adopted(at) && !discarded.contains(*at)))
         .any(is_by_user);
     if is_involved && calendars.approvals().take_four_eyes(graph) {
         return Err(only(Who::Others, "approve a change that you wrote or proposed"));

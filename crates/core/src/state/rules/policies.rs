@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::adoption::{Adoption, Basis, Scope, last_approval};
+use super::discards;
 use super::history::{self, signature};
 use crate::base::error::{CommandError, Object};
 use crate::events::event::unflatten;
@@ -222,8 +223,14 @@ pub(crate) fn describe(scope: Scope<'_>, subject: Subject<'_>, adoption: &Adopti
         }
         _ => false,
     };
+    let discarded = if changed && ignoring == Ignoring::ResponsesAndForm {
+        discards::edits(scope, uid, adoption, &reviews(log, policy))
+    } else {
+        BTreeSet::new()
+    };
     let is_change = |at: Index| {
         includes(at)
+            && !discarded.contains(&at)
             && (adoption.basis == Basis::Approved || adoption.awaiting.contains(&at))
             && !(ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, at))
     };

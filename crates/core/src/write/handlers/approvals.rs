@@ -17,6 +17,7 @@ use crate::state::approvals::{
 };
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::conflicts::outdated;
 use crate::state::rules::permissions::{
     check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
     withdraws_as_proposer,
@@ -43,6 +44,12 @@ pub(crate) fn approve(
     check_approver(tx.log(), tx.actor(), "approve policies")?;
     let policy = find_public(tx, id, condition)?;
     check_four_eyes(tx.log(), tx.calendars(), tx.actor(), &policy.uid)?;
+    if let Some(found) = outdated::open(Scope::now(tx.log(), tx.calendars()), &policy.uid).first() {
+        return Err(CommandError::NotAllowed(format!(
+            "{}; ask its author to resolve that conflict before you approve",
+            found.problem()
+        )));
+    }
     let mut superseded = BTreeSet::from_iter(predecessor(tx, &policy.uid, policy.event.object())?);
     for other in supersedes {
         let other = policies::find(tx.log(), tx.calendars(), other)?.uid;

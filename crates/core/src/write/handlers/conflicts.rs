@@ -14,7 +14,10 @@ use crate::events::status::Status;
 use crate::events::time_fields::{self, EXCLUDED};
 use crate::query::views;
 use crate::replication::statement::{REVIEWED_MAX, Remove, Review};
-use crate::state::rules::conflicts::{self, ADD, Conflict, DROP, guests, schedules, splits};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::{
+    self, ADD, Conflict, DROP, guests, outdated, schedules, splits,
+};
 use crate::state::rules::{permissions, policies};
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
@@ -30,6 +33,13 @@ pub(crate) fn resolve(
         .find(|conflict| views::conflicts::id(log, calendars, conflict) == id)
         .ok_or_else(|| CommandError::UnknownConflict(id.to_owned()))?;
     permissions::check_decision(log, calendars, tx.actor(), &conflict, choice)?;
+    if let Conflict::Field { uid, path } = &conflict
+        && let Some(found) = outdated::listed(Scope::now(log, calendars), uid, path)
+    {
+        let keeps_both = check_offered(tx, &conflict, choice)? == outdated::BOTH;
+        let value = found.merged().filter(|_| keeps_both).unwrap_or(found.value);
+        return choose(tx, uid, path, value);
+    }
     match (&conflict, choice.as_str()) {
         // A field can get any value, and an orphan any occurrence.
         (Conflict::Field { uid, path }, _) => choose(tx, uid, path, choice.clone()),

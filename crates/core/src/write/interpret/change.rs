@@ -171,7 +171,7 @@ pub(super) fn resolve(
             event::merge_patch(fields, &patch)
         }
         Change::Choose { path, value } if path.starts_with(event::AMENDMENTS) => {
-            terms::choose(log, calendars, fields, path, &patch_for(path, value.clone()), &value)
+            terms::choose(log, calendars, target, path, &patch_for(path, value.clone()), &value)
         }
         Change::Choose { path, value } => {
             let mut edits = event::merge_patch(fields, &patch_for(path, value))?;

@@ -17,6 +17,7 @@ use crate::policy::{TIMELINES, dating, documents, marks};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
 use crate::state::CalendarState;
+use crate::state::rules::conflicts::outdated;
 use crate::state::rules::{adoption, bookings, names};
 
 const NAME_BYTES_MAX: usize = 100;
@@ -76,15 +77,23 @@ pub(super) fn resolve(
 pub(super) fn choose(
     log: &Replica,
     calendars: &CalendarState,
-    fields: &Flat,
+    target: &Target<'_>,
     path: &str,
     patch: &Object,
     choice: &Value,
 ) -> Result<FieldEdits, CommandError> {
+    let (uid, fields) = (target.uid(), target.fields());
     let Some(day) = marks::removal(path) else {
         let chosen = event::replace(&Flat::new(), &event::flatten(patch)?);
         let mut edits = resolve(log, calendars, fields, event::carried_over(fields, &chosen))?;
         edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
+        let scope = adoption::Scope::now(log, calendars);
+        if outdated::open(scope, uid)
+            .iter()
+            .any(|found| found.path() == path && found.awaits_approval(scope, uid))
+        {
+            edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+        }
         return Ok(edits);
     };
     match choice.as_str() {

@@ -56,8 +56,9 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         out.push_str(&pending_change(client, conflict).unwrap_or_else(|| values(conflict)));
         let _ =
             writeln!(out, "resolve: fasti conflicts resolve {} --keep VALUE", clean(&conflict.id));
-        // Of a field any value can be kept, and those above say enough.
-        if conflict.kind != ConflictKind::Field {
+        let is_shown =
+            |choice: &ChoiceView| conflict.values.iter().any(|side| side.value == choice.keep);
+        if conflict.kind != ConflictKind::Field || !conflict.choices.iter().all(is_shown) {
             let choice = |it: &ChoiceView| [cell(format!("  {}", plain(&it.keep))), cell(&it.does)];
             let rows = conflict.choices.iter().map(choice);
             out.push_str(&table(["  VALUE", "EFFECT"], rows.collect()));

@@ -16,6 +16,8 @@ use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, BOTH};
 use crate::state::rules::{history, policies};
 
 pub(super) fn contested(
@@ -83,6 +85,28 @@ pub(super) fn removal(
             choice("keep", "keep the amendment, as edited"),
             choice("remove", "remove the amendment"),
         ],
+        ..base(log, calendars, uid, ConflictKind::Field, problem)
+    })
+}
+
+/// An amendment that undoes a concurrent change to an earlier period. `None` for other conflicts.
+pub(super) fn outdated_amendment(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    path: &str,
+) -> Option<ConflictView> {
+    let found = outdated::listed(Scope::now(log, calendars), uid, path)?;
+    let both = found.merged().map(|_| choice(BOTH, "keep both changes in the amendment"));
+    let own = choice(AS_WRITTEN, "keep the amendment as written, without the earlier change");
+    let problem = found.problem();
+    Some(ConflictView {
+        path: path.to_owned(),
+        values: vec![
+            conflict_value(log, found.writer, found.value, "shown until resolved"),
+            conflict_value(log, found.rival, found.preceding, "before the amendment"),
+        ],
+        choices: both.into_iter().chain([own]).collect(),
         ..base(log, calendars, uid, ConflictKind::Field, problem)
     })
 }

@@ -1,0 +1,168 @@
+//! Amendments whose text or documents undo a concurrent change to an earlier period.
+
+use jiff::civil::Date;
+use serde_json::Value;
+
+use super::{is_covered, moved};
+use crate::events::event::{FieldEdits, Flat};
+use crate::events::parsed::Event;
+use crate::policy::amendments::{self, ORIGINAL, locate, path_in};
+use crate::policy::{carry, marks, text};
+use crate::replication::log::graph::Index;
+use crate::state::CalendarState;
+use crate::state::calendars::conflicts::Mark;
+use crate::state::calendars::documents::edit_of;
+use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::history;
+
+/// The decision that carries the earlier change into the amendment.
+pub(crate) const BOTH: &str = "both";
+/// The decision that leaves the amendment as it is.
+pub(crate) const AS_WRITTEN: &str = "as-written";
+
+/// A field of an amendment that lacks a change to the preceding value.
+pub(crate) struct Outdated {
+    day: Date,
+    name: &'static str,
+    pub(crate) value: Value,
+    pub(crate) writer: Index,
+    /// The preceding value that the writer knew.
+    base: Value,
+    /// The preceding value now.
+    pub(crate) preceding: Value,
+    /// The last concurrent edit of an earlier period.
+    pub(crate) rival: Index,
+    /// The edits of the preceding value that the writer did not know.
+    unseen: Vec<Index>,
+}
+
+impl Outdated {
+    pub(crate) fn path(&self) -> String {
+        path_in(self.day, self.name)
+    }
+
+    pub(crate) fn problem(&self) -> String {
+        let field = if self.name == text::FIELD { "text" } else { "documents" };
+        format!("the amendment from {} undoes a concurrent change to the earlier {field}", self.day)
+    }
+
+    /// The value with both changes, unless they overlap.
+    pub(crate) fn merged(&self) -> Option<Value> {
+        carry::apply(self.name, &self.base, &self.preceding, &self.value)
+    }
+
+    /// Whether a plain edit that resolves it would publish a proposal's content.
+    pub(crate) fn awaits_approval(&self, scope: Scope<'_>, uid: &str) -> bool {
+        let adoption = scope.adoption(uid);
+        adoption.basis == Basis::Published
+            && self.unseen.iter().chain([&self.writer]).any(|at| adoption.awaiting.contains(at))
+    }
+
+    fn lacks_change(&self) -> bool {
+        self.merged().as_ref() != Some(&self.value)
+    }
+}
+
+/// Whether the conflict at a path is of this kind.
+pub(crate) fn is_listed(calendars: &CalendarState, uid: &str, path: &str) -> bool {
+    let mark = Mark::Outdated(path.to_owned());
+    calendars.conflicts().has(uid, &mark) && !is_covered(calendars, uid, &mark)
+}
+
+/// The conflict at a path, if it is of this kind.
+pub(crate) fn listed(scope: Scope<'_>, uid: &str, path: &str) -> Option<Outdated> {
+    let all = is_listed(scope.calendars, uid, path).then(|| find(scope, uid))?;
+    all.into_iter().find(|found| found.path() == path)
+}
+
+/// Like [`find`] for the working copy, but reads no history without a mark.
+pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
+    let is_marked =
+        scope.calendars.conflicts().marks_of(uid).any(|mark| matches!(mark, Mark::Outdated(_)));
+    if is_marked { find(scope, uid) } else { Vec::new() }
+}
+
+/// Warns of the conflicts that edits end without including the earlier change.
+pub(crate) fn warnings(scope: Scope<'_>, uid: &str, edits: &FieldEdits) -> Vec<String> {
+    let warning = |mut found: Outdated| {
+        found.value = edits.get(&found.path())?.as_ref()?.to_json();
+        found.lacks_change().then(|| {
+            format!("this edit closes a conflict, so check the result: {}", found.problem())
+        })
+    };
+    open(scope, uid).into_iter().filter_map(warning).collect()
+}
+
+/// The earliest outdated amendment of each field. Later ones wait, because they must merge with its resolution.
+pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
+    let (Scope { log, calendars, includes }, edits) = (scope, scope.edits(uid));
+    if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) {
+        return Vec::new();
+    }
+    let values = history::values_at(log, calendars, uid, includes).unwrap_or_default();
+    let stored: Flat =
+        values.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect();
+    let (fields, mut writes) = (marks::visible(stored), Vec::new());
+    for at in edits {
+        let written = edit_of(log.graph(), at).into_iter().flat_map(|edit| edit.fields);
+        writes.extend(written.map(|(path, _)| (at, path)));
+    }
+    let earliest = |name: &'static str| {
+        let periods = carry::periods(&fields, name);
+        let changes = Vec::from_iter(writes.iter().filter_map(|(at, path)| {
+            let (day, field) = locate(path)?;
+            // Any edit of a removed amendment brings it back.
+            let may_revive = field == marks::EDITED && periods.contains_key(&day);
+            (field == name || field == marks::REMOVED || may_revive).then_some((*at, day))
+        }));
+        periods.iter().filter(|(day, _)| **day != ORIGINAL).find_map(|(&day, leaf)| {
+            let writer = log.graph().index_by_prefix(&values.get(&path_in(day, name))?.by)?;
+            let previous = periods.range(..day).next_back();
+            let span = previous.map_or(ORIGINAL, |(from, _)| *from)..day;
+            let unseen = changes
+                .iter()
+                .filter(|(at, from)| span.contains(from) && !scope.precedes(*at, writer));
+            let unseen = Vec::from_iter(unseen.map(|(at, _)| *at));
+            if unseen.is_empty() {
+                return None;
+            }
+            let &(rival, _) = changes
+                .iter()
+                .rfind(|(at, from)| *from < day && log.is_concurrent(*at, &[writer]))?;
+            let known = history::fields_at(log, calendars, uid, |at| {
+                includes(at) && scope.precedes(at, writer)
+            })?;
+            let base = carry::periods(&known, name)
+                .range(..day)
+                .next_back()
+                .map_or(Value::Null, |(_, leaf)| leaf.to_json());
+            let preceding = previous.map_or(Value::Null, |(_, leaf)| leaf.to_json());
+            let found = Outdated {
+                day,
+                name,
+                value: leaf.to_json(),
+                writer,
+                base,
+                preceding,
+                rival,
+                unseen,
+            };
+            found.lacks_change().then_some(found)
+        })
+    };
+    carry::FIELDS.into_iter().filter_map(earliest).collect()
+}
+
+pub(super) fn detect(
+    scope: Scope<'_>,
+    uid: &str,
+    event: Option<&Event>,
+    known: &[Mark],
+) -> Vec<(Mark, bool)> {
+    let mut own = known.to_vec();
+    own.retain(|mark| matches!(mark, Mark::Outdated(_)));
+    let mut all = event.into_iter().flat_map(|event| amendments::all(event.object()).into_values());
+    let is_possible = all.any(|fields| carry::FIELDS.iter().any(|name| fields.contains_key(*name)));
+    let found = if is_possible { find(scope, uid) } else { Vec::new() };
+    moved::replace(own, found.iter().map(|found| Mark::Outdated(found.path())).collect())
+}

@@ -1,0 +1,101 @@
+//! Finds the edits of a policy that were discarded, and so make no one an author of a later change.
+//!
+//! A discard is an ordinary edit, so it is recognized by its result: the working copy equals the adopted content again.
+
+use std::collections::BTreeSet;
+
+use super::adoption::{Adoption, Scope};
+use super::history;
+use crate::base::error::Object;
+use crate::events::event::{self, Leaf};
+use crate::events::responses;
+use crate::policy::{amendments, marks, text};
+use crate::replication::log::graph::Index;
+use crate::state::approvals::{Ignoring, content, is_same_substance};
+use crate::state::calendars::documents::edit_of;
+
+/// The limit on the possible discards that are examined. Beyond it, users remain authors.
+const CANDIDATES_MAX: usize = 16;
+
+/// The discarded edits and those that discarded them, apart from the ancestors of `reviews`.
+pub(super) fn edits(
+    scope: Scope<'_>,
+    uid: &str,
+    adoption: &Adoption,
+    reviews: &[Index],
+) -> BTreeSet<Index> {
+    let Some(adopted) = adoption.content.as_ref().filter(|_| !adoption.is_revoked) else {
+        return BTreeSet::new();
+    };
+    let all = scope.edits(uid);
+    let published = BTreeSet::from_iter(scope.published_edits(uid, adoption));
+    let is_pending =
+        |at: &Index| !published.contains(at) && !scope.log.graph().is_ancestor(*at, reviews);
+    let first = all.iter().position(is_pending);
+    let Some(last) = first.and_then(|first| last_return(scope, uid, adopted, &all, first)) else {
+        return BTreeSet::new();
+    };
+    let earlier = &all[..=last];
+
+    // Without an approved version, the discard is itself a published edit, which changes no published term.
+    let follows_pending = |edit: &Index| {
+        let previous = earlier.iter().rfind(|at| *at != edit && scope.precedes(**at, *edit));
+        previous.is_some_and(is_pending)
+    };
+    let changes_nothing = |edit: &Index| {
+        let is_known = |at: Index| published.contains(&at) && scope.precedes(at, *edit);
+        let before = content_at(scope, uid, |at| at != *edit && is_known(at));
+        is_same(&before, &content_at(scope, uid, is_known))
+    };
+    let discards = earlier.iter().rev().copied().filter(|at| published.contains(at));
+    let discards = discards.filter(follows_pending).take(CANDIDATES_MAX).filter(changes_nothing);
+    earlier.iter().copied().filter(is_pending).chain(discards).collect()
+}
+
+/// The last position, from `first` on, up to which the edits merge to the adopted content.
+fn last_return(
+    scope: Scope<'_>,
+    uid: &str,
+    adopted: &Object,
+    edits: &[Index],
+    first: usize,
+) -> Option<usize> {
+    let fields = event::flatten(adopted).ok()?;
+    let differs = |(path, leaf): &(String, Option<Leaf>)| match leaf {
+        Some(Leaf::Text(written)) if text::of(adopted) == Some(written.as_str()) => false,
+        Some(leaf) => {
+            fields.get(path) != Some(leaf)
+                && amendments::is_substantive(path)
+                && !marks::is_mark(path)
+                && !responses::is_response(path)
+        }
+        None => false,
+    };
+    // This spares most edits a merge of the history.
+    let may_restore = |last: &usize| {
+        edit_of(scope.log.graph(), edits[*last])
+            .is_some_and(|edit| !edit.fields.iter().any(differs))
+    };
+    (first..edits.len()).rev().filter(may_restore).take(CANDIDATES_MAX).find(|last| {
+        let (earlier, later) = edits.split_at(last + 1);
+        let includes = |at: Index| earlier.contains(&at);
+        let is_settled =
+            |path: &String| !amendments::is_substantive(path) || marks::is_bookkeeping(path);
+        // A concurrent edit or an open conflict can bring discarded content back.
+        is_same(&content_at(scope, uid, includes), adopted)
+            && later.iter().all(|new| earlier.iter().all(|old| scope.precedes(*old, *new)))
+            && history::contested_at(scope.log, scope.calendars, uid, includes)
+                .iter()
+                .all(is_settled)
+    })
+}
+
+fn content_at(scope: Scope<'_>, uid: &str, includes: impl Fn(Index) -> bool) -> Object {
+    event::unflatten(
+        &history::fields_at(scope.log, scope.calendars, uid, includes).unwrap_or_default(),
+    )
+}
+
+fn is_same(one: &Object, other: &Object) -> bool {
+    is_same_substance(&content(one), &content(other), Ignoring::ResponsesAndForm)
+}

@@ -1,0 +1,152 @@
+//! Amendments that undo a concurrent change to an earlier period.
+
+use fasti_core::command::{ConflictKind, ConflictView};
+
+use super::*;
+
+const MAY: &str = "2024-05-01";
+const JULY: &str = "2024-07-01";
+const SEPTEMBER: &str = "2024-09-01";
+
+fn text(paragraphs: &str) -> String {
+    paragraphs.replace(' ', "\n\n")
+}
+
+fn amendment(day: &str, paragraphs: &str) -> Value {
+    json!({"fasti:from": day, "description": text(paragraphs)})
+}
+
+impl Network {
+    fn with_text() -> Self {
+        Self::new(json!({"description": text("a b c")}))
+    }
+
+    fn diverge(&mut self, core: &[Value], branch: Value) {
+        isolate(&mut self.world, self.branch);
+        for payload in core {
+            self.update(payload.clone());
+        }
+        self.update_at_branch(branch).unwrap();
+        heal(&mut self.world);
+    }
+
+    /// Checks that both offices list the same.
+    fn field_conflicts(&mut self) -> Vec<ConflictView> {
+        self.world.settle_for(2);
+        let mut conflicts = self.world.conflicts(self.core);
+        assert_eq!(conflicts, self.world.conflicts(self.branch));
+        conflicts.retain(|conflict| conflict.kind == ConflictKind::Field);
+        conflicts
+    }
+
+    fn resolve_with(&mut self, choice: &str) {
+        let [conflict] = <[_; 1]>::try_from(self.field_conflicts()).unwrap();
+        self.world
+            .ask(self.branch, Resolve { conflict: conflict.id, keep: json!(choice) })
+            .unwrap();
+        self.world.settle_for(2);
+    }
+
+    fn assert_text(&mut self, day: &str, paragraphs: &str) {
+        assert_eq!(self.field_conflicts(), []);
+        assert_eq!(self.terms(day).1["description"], text(paragraphs));
+    }
+}
+
+#[test]
+fn an_amendment_that_undoes_an_approved_one_cannot_be_approved_until_resolved() {
+    for (choice, expected) in [("both", "A b C"), ("as-written", "a b C")] {
+        let mut network = Network::with_text();
+        approve(&mut network.world, network.core, "A");
+        network.world.settle_for(2);
+        isolate(&mut network.world, network.branch);
+        network.update(amendment(MAY, "A b c"));
+        approve(&mut network.world, network.core, "A");
+        network.diverge(&[], amendment(JULY, "a b C"));
+        network.world.restart(network.core);
+        heal(&mut network.world);
+        let request =
+            Approve { policy: "A".into(), supersedes: vec![], condition: Condition::Always };
+        let error = network.world.ask(network.core, request).unwrap_err().to_string();
+        assert!(error.contains("2024-07-01 undoes"), "{error}");
+        network.resolve_with(choice);
+        approve(&mut network.world, network.core, "A");
+        network.assert_text(MAY, "A b c");
+        network.assert_text(JULY, expected);
+    }
+}
+
+#[test]
+fn interleaved_publications_are_resolved_in_date_order() {
+    let mut network = Network::with_text();
+    network.diverge(
+        &[amendment(MAY, "A b c"), amendment(SEPTEMBER, "A b C")],
+        amendment(JULY, "a B c"),
+    );
+    for day in [JULY, SEPTEMBER] {
+        assert!(network.compliance().conflicts[0].ends_with(day));
+        network.resolve_with("both");
+    }
+    network.assert_text(JULY, "A B c");
+    network.assert_text(SEPTEMBER, "A B C");
+}
+
+#[test]
+fn a_concurrent_correction_or_removal_is_carried_forward() {
+    let mut network = Network::with_text();
+    network.diverge(&[json!({"description": text("A b c")})], amendment(MAY, "a B c"));
+    network.resolve_with("both");
+    network.assert_text(MAY, "A B c");
+    network.diverge(&[json!({"fasti:amendments": {MAY: null}})], amendment(JULY, "A B C"));
+    network.resolve_with("both");
+    network.assert_text(JULY, "A b C");
+}
+
+#[test]
+fn known_and_included_changes_are_no_conflict() {
+    let mut network = Network::with_text();
+    network.diverge(&[amendment(MAY, "A b c")], amendment(JULY, "A b C"));
+    network.update(amendment(SEPTEMBER, "a b C"));
+    network.update(amendment("2024-08-01", "A B C"));
+    network.assert_text(SEPTEMBER, "a b C");
+}
+
+#[test]
+fn overlapping_changes_offer_no_merge_and_an_edit_that_ends_the_conflict_warns() {
+    let mut network = Network::with_text();
+    network.diverge(&[amendment(MAY, "A B c")], amendment(JULY, "a X c"));
+    let conflict = network.field_conflicts().remove(0).id;
+    assert!(network.world.ask(network.core, Resolve { conflict, keep: json!("both") }).is_err());
+    let warnings = network.update(amendment(JULY, "a X C")).warnings;
+    assert!(warnings.iter().any(|warning| warning.contains("closes a conflict")), "{warnings:?}");
+    network.assert_text(JULY, "a X C");
+}
+
+#[test]
+fn a_resolution_does_not_publish_a_proposal() {
+    for (proposed, in_force) in [(0, "a b C"), (1, "A b c")] {
+        let mut network = Network::with_text();
+        let mut sides = [amendment(MAY, "A b c"), amendment(JULY, "a b C")];
+        sides[proposed]["fasti:review"] = json!("proposal");
+        network.diverge(&sides[..1], sides[1].clone());
+        network.resolve_with("both");
+        network.assert_text(JULY, in_force);
+        approve(&mut network.world, network.core, "A");
+        network.assert_text(JULY, "A b C");
+    }
+}
+
+#[test]
+fn documents_merge_by_name() {
+    let file =
+        |name: &str, digit: &str| json!({"name": name, "sha256": digit.repeat(64), "size": 1});
+    let (old, new, annex, memo) =
+        (file("form", "1"), file("form", "2"), file("annex", "3"), file("memo", "4"));
+    let mut network = Network::new(json!({"fasti:documents": [old, memo]}));
+    network.diverge(
+        &[json!({"fasti:from": MAY, "fasti:documents": [new]})],
+        json!({"fasti:from": JULY, "fasti:documents": [old, memo, annex]}),
+    );
+    network.resolve_with("both");
+    assert_eq!(network.terms(JULY).1["fasti:documents"], json!([new, annex]));
+}
