@@ -303,3 +303,19 @@ fn a_repair_finds_a_damaged_document_and_a_peer_replaces_it() {
     wait_for("the peer's copy", || Ok(fs::read(&path).is_ok_and(|bytes| bytes == b"rules")))
         .unwrap();
 }
+
+#[test]
+fn a_backup_of_a_running_node_makes_a_damaged_document_known() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let (core, backup) = (&cluster.nodes[0], cluster.root().join("backup").display().to_string());
+    let hashes = ["A", "B"].map(|policy| publish(core, policy, policy.as_bytes()));
+    fs::write(file(core, &hashes[0]), "X").unwrap();
+    // The second backup lacks the file, which the first one has set aside.
+    for _ in 0..2 {
+        let taken = fasti().says(core.dir(), &["backup", &backup, "--force"]).unwrap();
+        assert!(taken.status == 0 && taken.err.contains("cannot restore: 1;"), "{taken:?}");
+        assert_check(core.dir(), "documents", "warning", "(policy-A) is damaged");
+    }
+    fs::remove_file(file(core, &hashes[1])).unwrap();
+    assert!(core.api().text("/v1/doctor").unwrap().contains("(policy-B) is missing"));
+}

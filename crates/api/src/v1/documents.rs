@@ -167,7 +167,9 @@ pub(crate) async fn download(
             } else {
                 format!("this office does not have {stored_name:?}")
             };
-            let detail = format!("{problem}; it arrives when an office that has it is connected, or when a copy is uploaded");
+            let detail = format!(
+                "{problem}; the node asks connected offices for it, so try again, or upload a copy"
+            );
             return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "document-missing", detail));
         };
         Ok((stored_name, file.metadata().map_err(storage)?.len(), file))

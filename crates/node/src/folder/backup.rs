@@ -20,14 +20,19 @@ pub(crate) fn attachments(audit: &super::audit::AuditLog) -> anyhow::Result<Vec<
     Ok([audit.files()?, super::documents::files(audit.data_dir())?].concat())
 }
 
-/// Writes a backup without the office's key.
+/// Writes a backup without the office's key. Sets aside the damaged documents that it finds, so that the node reports them.
 pub(crate) fn take(
     snapshot: &Snapshot,
     files: &[PathBuf],
     sink: impl Write,
 ) -> Result<Contents, BackupError> {
     let now = Timestamp::now().as_millisecond();
-    snapshot.back_up_with(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, files)
+    let contents =
+        snapshot.back_up_with(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, files)?;
+    if let Err(error) = super::documents::Verified::of_backup(&contents).set_aside_among(files) {
+        tracing::warn!(%error, "cannot set aside a damaged document");
+    }
+    Ok(contents)
 }
 
 /// Writes a backup with it.

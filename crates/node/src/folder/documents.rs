@@ -70,10 +70,31 @@ impl Verified {
         Ok(orphans)
     }
 
-    /// Renames the damaged files as a running node does, so that the node fetches them when it starts.
+    /// Renames the damaged files in a data directory, so that the node fetches them again.
     pub(crate) fn set_aside(&self, dir: &Path) -> io::Result<()> {
-        let mut paths = self.damaged.iter().map(|hash| dir.join(FOLDER).join(hash.to_string()));
-        paths.try_for_each(|path| fs::rename(&path, path.with_extension(DAMAGED)))
+        self.set_aside_among(&files(dir)?)
+    }
+
+    pub(crate) fn set_aside_among(&self, paths: &[PathBuf]) -> io::Result<()> {
+        for path in paths {
+            // A running node may have replaced the file meanwhile.
+            if let Some(hash) = named_hash(path).filter(|hash| self.damaged.contains(hash))
+                && sha256(File::open(path)?).ok() != Some(hash.0)
+            {
+                tracing::error!(%hash, "set aside a damaged document");
+                fs::rename(path, path.with_extension(DAMAGED))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Also counts the documents that are absent because they were set aside in this data directory.
+    pub(crate) fn count_damaged(mut self, dir: &Path) -> usize {
+        let entries = fs::read_dir(dir.join(FOLDER)).into_iter().flatten().flatten();
+        let paths = entries.map(|entry| entry.path());
+        let set_aside = paths.filter(|path| path.extension().is_some_and(|end| end == DAMAGED));
+        self.damaged.extend(set_aside.filter_map(|path| named_hash(&path)));
+        self.damaged.difference(&self.intact).count()
     }
 
     fn add(&mut self, name: &str, actual: Option<[u8; 32]>) {
@@ -96,12 +117,6 @@ pub(crate) fn files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let documents =
         entries.iter().filter(|entry| entry.file_name().to_str().is_some_and(is_document));
     Ok(documents.map(fs::DirEntry::path).collect())
-}
-
-/// The number of damaged documents that the node has set aside, and not yet replaced.
-pub(crate) fn count_set_aside(dir: &Path) -> usize {
-    let entries = fs::read_dir(dir.join(FOLDER)).into_iter().flatten().flatten();
-    entries.filter(|entry| entry.path().extension().is_some_and(|end| end == DAMAGED)).count()
 }
 
 /// Joins the first names of [`Verified::lacking`] for a message.
@@ -150,6 +165,10 @@ pub(crate) fn keep(dir: &Path, kept: &Path) -> io::Result<()> {
             .or_else(|_| fs::copy(&from, &to).and_then(|_| File::open(&to)?.sync_all()))?;
     }
     File::open(folder)?.sync_all()
+}
+
+fn named_hash(path: &Path) -> Option<DocumentHash> {
+    path.file_stem()?.to_str()?.parse().ok()
 }
 
 fn describe(reference: &DocumentReference) -> String {

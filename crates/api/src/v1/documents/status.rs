@@ -82,6 +82,9 @@ pub(crate) async fn read(
 pub(crate) async fn check(app: &AppState) -> Option<Check> {
     const ID: &str = "documents";
     let inventory = app.handle.inventory().ok()?;
+    // The cached holdings miss files that were deleted or renamed from outside.
+    let cached = Arc::clone(&inventory);
+    let _ = app.handle.aside(move || cached.files().note_missing()).await;
     let failure = |action: &str, error: &str| {
         Check::error(
             ID,

@@ -15,7 +15,7 @@ use crate::args::BackupArgs;
 use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::AuditLog;
-use crate::folder::documents::{self, Verified};
+use crate::folder::documents::Verified;
 use crate::folder::{self, backup, encryption, host, keys};
 
 /// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
@@ -64,7 +64,7 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
 }
 
 fn warn_of_damage(dir: &Path, contents: &Contents) {
-    let count = Verified::of_backup(contents).damaged.len() + documents::count_set_aside(dir);
+    let count = Verified::of_backup(contents).count_damaged(dir);
     if count > 0 {
         anstream::eprintln!(
             "warning: damaged documents that this backup cannot restore: {count}; `fasti restore --check` names them. Keep an earlier backup"
