@@ -167,3 +167,12 @@ fn status_has_all_that_is_promised() {
     }
     assert!(says(core, &["status"]).starts_with("Core\n  office"));
 }
+
+#[test]
+fn a_confidential_event_names_no_log_entry() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let file = cluster.root().join("event.json").display().to_string();
+    std::fs::write(&file, r#"{"start": "2030-01-01T09:00:00", "privacy": "secret"}"#).unwrap();
+    let output = cluster.nodes[0].call(&["event", "add", "--json-event", &file]).unwrap();
+    assert!(output.ends_with("written at this office only"), "{output}");
+}

@@ -63,6 +63,11 @@ fn findings_go_away_with_their_remedies() {
     })
     .unwrap();
 
+    fasti_tests::refuses(
+        dir,
+        &["system", "replay", "CRM", "--from", "beginning"],
+        "--since beginning",
+    );
     says(dir, &["system", "edit", "CRM", "--format", "plain"]);
     assert_check(dir, "policy_versions", "warning", "await approval: CRM");
     says(dir, &["system", "edit", "CRM", "--keep-options", "--option", "effective=true"]);

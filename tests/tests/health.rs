@@ -73,9 +73,12 @@ fn a_torn_journal_record_is_reported() {
     node.api().publish("B", "2090-04-01", "Interrupted").unwrap();
     node.kill().unwrap();
     let mut bytes = fs::read(&journal).unwrap();
+    fs::write(&journal, &bytes[..8192]).unwrap();
+    assert!(node.start().unwrap_err().to_string().contains("fasti.journal is truncated"));
     let at = bytes.windows(11).position(|part| part == b"Interrupted").unwrap();
     bytes[at..].fill(0);
     fs::write(journal, bytes).unwrap();
+    fs::remove_file(node.log()).unwrap();
     assert!(node.start().unwrap_err().to_string().contains("fasti repair"));
 
     fs::write(position, acknowledged).unwrap();

@@ -84,7 +84,10 @@ impl Journal {
         let (file, capacity) =
             location.open().map_err(failed)?.ok_or_else(|| damaged("is missing"))?;
         let mut bytes = vec![0; capacity];
-        file.read(0, &mut bytes).map_err(failed)?;
+        file.read(0, &mut bytes).map_err(|error| match error.kind() {
+            io::ErrorKind::UnexpectedEof => damaged("is truncated"),
+            _ => failed(error),
+        })?;
         if !bytes.starts_with(&mark.salt) {
             return Err(damaged("belongs to another database"));
         }

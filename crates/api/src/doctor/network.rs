@@ -120,7 +120,7 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
 pub(super) fn clock(status: &StatusView) -> Check {
     const ID: &str = "clock";
     match status.clock {
-        None => Check::ok(ID, "Not checked: no peer is connected."),
+        None => Check::ok(ID, "Not checked: no connected peer has reported its time yet."),
         Some(clock) if clock.stops => Check::error(
             ID,
             format!("Writes are refused: this clock is {} those of its peers.", clock.words()),

@@ -260,7 +260,7 @@ fn hint(error: &CommandError) -> Option<&'static str> {
             "correct the clock, preferably with NTP; no restart is needed"
         }
         CommandError::Storage(_) => {
-            "free some space or repair the disk, then check before retrying: the write may have been stored"
+            "if the disk is full, free some space, and otherwise run `fasti doctor`; check before retrying: the write may have been stored"
         }
         CommandError::IdempotencyKeyReused => {
             "use a new key for each request, and the same key only to retry it"

@@ -123,6 +123,9 @@ pub(crate) fn written(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     let Written { uid, entry, .. } = read(answer)?;
     warnings(answer);
+    if entry.0 == [0; 32] {
+        return Ok(format!("{} written at this office only\n", clean(&uid)));
+    }
     Ok(format!("{} written in entry {entry}\n", clean(&uid)))
 }
 

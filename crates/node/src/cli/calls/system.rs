@@ -414,6 +414,10 @@ fn row(it: &DeliveryView) -> [Cell; 8] {
 }
 
 fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::Result<String> {
+    anyhow::ensure!(
+        args.from.as_ref().is_none_or(|from| from.as_str() != "beginning"),
+        "--from selects dead deliveries by time; to deliver all events again, use --since beginning"
+    );
     let wanted = [
         ("uid", args.event.as_deref()),
         ("since", args.since.as_ref().map(Moment::as_str)),
