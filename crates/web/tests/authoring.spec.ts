@@ -242,3 +242,25 @@ test('each rejected amendment is revised by itself, and so is a discarded one', 
   await approve('BOTH');
   expect([await termsOn('BOTH', '2080-04-01'), await termsOn('BOTH', '2080-06-01')].map(({ payload }) => payload.description)).toEqual([text('0.20', 'first'), text('0.20', 'twice')]);
 });
+
+test('an earlier amendment carries its text and documents into a later one, and its removal takes them out', async () => {
+  const { page } = author;
+  const upload = async (name: string, data: string) => (await denver.api.post(`/v1/documents?name=${name}`, { data: Buffer.from(data) })).json();
+  const [form, annex] = [await upload('form.txt', 'Old'), await upload('annex.txt', 'Annex')];
+  const march = { description: withLimits({ 2: 70 }), 'fasti:documents': [form, annex] };
+  await publish('CARRY', { 'fasti:documents': [form], 'fasti:amendments': { '2080-03-01': march } });
+  const inMarch = async () => (await termsOn('CARRY', '2080-03-01')).payload;
+
+  await amend('2080-01-15', { 1: 180 });
+  await Promise.all([page.waitForResponse(/v1\/documents/), page.getByLabel('Attach file').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('New form') })]);
+  await submit();
+  await approve('CARRY');
+  await expect.poll(inMarch).toMatchObject({ description: withLimits({ 1: 180, 2: 70 }), 'fasti:documents': [{ name: 'form.txt', size: 8 }, annex] });
+
+  await page.getByLabel('Terms on').fill('2080-01-15');
+  await author.button('Remove amendment').click();
+  await author.choose('Remove amendment');
+  await expect(page.locator('section.changes')).toBeVisible();
+  await approve('CARRY');
+  await expect.poll(inMarch).toMatchObject(march);
+});

@@ -5,6 +5,7 @@
   import { atWall } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { adoptedOf, amendedDay, amendmentsOf } from './amendments';
+  import { removal } from './carry';
   import { datesOf } from './dates';
   import NewPolicy from './NewPolicy.svelte';
   import { canAmend, draftOf, isUnadopted, type Draft } from './proposal';
@@ -31,7 +32,7 @@
 
   async function remove(seen: Policy, from: string) {
     if (!(await confirm({ title: t.timeline.amendment(atWall(from, true)), text: t.authoring.removes, action: t.authoring.remove, isDanger: true }))) return;
-    await attempt(() => update(seen, { 'fasti:amendments': { [from]: null }, 'fasti:review': 'proposal' }), t.policies.proposed(seen.title));
+    await attempt(() => update(seen, { 'fasti:amendments': removal(seen.content, from), 'fasti:review': 'proposal' }), t.policies.proposed(seen.title));
   }
 
   async function discardOrRestore(seen: Policy) {

@@ -7,9 +7,9 @@ import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { amendmentsOf, contentOn } from './amendments';
-import { datesOf } from './dates';
+import { carriedForward } from './carry';
 import { changedFields, changes, formOf, type Form } from './form';
-import { mergeForms, mergeText, type Clash, type Side } from './merge';
+import { mergeForms, type Clash, type Side } from './merge';
 import { ifMatch, pathOf, send, update } from './requests';
 
 export interface Draft {
@@ -58,7 +58,7 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (canAmend(latest)) {
     const review = { 'fasti:review': submits ? 'proposal' : undefined };
     if (moved || Object.keys(fields).length > 0) {
-      const later = carriedForward(latest.content, draft.amendment ?? (from || latest.terms!.on), theirs.text, form.text);
+      const later = carriedForward(latest.content, draft.amendment ?? (from || latest.terms!.on), theirs, form);
       ({ etag } = await update(latest, { ...fields, ...review, 'fasti:from': from || undefined, 'fasti:amendments': moved ? { ...later, ...moved } : later }));
       if (!patch.links) return [];
     }
@@ -76,16 +76,4 @@ function move(content: CalendarEvent, from: string, to: string): JsonObject {
   if (others.length > 0) throw new Error(t.authoring.cannotMove);
   if (passed?.[0] !== from) throw new Error(t.policies.stale);
   return { [from]: null, [to]: { ...passed[1], 'fasti:meeting': [passed[1]['fasti:meeting']].flat()[0] } };
-}
-
-/** An amendment stores the whole text, so later ones would revert this change. They keep only the paragraphs that they changed. */
-function carriedForward(content: CalendarEvent, day: string, before: string, after: string): JsonObject | undefined {
-  const later: JsonObject = {};
-  for (const [from, { description }] of amendmentsOf(content)) {
-    if (from <= day || from <= datesOf(content).start || typeof description !== 'string') continue;
-    const own = description.replace(/\r\n?/g, '\n');
-    [before, after] = [own, mergeText(before, after, own, (_, amended) => amended)];
-    if (after !== own) later[from] = { description: after };
-  }
-  return Object.keys(later).length > 0 ? later : undefined;
 }

@@ -54,6 +54,9 @@ export function needOf(conflict: Conflict): Need {
   const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices, href: choices.some((it) => it.href) ? undefined : where });
   switch (conflict.kind) {
     case 'field': {
+      if (path.startsWith('fasti:policy/amendments/') && conflict.choices.some((it) => it.keep === 'as-written')) {
+        return need(t.needs.outdated(title, atWall(path.split('/')[2]!, true)), [...named('both', t.needs.bothChanges), ...named('as-written', t.needs.asWritten)]);
+      }
       const what = FIELDS[path] ?? (path.startsWith('locations') ? t.needs.fields.place : t.needs.fields.other);
       const isRaw = path.startsWith('fasti:') || conflict.values.some((it) => typeof it.value === 'object' && it.value !== null);
       const choices = conflict.values.map((it) => keep(isRaw ? t.needs.as(signer(it)) : `${said(it.value)} (${signer(it)})`, it.value));
