@@ -43,7 +43,12 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await duties.getByRole('button', { name: 'Dismiss' }).click();
   await expect(duties).toHaveCount(1);
   await expect(duties.getByRole('link')).toHaveAttribute('href', '#/policies/MEALS/sign-off/original');
-  await core.post('/v1/policies/MEALS/sign-off', {});
+  await duties.getByRole('link').click();
+  await dana.button('Sign off').click();
+  await dana.choose('Sign off');
+  await dana.button('Retract sign-off').waitFor();
+  await expect(dana.page.getByText('The wording has changed')).toBeHidden();
+  await dana.go('today');
   await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();
   await dana.go('policies/MEALS');
   await expect(dana.page.locator('aside .rejection')).toBeVisible();

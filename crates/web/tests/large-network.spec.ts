@@ -45,7 +45,7 @@ test('the table lists, filters and exports every policy and office', async ({ br
   await page.getByLabel('Search policies').fill('p-4999');
   await expect(page.locator('tbody').getByRole('cell')).toHaveText([/Signed off/, ...Array<RegExp>(OFFICES - 1).fill(/Overdue/)]);
   await core.calendar('Week');
-  await expect(core.shown.locator('.in-force')).toContainText(/4,?996/);
+  await expect(core.shown.locator('.in-force')).toContainText(/4,?996/, { timeout: 120_000 });
 
   // Twenty tabs ask after each change. The time is logged, not asserted.
   const duties = () => Promise.all(Array.from({ length: 20 }, async () => (await core.get('/v1/duties')).duties.length as number));

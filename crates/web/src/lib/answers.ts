@@ -430,6 +430,15 @@ export interface components {
          * @enum {string}
          */
         ChangedIds: "keep" | "new";
+        /** @description A paragraph that only one of two texts has at its position. A reworded paragraph is removed and added. */
+        ChangedParagraph: {
+            /** @description False if it was removed. */
+            added: boolean;
+            /** @description The nearest Markdown heading above it. */
+            heading: string | null;
+            /** @description The paragraph. */
+            text: string;
+        };
         CheckResult: {
             /** @description Whether every step succeeded. */
             passed: boolean;
@@ -519,6 +528,15 @@ export interface components {
             conflicts: string[];
             /** @description The keys that admins gave to offices in place of stolen or lost ones, oldest first. Absent if there are none. */
             key_replacements?: components["schemas"]["KeyReplacement"][];
+            /**
+             * @description The key that signed an entry in `holders` or in a version's evidence, by the entry's hash. Only for entries that
+             *     were not signed with the listed office's key. Absent if there are none.
+             */
+            evidence_keys?: {
+                [key: string]: components["schemas"]["Id"];
+            };
+            /** @description The approvals that were given while the four-eyes rule was off, oldest first. Absent in an overview, and if there are none. */
+            without_four_eyes?: components["schemas"]["UncheckedApproval"][];
         };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
@@ -1209,9 +1227,9 @@ export interface components {
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ErasureList: {
             /** @description Erasures of events, oldest first. */
-            erasures: components["schemas"]["Erasure"][];
+            erasures: components["schemas"]["ListedErasure"][];
             /** @description Erasures of people. All of them are on the first page; `/v1/erasures/people` pages them. */
-            people: components["schemas"]["PersonErasure"][];
+            people: components["schemas"]["ListedPersonErasure"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
@@ -1233,7 +1251,7 @@ export interface components {
          * @description The progress of an erasure.
          *
          *     - `pending`: The data is hidden, and is destroyed once all offices have acknowledged the erasure.
-         *     - `done`: The data is destroyed.
+         *     - `done`: The data is deleted from the database. The next compaction removes it from the file.
          *     - `void`: The requesting office was removed concurrently, so the data remains.
          * @enum {string}
          */
@@ -1533,6 +1551,8 @@ export interface components {
             to: string;
             /** @description Sorted by UID. */
             events: components["schemas"]["HandedEvent"][];
+            /** @description Messages to show to the operator. */
+            warnings: string[];
         };
         HeldChanges: {
             /** @description The UIDs of the events that were held. */
@@ -1914,6 +1934,87 @@ export interface components {
             size: number;
             /** @description Whether this office has the content. */
             available: boolean;
+        };
+        /** @description An erasure and its progress. */
+        ListedErasure: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /**
+             * Format: int64
+             * @description The number of events.
+             */
+            events: number;
+            /** @description The progress. */
+            state: components["schemas"]["ErasureState"];
+            /** @description The offices that have not acknowledged the erasure. Until they do, the data is hidden but not destroyed. */
+            waits_for: string[];
+            /**
+             * Format: int64
+             * @description The number of its events that this node does not destroy because of a legal hold.
+             * @default 0
+             */
+            held: number;
+            /**
+             * Format: int64
+             * @description The number of shared events that remain, and lost only their history.
+             */
+            history_only: number;
+            /** @description Whether this node has deleted the data, but not yet rewritten its database file without it. */
+            awaits_compaction: boolean;
+        };
+        /** @description An erasure and its progress. */
+        ListedPersonErasure: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /** @description The offices that have not reported a result. */
+            pending: string[];
+            /** @description The number of private events that still mention the person, for each office that has any. */
+            remaining: {
+                [key: string]: number;
+            };
+            /**
+             * Format: int64
+             * @description The number of shared events that remain, and lost only their history.
+             */
+            history_only: number;
+            /** @description Whether this node has deleted the data, but not yet rewritten its database file without it. */
+            awaits_compaction: boolean;
         };
         LoginLink: {
             /** @description Append this to the node's URL. */
@@ -2331,6 +2432,8 @@ export interface components {
             amendments: string[];
             /** @description The fields that those amendments set. */
             changes: components["schemas"]["PolicyField"][];
+            /** @description The paragraphs of the text that those amendments remove and add. Absent if there are none. */
+            paragraphs?: components["schemas"]["ChangedParagraph"][];
         };
         PersonBusy: {
             address: string;
@@ -2368,14 +2471,14 @@ export interface components {
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PersonErasureList: {
-            people: components["schemas"]["PersonErasure"][];
+            people: components["schemas"]["ListedPersonErasure"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
         PersonOutcome: {
             /** @description The name and addresses that were searched for. */
             names: string[];
-            plan: components["schemas"]["ErasurePlan"];
+            plan: components["schemas"]["UserErasurePlan"];
             /**
              * Format: int64
              * @description The number of records that cannot be erased, such as bookings.
@@ -2675,6 +2778,31 @@ export interface components {
             today: string;
             /** @description Whether every policy edit awaits approval. */
             require_approval: boolean;
+        };
+        /** @description Consecutive days on which a policy is in force at this office. */
+        PolicySpan: {
+            /** @description The policy ID. */
+            policy: string;
+            /** @description The adopted title today. */
+            title: string;
+            /** @description Whether approvers made conflicting decisions. */
+            disputed: boolean;
+            /** @description The first day. */
+            from: string;
+            /** @description The last day, if there is one. */
+            until: string | null;
+        };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        PolicySpanList: {
+            /** @description Those that begin or end in the range, and then the others. Each group has the latest first day first. */
+            spans: components["schemas"]["PolicySpan"][];
+            /**
+             * Format: int64
+             * @description The number of spans on all pages.
+             */
+            total: number;
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
         };
         /**
          * @description A policy's approval state.
@@ -3551,6 +3679,13 @@ export interface components {
          * @enum {string}
          */
         TokenScope: "read" | "metrics" | "integration" | "publisher";
+        /** @description An approval that needed no second user, because the four-eyes rule was off. */
+        UncheckedApproval: {
+            /** @description The approval. */
+            by: components["schemas"]["Signature"];
+            /** @description The admin that had turned the rule off, and the time. */
+            disabled_by: components["schemas"]["Signature"];
+        };
         /** @description An unconfirmed delivery, as the delivering office reports it. */
         Unconfirmed: {
             /** @description The delivering office. */
@@ -3704,6 +3839,24 @@ export interface components {
             /** @description The conflict or pending change. */
             conflict: components["schemas"]["Conflict"] | null;
         };
+        /** @description The effect of erasing a person. `destroyed` and `edited` divide the events in `erased`. */
+        UserErasurePlan: {
+            /** @description Events that lose data. */
+            erased: components["schemas"]["EventSample"];
+            /** @description The UID of every such event that has a proposal, an approval or a sign-off, which is erased too. */
+            approvals: string[];
+            /**
+             * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
+             *     `expires_soon`, `approved`, `text` or `unavailable`.
+             */
+            kept: {
+                [key: string]: components["schemas"]["EventSample"];
+            };
+            /** @description The user's own private appointments, which are erased entirely. */
+            destroyed: components["schemas"]["EventSample"];
+            /** @description Events that remain, without the person and their history. */
+            edited: components["schemas"]["EventSample"];
+        };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         UserList: {
             /** @description Sorted by name. */
@@ -3819,6 +3972,7 @@ export type Change = components['schemas']['Change'];
 export type ChangeList = components['schemas']['ChangeList'];
 export type ChangePasswordBody = components['schemas']['ChangePasswordBody'];
 export type ChangedIds = components['schemas']['ChangedIds'];
+export type ChangedParagraph = components['schemas']['ChangedParagraph'];
 export type CheckResult = components['schemas']['CheckResult'];
 export type CheckStep = components['schemas']['CheckStep'];
 export type Choice = components['schemas']['Choice'];
@@ -3915,6 +4069,8 @@ export type KeptField = components['schemas']['KeptField'];
 export type KeyReplacement = components['schemas']['KeyReplacement'];
 export type Level = components['schemas']['Level'];
 export type ListedDocument = components['schemas']['ListedDocument'];
+export type ListedErasure = components['schemas']['ListedErasure'];
+export type ListedPersonErasure = components['schemas']['ListedPersonErasure'];
 export type LoginLink = components['schemas']['LoginLink'];
 export type LoginMethod = components['schemas']['LoginMethod'];
 export type Me = components['schemas']['Me'];
@@ -3963,6 +4119,8 @@ export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyReport = components['schemas']['PolicyReport'];
 export type PolicyReview = components['schemas']['PolicyReview'];
 export type PolicySettings = components['schemas']['PolicySettings'];
+export type PolicySpan = components['schemas']['PolicySpan'];
+export type PolicySpanList = components['schemas']['PolicySpanList'];
 export type PolicyState = components['schemas']['PolicyState'];
 export type PolicyTerms = components['schemas']['PolicyTerms'];
 export type PolicyType = components['schemas']['PolicyType'];
@@ -4028,6 +4186,7 @@ export type TicketSummary = components['schemas']['TicketSummary'];
 export type Token = components['schemas']['Token'];
 export type TokenList = components['schemas']['TokenList'];
 export type TokenScope = components['schemas']['TokenScope'];
+export type UncheckedApproval = components['schemas']['UncheckedApproval'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
 export type UnconfirmedList = components['schemas']['UnconfirmedList'];
 export type UndoBody = components['schemas']['UndoBody'];
@@ -4036,6 +4195,7 @@ export type Undone = components['schemas']['Undone'];
 export type User = components['schemas']['User'];
 export type UserCredential = components['schemas']['UserCredential'];
 export type UserDuty = components['schemas']['UserDuty'];
+export type UserErasurePlan = components['schemas']['UserErasurePlan'];
 export type UserList = components['schemas']['UserList'];
 export type VersionReport = components['schemas']['VersionReport'];
 export type VersionTotals = components['schemas']['VersionTotals'];

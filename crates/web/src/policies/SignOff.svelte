@@ -42,6 +42,8 @@
   const next = $derived(owed.find((other) => other === chosen) ?? owed[0]);
   const explanation = $derived(isDay(next) ? t.timeline.signAmendment(atWall(next, true)) : t.signOff.explanation);
   const shown = $derived(adoptedOf(policy) ?? policy);
+  /** After a rejection, the working copy can have another digest for the same wording. */
+  const wording = $derived((report.value?.versions?.find(({ current }) => current) ?? shown).version);
   const title = $derived(compliance?.title ?? policy.title);
   const note = typed(`sign-off/${untrack(() => policy.uid)}`, '');
   const path = `/v1/policies/${segment(untrack(() => policy.uid))}/sign-off`;
@@ -82,7 +84,7 @@
       {#if latest}
         <p>✓ {t.signOff.signedBy(signer(latest.by), atMoment(latest.by.time))}</p>
         {#if latest.note}<blockquote>{latest.note}</blockquote>{/if}
-        {#if latest.version !== shown.version}<p class="quiet">{t.timeline.earlierWording}</p>{/if}
+        {#if latest.version !== wording}<p class="quiet">{t.timeline.earlierWording}</p>{/if}
         {#if directory.hasLevel3 && login.mayEdit}<button type="button" class="small" disabled={isBusy} onclick={retract}>{t.timeline.retract}</button>{/if}
       {/if}
       {#if (next || !latest) && policy.may?.includes('sign-off')}

@@ -576,7 +576,7 @@ const de: Texts = {
     canceled: 'Ihre Änderungen wurden verworfen.',
     edit: 'Bearbeiten',
     editing: 'Entwurf bearbeiten',
-    cannotMove: 'Eine Änderung kann nicht auf oder über den Tag einer anderen verschoben werden.',
+    cannotMove: 'Eine Änderung kann nicht auf oder über den Tag einer anderen verschoben werden. Nehmen Sie sie zurück und legen Sie sie neu an.',
     editPending: 'Ausstehende Änderung bearbeiten',
     revise: 'Überarbeiten',
     amend: 'Ändern',

@@ -587,7 +587,7 @@ const en = {
     canceled: 'Your edits were discarded.',
     edit: 'Edit',
     editing: 'Edit draft',
-    cannotMove: 'An amendment cannot move to or past the day of another.',
+    cannotMove: 'An amendment cannot move to or past the day of another. Discard the change and amend again.',
     editPending: 'Edit pending change',
     revise: 'Revise',
     amend: 'Amend',

@@ -576,7 +576,7 @@ const es: Texts = {
     canceled: 'Sus cambios se descartaron.',
     edit: 'Editar',
     editing: 'Editar borrador',
-    cannotMove: 'Una enmienda no puede alcanzar ni pasar la fecha de otra.',
+    cannotMove: 'Una enmienda no puede alcanzar ni pasar la fecha de otra. Deshaga el cambio y créela de nuevo.',
     editPending: 'Editar el cambio pendiente',
     revise: 'Reformular',
     amend: 'Enmendar',

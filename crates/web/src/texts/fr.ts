@@ -576,7 +576,7 @@ const fr: Texts = {
     canceled: 'Vos modifications ont été abandonnées.',
     edit: 'Modifier',
     editing: 'Modifier le brouillon',
-    cannotMove: 'Un amendement ne peut ni atteindre ni dépasser la date d’un autre.',
+    cannotMove: 'Un amendement ne peut ni atteindre ni dépasser la date d’un autre. Annulez le changement et recréez-le.',
     editPending: 'Reprendre la modification en attente',
     revise: 'Réviser',
     amend: 'Amender',
