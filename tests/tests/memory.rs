@@ -6,7 +6,7 @@ use fasti_tests::{Cluster, Dav, Node, fasti};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::{Map, Value, json};
 
-use crate::stall::{SYNCS, Stall};
+use crate::stall::{DATABASE_SYNCS, Stall};
 
 /// A node that aborts if it allocates 400 MiB more than it has at startup.
 fn capped_node() -> Cluster {
@@ -126,7 +126,7 @@ fn concurrent_batches_share_one_budget() {
 /// A batch or an import holds the whole budget while the disk hangs, until the others have waited for too long.
 #[test]
 fn requests_over_the_budget_are_told_to_retry() {
-    let stall = Stall::of(SYNCS);
+    let stall = Stall::of(DATABASE_SYNCS);
     let cluster = Cluster::found(&stall.program, "Core").unwrap();
     let api = cluster.nodes[0].api();
     let config = ureq::Agent::config_builder().http_status_as_error(false).proxy(None);
@@ -155,7 +155,7 @@ fn requests_over_the_budget_are_told_to_retry() {
             let (send, sender) = (&send, &sender);
             scope.spawn(move || sender.send((uid, send(uid).into_parts().0)).unwrap());
         }
-        Vec::from_iter(responses.iter().take(3))
+        [(); 3].map(|()| responses.recv_timeout(std::time::Duration::from_secs(120)).unwrap())
     });
     assert!(responses.recv().unwrap().1.status.is_success());
     for (uid, response) in refused {

@@ -13,6 +13,11 @@ const PRELUDE: &str = r#"
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+static int path_has(int file, const char *part) {
+    char link[32], path[4096] = {0};
+    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+    return readlink(link, path, sizeof path - 1) > 0 && strstr(path, part);
+}
 static void stall(void) {
     while (access(getenv("STALL"), F_OK) == 0) usleep(10000);
 }
@@ -27,12 +32,19 @@ int fsync(int file) {
 int fdatasync(int file) { return fsync(file); }
 ";
 
+/// Spares the audit log, for which some responses wait.
+pub(crate) const DATABASE_SYNCS: &str = r#"
+int fsync(int file) {
+    if (path_has(file, "/fasti.")) stall();
+    return syscall(SYS_fsync, file);
+}
+int fdatasync(int file) { return fsync(file); }
+"#;
+
 /// Stalls an incoming document after its first chunk.
 pub(crate) const DOCUMENT_WRITES: &str = r#"
 ssize_t write(int file, const void *bytes, size_t count) {
-    char link[32], path[4096] = {0};
-    snprintf(link, sizeof link, "/proc/self/fd/%d", file);
-    if (readlink(link, path, sizeof path - 1) > 0 && strstr(path, ".partial") && lseek(file, 0, SEEK_CUR) > 0) stall();
+    if (path_has(file, ".partial") && lseek(file, 0, SEEK_CUR) > 0) stall();
     return syscall(SYS_write, file, bytes, count);
 }
 "#;
