@@ -3,6 +3,7 @@
 //! Methods identify a user by their author name, as in [`Account::author`], unless they say otherwise.
 
 mod assignees;
+mod credential;
 mod erasure;
 mod error;
 mod passwords;
@@ -22,9 +23,9 @@ use tokio::sync::watch;
 use zeroize::Zeroizing;
 
 pub use self::assignees::{MailRecipient, mail_recipients};
+pub(crate) use self::credential::{AppPassword, Hash, Proof, Unknown};
 pub(crate) use self::error::PeopleError;
 use self::passwords::new_password;
-pub(crate) use self::passwords::{AppPassword, Hash, Proof, Unknown};
 use self::registry::{Office, Registry};
 pub(crate) use self::user::{User, UserEdit};
 use crate::access::identity::PROXY_SUBJECT;
@@ -36,6 +37,9 @@ const USERS_MAX: usize = 10_000;
 
 /// A person's devices and programs.
 const PASSWORDS_EACH_MAX: usize = 20;
+
+/// The limit on one user's author names, on their addresses, and on their former addresses.
+const EACH_MAX: usize = 12;
 
 const NAME_BYTES_MAX: usize = 64;
 

@@ -4,8 +4,7 @@ use std::io;
 
 use axum::http::StatusCode;
 
-use super::PASSWORDS_EACH_MAX;
-use super::registry::EACH_MAX;
+use super::{EACH_MAX, PASSWORDS_EACH_MAX};
 use crate::http::problem::Problem;
 
 /// Why people can't be changed.

@@ -6,11 +6,9 @@
 use std::io;
 
 use fasti_core::command::{Person, PersonRole};
-use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
-use subtle::ConstantTimeEq as _;
 use zeroize::Zeroizing;
 
+use super::credential::{AppPassword, Hash, Proof, Unknown};
 use super::{NAME_BYTES_MAX, PASSWORDS_EACH_MAX, People, PeopleError, User, now};
 use crate::access::chosen::ChosenPassword;
 
@@ -20,59 +18,6 @@ const LETTERS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 /// 7 groups of 4: 140 bits, which nobody guesses.
 const GROUPS: usize = 7;
 const GROUP: usize = 4;
-
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct AppPassword {
-    hash: Hash,
-    /// What it is for, as its owner calls that.
-    pub(crate) label: String,
-    pub(crate) added: i64,
-}
-
-impl AppPassword {
-    pub(super) fn matches(&self, shown: &Hash) -> bool {
-        self.hash.0.as_bytes().ct_eq(shown.0.as_bytes()).into()
-    }
-
-    /// Names it to its owner.
-    pub(crate) fn id(&self) -> &str {
-        self.hash.0.get(..12).unwrap_or_default()
-    }
-}
-
-/// By what somebody is known.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Proof {
-    Password(Hash),
-    /// They entered the chosen password that has this salt.
-    Chosen {
-        salt: String,
-    },
-    /// They signed on: see [`crate::access::identity::Identity::subject`].
-    Subject(String),
-}
-
-/// Why somebody isn't known.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Unknown {
-    Wrong,
-    /// The password is right, but they didn't sign on for too long.
-    Lapsed,
-}
-
-/// What is kept of a password, in hex. It names the password as well: nobody else ever has the same.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Hash(String);
-
-impl Hash {
-    /// However people type the groups and the letters.
-    pub(crate) fn of(password: &str) -> Self {
-        let mut text = Zeroizing::new(String::with_capacity(password.len()));
-        let typed = password.chars().filter(|c| *c != '-' && !c.is_whitespace());
-        text.extend(typed.map(|c| c.to_ascii_lowercase()));
-        Self(hex::encode(Sha256::digest(text.as_bytes())))
-    }
-}
 
 impl People {
     /// Whoever has this name and proves to be them.

@@ -8,10 +8,8 @@ use fasti_core::command::Account;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{PeopleError, User, is_name};
+use super::{EACH_MAX, PeopleError, User, is_name};
 
-/// The limit on one user's author names, on their addresses, and on their former addresses.
-pub(super) const EACH_MAX: usize = 12;
 /// RFC 5321, section 4.5.3.1.3.
 const ADDRESS_BYTES_MAX: usize = 254;
 

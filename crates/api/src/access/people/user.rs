@@ -6,8 +6,7 @@ use fasti_core::address;
 use fasti_core::command::{Account, PersonRole};
 use serde::{Deserialize, Serialize};
 
-use super::registry::EACH_MAX;
-use super::{AppPassword, Proof, now};
+use super::{AppPassword, EACH_MAX, Proof, now};
 use crate::access::chosen::ChosenPassword;
 
 /// An operator's change to a user. Absent fields stay as they are.
