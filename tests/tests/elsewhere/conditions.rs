@@ -183,7 +183,6 @@ fn slow_move_of_a_private_event_keeps_its_details() {
         delivers_all(boston);
         assert_eq!(bob.see(&id).title, "Doctor");
     }
-    becomes(boston, || problem(boston, &bob).contains("lacks its private details"), true);
 }
 
 #[test]

@@ -16,7 +16,6 @@ use crate::remote::event_in;
 
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
-const LACKS_DETAILS: &str = "has another time or status in Fasti, which is not written here because this subscription lacks its private details: change it in this calendar";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
 pub(super) const MAY_BE_A_COPY: &str = "was deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay`. A meeting's organizer needs the `address` option";
 
@@ -95,16 +94,11 @@ impl Mirror {
 
     /// Whether the delivery would replace a private original's details with "Busy".
     /// A new organizer's subscription may not be entitled to the details.
-    pub(super) fn would_erase_details(&self, receipt: &Receipt, delivery: &Delivery) -> bool {
-        let would_erase = (receipt.owner == CopyOwner::Organizer
-            || receipt.origin == Some(Origin::Moved))
+    pub(super) fn would_erase_details(receipt: &Receipt, delivery: &Delivery) -> bool {
+        (receipt.owner == CopyOwner::Organizer || receipt.origin == Some(Origin::Moved))
             && is_placeholder(&delivery.event)
             && event_in(&receipt.text)
-                .is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public && !is_placeholder(&copy));
-        if would_erase && differs_in_time(receipt, delivery) {
-            lock(&self.unsent).insert(delivery.uid.clone(), LACKS_DETAILS);
-        }
-        would_erase
+                .is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public && !is_placeholder(&copy))
     }
 
     /// Handles a delivery that is not written. Returns the receipt if it changed.
