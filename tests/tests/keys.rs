@@ -307,5 +307,5 @@ fn the_wait_of_erasures_for_a_replaced_founder_key_is_reported() {
             assert!(text.contains("Hub's revoked key (until 2"), "{text}");
         }
     }
-    assert!(warnings(erie, &["member", "remove", "Hub", "--yes"]).contains("Removing Hub affects"));
+    assert!(warnings(erie, &["member", "remove", "Hub", "--yes"]).contains("is an admin"));
 }

@@ -100,10 +100,8 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
 fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
     let MemberView { office, name, .. } = find(client, who)?;
     office::warn_if_admin(client, office)?;
-    let affected = office::preview_removal(client, office, false)?;
-    if yes {
-        anstream::eprint!("{affected}");
-    } else {
+    if !yes {
+        let affected = office::preview_removal(client, office, false)?;
         ask::confirm_effects(
             &affected,
             &format!(
