@@ -75,11 +75,14 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok("no office was removed\n".into());
     }
     let now = Timestamp::now();
-    let offices = office::all(client)?;
+    // A node of release 0.2 lacks this route.
+    let offices = office::all(client).unwrap_or_default();
     let row = |member: &FormerMemberView| {
-        let has_new_key = offices
-            .iter()
-            .any(|office| office.has_key(&member.office) && office.key != member.office);
+        let reason = match offices.iter().find(|office| office.has_key(&member.office)) {
+            Some(office) if office.key == member.office => "removal",
+            Some(_) => "key change",
+            None => "",
+        };
         [
             cell(&member.name),
             cell(roles(&member.roles)),
@@ -90,7 +93,7 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
                 if member.cut > 0 { YELLOW } else { PLAIN },
             ),
             cell(member.office.to_string()),
-            cell(if has_new_key { "key change" } else { "removal" }),
+            cell(reason),
         ]
     };
     let names = ["NAME", "ROLES", "REMOVED", "BY", "DISCARDED", "OFFICE", "REASON"];

@@ -59,11 +59,11 @@ pub(super) fn replace_key(
     args: &ReplaceKeyArgs,
     json: bool,
 ) -> anyhow::Result<String> {
-    let OfficeView { id, name, member, .. } = find(client, &args.office)?;
+    let OfficeView { id, name, member, key: old, .. } = find(client, &args.office)?;
     let key = KeyRequest::from_text(&args.request)
         .context("the request is damaged; copy the whole line that `fasti key replace` printed")?
         .key;
-    warn_if_admin(client, id)?;
+    warn_if_admin(client, old)?;
     if !args.yes {
         let effect = if member {
             "Its old keys become invalid"
@@ -85,12 +85,9 @@ pub(super) fn replace_key(
 
 /// Warns before an admin's key is revoked.
 pub(super) fn warn_if_admin(client: &Client, key: OfficeId) -> anyhow::Result<()> {
-    let office = find(client, &key.to_string())?;
     let members: Vec<MemberView> = read(&client.get("/v1/members")?["members"])?;
-    if members
-        .iter()
-        .any(|member| office.has_key(&member.office) && member.roles.contains(&Role::Admin))
-    {
+    let member = members.iter().find(|member| member.office == key);
+    if let Some(office) = member.filter(|member| member.roles.contains(&Role::Admin)) {
         anstream::eprintln!(
             "warning: {} is an admin; if it is senior to this office, as the founder is, its old key can overturn this, and \
              erased text stays on disk for the next 30 days",
