@@ -15,6 +15,7 @@ test.afterEach(() => core.close());
 test('the responsible user sees an overdue sign-off, and an author sees a rejection', async () => {
   const payload = { policy_id: 'MEALS', title: 'Meals', start_date: dayFromToday(-60), 'fasti:implement_by': dayFromToday(-9) };
   await core.post('/v1/publish', { type: 'policy_start', payload });
+  await core.post('/v1/users', { name: 'Kim', role: 'approver' });
   const dana = await core.user('Dana');
   await dana.go('today');
   await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();

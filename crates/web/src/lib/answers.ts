@@ -1099,6 +1099,8 @@ export interface components {
             name: string;
             /** @description The name in the user's new changes. It has a number if another user has or had a similar name. */
             author: string;
+            /** @description Every author name that the user has had, oldest first. */
+            authors: string[];
             /** @description The assigned mail addresses, starting with the primary one. */
             addresses: string[];
             /** @description All addresses by which meetings can name the user, starting with the primary one. */
@@ -3760,6 +3762,8 @@ export interface components {
             name: string;
             /** @description The name in the user's new changes. It has a number if another user has or had a similar name. */
             author: string;
+            /** @description Every author name that the user has had, oldest first. */
+            authors: string[];
             /** @description The assigned mail addresses, starting with the primary one. */
             addresses: string[];
             /** @description All addresses by which meetings can name the user, starting with the primary one. */
@@ -3820,7 +3824,7 @@ export interface components {
             link: string;
             /** @description The user and office that proposed or rejected the policy. */
             by: string | null;
-            /** @description The reason for a rejection. */
+            /** @description The reason for a rejection. Null if the change was discarded without a decision. */
             reason: string | null;
             /** @description The sign-off request: `original`, or the day of an amendment. */
             request: string | null;
