@@ -10,7 +10,10 @@ const REGENERATE: &str = "FASTI_UPDATE_DOCS=1 .ci/test --test manual reference";
 
 /// The sections of the API reference, each with its resources: a path's first segment after any `/v1`.
 const AREAS: [(&str, &str); 10] = [
-    ("Policies and reports", "publish policies documents duties policy-settings four-eyes report"),
+    (
+        "Policies and reports",
+        "publish policies documents duties policy-settings policy-spans four-eyes report",
+    ),
     ("Events and calendars", "events search undo calendars conflicts stream changes import export"),
     ("Resources and bookings", "resources bookings"),
     ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
