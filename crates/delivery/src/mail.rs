@@ -13,6 +13,7 @@ mod receipt;
 mod replies;
 mod rsvp;
 mod unmailed;
+mod unsent_notices;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -42,6 +43,7 @@ pub(crate) use self::replies::Replies;
 #[cfg(feature = "fuzzing")]
 pub use self::rsvp::apply_mail_reply;
 use self::unmailed::Unmailed;
+use self::unsent_notices::UnsentNotices;
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::http::Http;
@@ -132,6 +134,7 @@ pub(crate) struct Mail {
     /// Why answers can't be read.
     obstacle: Obstacle,
     unmailed: Unmailed,
+    unsent_notices: UnsentNotices,
     connections: Semaphore,
     /// The receipts of deliveries that failed after some of their messages, by UID. A retry sends only the rest.
     interrupted: Mutex<BTreeMap<String, Receipt>>,
@@ -220,6 +223,7 @@ impl Mail {
             disk,
             obstacle: Obstacle::default(),
             unmailed: Unmailed::default(),
+            unsent_notices: UnsentNotices::default(),
         })
     }
 
@@ -230,9 +234,12 @@ impl Mail {
         shown
     }
 
-    /// Why replies cannot be read, or guests get no updates.
+    /// Why replies cannot be read, notices fail, or guests get no updates.
     pub(crate) fn problem(&self) -> Option<String> {
-        self.obstacle.get().or_else(|| self.unmailed.warning())
+        self.obstacle
+            .get()
+            .or_else(|| self.unsent_notices.warning())
+            .or_else(|| self.unmailed.warning())
     }
 
     /// Whether the server takes mail from us for all who are always invited. Nothing is sent.
@@ -267,6 +274,17 @@ impl Mail {
 
     /// Sends a notice to an address, or else to the recipients in `notices`.
     pub(crate) async fn notify(
+        &self,
+        address: Option<&str>,
+        subject: &str,
+        text: String,
+    ) -> Result<(), DeliveryError> {
+        let result = self.send_notice(address, subject, text).await;
+        self.unsent_notices.note(address.unwrap_or("the `notices` recipients"), &result);
+        result
+    }
+
+    async fn send_notice(
         &self,
         address: Option<&str>,
         subject: &str,

@@ -143,7 +143,7 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
             SystemState::Failing => ("failing", true),
             SystemState::Gone => ("gone", true),
             SystemState::Paused => ("paused", false),
-            SystemState::Active if read_error.is_some() => ("unreadable", true),
+            SystemState::Active if read_error.is_some() => ("reports a problem", true),
             SystemState::Active if system.dead > 0 => ("dead deliveries", true),
             SystemState::Active if system.problem.is_some() => ("retrying", false),
             SystemState::Active => continue,

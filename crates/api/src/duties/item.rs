@@ -147,7 +147,7 @@ impl Duty {
             SystemState::Gone => "The integration reports that it no longer exists.",
             SystemState::Failing => "Deliveries to the integration are failing.",
             SystemState::Active if *dead > 0 => "Some deliveries failed and are no longer retried.",
-            SystemState::Active if cannot_read => "Changes cannot be read from the integration.",
+            SystemState::Active if cannot_read => "The integration reports a problem.",
             _ => return None,
         };
         let duty = Self::new(DutyKind::Repair, format!("repair {id}"), name, name, summary.into());
