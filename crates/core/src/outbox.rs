@@ -14,6 +14,7 @@ mod confirmations;
 mod decisions;
 mod delivered;
 mod delivery;
+mod discarded;
 mod erased;
 mod finality;
 mod holding;
@@ -543,6 +544,7 @@ impl Outbox {
                 if let Some(base) = bases::issue(&current, &subscription, &mut delivery) {
                     base.store(&mut self.pages);
                 }
+                discarded::note_attempt(&mut self.pages, &subscription, &current);
                 let number = self.rng.next();
                 // A CloudEvents receiver may wait for the settled state, so the transition stays open.
                 let is_last = delivery.state != DeliveryState::Tentative

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod confirmations;
+mod discards;
 mod restores;
 mod write_backs;
 

@@ -3,6 +3,7 @@
 //! ```text
 //! Table::Meta   "progress/" subscription (8) "c"      -> the cursor of events without their own
 //!               "progress/" subscription (8) "c" uid  -> the event's cursor
+//!               "progress/" subscription (8) "d" uid  -> the event's last entry and number of discarded entries, when last sent
 //!               "progress/" subscription (8) "h" hash -> the version of a policy that the system accepted last
 //!               "progress/" subscription (8) "r" uid  -> the last revision queued (policies, and the plain format)
 //!               "progress/" subscription (8) "s"      -> the time since which its present filter has applied
@@ -55,6 +56,14 @@ impl Progress {
 
     pub(super) fn set_cursor(self, pages: &mut Pages, uid: &str, cursor: Index) {
         pages.put_as(Table::Meta, &self.key("c", uid), &cursor);
+    }
+
+    pub(super) fn sent(self, pages: &Pages, uid: &str) -> Option<(Index, usize)> {
+        pages.read_as(Table::Meta, &self.key("d", uid))
+    }
+
+    pub(super) fn set_sent(self, pages: &mut Pages, uid: &str, history: (Index, usize)) {
+        pages.put_as(Table::Meta, &self.key("d", uid), &history);
     }
 
     pub(super) fn revision(self, pages: &Pages, uid: &str) -> Option<Revision> {

@@ -1,18 +1,19 @@
 //! Whether a subscription gets an event, and under which type.
 
 use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use super::delivery::{Current, Interest};
 use super::holding::{Ruling, Standing};
 use super::keys::key;
 use super::progress::Progress;
 use super::transitions::{self, Transition};
-use super::{origin, restored};
+use super::{discarded, origin, restored};
 use crate::base::disk::{Pages, Table};
 use crate::base::mutation::{Mutation, is};
 use crate::events::policy_terms::Policy;
 use crate::model::systems::subscription::Facts;
-use crate::model::systems::{Confirmed, DeliveryState, Format, Subscription};
+use crate::model::systems::{Confirmed, DeliveryState, Filter, Format, Subscription};
 use crate::policy::{self, PolicyKind, parts};
 use crate::replication::log::graph::Index;
 use crate::state::rules::history::only_sets_type;
@@ -122,6 +123,22 @@ impl<'a> Selector<'a> {
             && origin::is_exported(pages, subscription.id, &current.uid)
     }
 
+    /// The type that corrects a discarded change, whatever the types and offices of the remaining ones.
+    fn correction(&self, pages: &Pages, subscription: &Subscription) -> Option<&'static str> {
+        let (current, filter) = (self.current, &subscription.filter);
+        if !discarded::needs_correction(pages, subscription, current) {
+            return None;
+        }
+        let newest = current.kind_for(subscription.into());
+        let is_live_policy = current.is_policy() && newest != PolicyKind::Cancel.as_str();
+        let kinds = [newest, PolicyKind::Update.as_str(), PolicyKind::Start.as_str()];
+        let wanted = kinds.into_iter().find(|kind| is_live_policy && filter.accepts(kind));
+        let scope = Filter { types: BTreeSet::new(), offices: BTreeSet::new(), ..filter.clone() };
+        scope
+            .matches(&current.facts(subscription, self.decided))
+            .then_some(wanted.unwrap_or(newest))
+    }
+
     /// The type that the filter alone selects.
     fn filtered(
         &self,
@@ -173,7 +190,10 @@ impl<'a> Selector<'a> {
         }
         // Plain callbacks dispatch on the type, so an update must not replace an undelivered start.
         let may_hide = is_plain && newest == PolicyKind::Update.as_str();
-        let matched = filter.matches(&facts).then_some(newest);
+        let matched = filter
+            .matches(&facts)
+            .then_some(newest)
+            .or_else(|| self.correction(pages, subscription));
         if matched.is_some() && !may_hide
             || !self.current.tracks_history(filter)
             || is(Mutation::LastTypeOnly)

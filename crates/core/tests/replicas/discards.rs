@@ -1,0 +1,43 @@
+//! Systems that were sent a change that is later discarded.
+
+use fasti_core::outbox::Filter;
+use fasti_core::statement::Remove;
+use serde_json::json;
+
+use super::{EFFECTIVE, Network, PLAIN, WEBHOOK, only, start, update};
+
+#[test]
+fn a_discarded_change_is_corrected_although_no_remaining_change_matches_the_filter() {
+    for (options, by_office) in [("{}", true), (PLAIN, true), (EFFECTIVE, true), (PLAIN, false)] {
+        let mut network = Network::new();
+        let Network { core, branch, other, .. } = network;
+        network.run([start()]);
+        network.world.put(core, "lunch", json!({"title": "Lunch", "start": "2030-01-01T12:00:00"}));
+        network.world.settle();
+        let offices = Filter { offices: [other].into(), ..Filter::default() };
+        let filter = if by_office { offices } else { only("policy_update") };
+        network.subscribe("crm", WEBHOOK, options, filter);
+        network.world.cut(core, branch);
+        network.world.cut(core, other);
+        network.world.link(branch, other);
+        let [reply] = network.world.ask_at_once(other, [update(json!({"title": "Forged"}))]);
+        reply.unwrap();
+        network.world.patch(other, "lunch", json!({"title": "Forged"}));
+        let titles = |network: &mut Network| {
+            let mut calls = network.run([]);
+            calls.sort_by_key(|call| call.uid.clone());
+            calls.dedup_by_key(|call| call.uid.clone());
+            Vec::from_iter(calls.iter().map(|call| call.event["title"].clone()))
+        };
+        let expected: &[&str] = if by_office { &["Lunch", "Travel"] } else { &["Travel"] };
+        assert_eq!(titles(&mut network), vec!["Forged"; expected.len()], "{options}");
+
+        network.world.restart(branch);
+        network.world.ask(core, Remove { office: other }).unwrap();
+        network.world.link(core, branch);
+        assert_eq!(titles(&mut network), expected, "{options}");
+        // The filter applies again.
+        network.world.patch(core, "lunch", json!({"title": "Dinner"}));
+        assert_eq!(network.run([]), []);
+    }
+}
