@@ -34,7 +34,7 @@ fn a_removed_office_is_cut_off_at_once_and_gets_nothing_in_any_more() {
         .fasti()
         .call(cluster.nodes[0].dir(), &["member", "remove", "--yes", "Boston"])
         .unwrap();
-    assert_eq!(said, "Boston is no longer a member");
+    assert_eq!(said.lines().next(), Some("Boston is no longer a member"));
     for node in &cluster.nodes[..2] {
         wait_for("Boston to be cut off", || {
             Ok(names(node).len() == 2 && !links(node).contains(&boston))

@@ -179,3 +179,34 @@ fn backups_survive_a_clock_that_is_years_ahead_of_them() {
     wait_for("a new backup", || Ok(is_new())).unwrap();
     assert!(!month[0].exists() && month[1..].iter().all(|file| file.exists()));
 }
+
+#[test]
+fn a_restore_names_its_offices_and_a_lost_policy_can_be_canceled() {
+    let mut cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let system = System::start(0).unwrap();
+    let [old, new] = ["old", "new"].map(|name| cluster.root().join(name).display().to_string());
+    cluster.nodes[1].stop().unwrap();
+    let denver = &mut cluster.nodes[0];
+    run(
+        denver,
+        &format!("system add CRM {} --kind webhook --secret {}", system.url, system.secret()),
+    );
+    denver.call(&["backup", &old]).unwrap();
+    assert!(run(denver, "member remove Boston --yes").contains("take a new backup"));
+    denver.call(&["backup", &new]).unwrap();
+    denver.api().publish("LOST", "2090-04-01", "Lost").unwrap();
+    wait_for("the policy", || Ok(system.has("policy-LOST"))).unwrap();
+    denver.stop().unwrap();
+    fs::remove_dir_all(denver.dir()).unwrap();
+
+    let output = denver.call(&["restore", &old, "--dry-run"]).unwrap();
+    assert!(output.contains("Boston (") && output.contains("If one was removed"), "{output}");
+    let output = denver.call(&["restore", &new]).unwrap();
+    assert!(output.contains("1: Denver (") && output.contains("--cancel-unknown"), "{output}");
+    denver.start().unwrap();
+    denver.call(&["subscription", "replay", "CRM", "--event", "policy-LOST"]).unwrap_err();
+    let is_canceled = || format!("{:?}", system.taken()).to_lowercase().contains("cancelled");
+    assert!(!is_canceled());
+    run(denver, "subscription replay CRM --event policy-LOST --cancel-unknown");
+    wait_for("the cancellation", || Ok(is_canceled())).unwrap();
+}

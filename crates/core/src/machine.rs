@@ -343,6 +343,12 @@ impl Core {
         u64::from(self.log.graph().len())
     }
 
+    /// The name and current key of each member office.
+    pub fn member_names(&self) -> Vec<(String, OfficeId)> {
+        let members = views::offices::all(&self.log).into_iter().filter(|office| office.member);
+        members.map(|office| (office.name, office.key)).collect()
+    }
+
     /// The digest of its frontier.
     pub fn frontier(&mut self) -> Digest {
         self.log.graph().digest()

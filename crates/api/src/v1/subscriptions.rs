@@ -146,6 +146,9 @@ pub(crate) struct SubscriptionList {
 pub(crate) struct ReplayBody {
     /// Replay this event.
     uid: Option<String>,
+    /// Send a cancellation of `uid`, which this node must not have. For an event that was lost in a restore.
+    #[serde(default)]
+    cancel_unknown: bool,
     /// Replay every event changed since this day or RFC 3339 time, or since the `beginning`.
     since: Option<String>,
     /// Only dead-lettered deliveries from this day or time on.
@@ -570,13 +573,18 @@ pub(crate) const REPLAY: Doc = Doc::new("replay", "Deliver events again").path(N
 pub(crate) async fn replay(
     app: AppState,
     Id(system): Id,
-    JsonObject(ReplayBody { uid, since, from, to }): JsonObject<ReplayBody>,
+    JsonObject(ReplayBody { uid, cancel_unknown, since, from, to }): JsonObject<ReplayBody>,
 ) -> Result<Accepted<Json<ReplayResult>>, Problem> {
     let system = ownership::managed(&app, system).await?;
     let time = |name: &str, text: Option<String>, other: i64| {
         text.map_or(Ok(other), |text| moment(name, &text))
     };
     let what = match (uid, since) {
+        (Some(uid), None) if cancel_unknown => {
+            let replayed = app.handle.ask(command::CancelUnknown { system, uid }).await?;
+            return Ok(Accepted(Json(ReplayResult { replayed })));
+        }
+        (None, _) if cancel_unknown => return Err(invalid("uid", "name the event to cancel")),
         (Some(uid), None) => Replayed::Event(uid),
         (None, Some(since)) => Replayed::Since(match since.as_str() {
             "beginning" => i64::MIN,

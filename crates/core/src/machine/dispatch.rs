@@ -348,6 +348,9 @@ impl Dispatcher<'_> {
             Command::Replay(request) => {
                 request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))
             }
+            Command::CancelUnknown(request) => request.reply(|request| {
+                self.outbox.cancel_unknown(log, calendars, now, &request.system, &request.uid)
+            }),
             Command::ListDeliveries(list) => {
                 list.reply(|list| self.outbox.deliveries(cx, &list.query))
             }

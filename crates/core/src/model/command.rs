@@ -58,7 +58,8 @@ pub use crate::model::{
     WinnerView, Withdraw, WrittenView,
 };
 pub use crate::model::{
-    AddressNames, AwaitedOffice, DescribeErasures, ErasureBacklog, ErasureDetails, UserErasurePlan,
+    AddressNames, AwaitedOffice, CancelUnknown, DescribeErasures, ErasureBacklog, ErasureDetails,
+    UserErasurePlan,
 };
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
@@ -187,7 +188,7 @@ commands! {
     /// As far as this node has heard.
     Reach(ReachView) for Reach;
     /// How many deliveries are owed by that at once; of a backlog none.
-    Replayed(u64) for Replay;
+    Replayed(u64) for Replay, CancelUnknown;
     /// By subscription and event, and whether there are more.
     Deliveries((Vec<DeliveryView>, bool)) for Deliveries(DeliveriesQuery);
     /// By subscription and event.

@@ -51,6 +51,13 @@ requests! {
     } for Anyone, query = true;
     /// Deliver again.
     Replay(Replay) for Anyone;
+    /// Send a system the cancellation of an event that this node does not have, such as one lost in a restore.
+    CancelUnknown {
+        /// The subscription's name or ID.
+        system: String,
+        /// The event's UID at the system.
+        uid: String,
+    } for Anyone;
     /// Deliveries that are not confirmed.
     Deliveries(DeliveriesQuery) for Anyone, query = true;
     /// The deliveries that a subscription would start with. Nothing is stored.

@@ -24,6 +24,7 @@ use crate::replication::gossip::Gossip;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::history;
+use crate::write::interpret::check_uid;
 
 /// Most deliveries on one page.
 const PAGE_MAX: usize = 1000;
@@ -255,6 +256,31 @@ impl Outbox {
                 Ok(0)
             }
         }
+    }
+
+    /// Queues the cancellation of an event that this node does not have. Returns the number of deliveries.
+    pub(crate) fn cancel_unknown(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        now: Now,
+        system: &str,
+        uid: &str,
+    ) -> Result<u64, CommandError> {
+        let id = self.find(system)?;
+        check_uid(uid)?;
+        let target = &self.lines[&id].subscription.target;
+        if target.is_calendar() || target.is_mail() {
+            let problem =
+                "calendars and mail need the lost event's details; cancel it there by hand";
+            return Err(invalid("cancel_unknown", problem));
+        }
+        if calendars.event(log, uid).is_some() || !history::edits(log, calendars, uid).is_empty() {
+            return Err(invalid("uid", "this node has the event; replay or cancel it instead"));
+        }
+        let current = Current::of(log, calendars, uid, DeliveryState::Cancelled);
+        self.owe(id, &current, i64::MIN, now);
+        Ok(1)
     }
 
     /// What is not confirmed, by subscription and event, and whether there is more.

@@ -172,7 +172,9 @@ impl<'a> Selector<'a> {
                 || self.current.calendars.people().of(uid).is_secret == Some(true)
         };
         let may_hold = facts.gone && restored::may_hold(pages, subscription, self.current);
-        if facts.gone && !may_hold && is_guarded() {
+        let is_plain = subscription.target.format() == Format::Plain;
+        // For the plain format, the revision row below is that evidence.
+        if facts.gone && !may_hold && !is_plain && is_guarded() {
             let tables = [Table::Confirmed, Table::Owed, Table::Agreed];
             tables.into_iter().find_map(|table| pages.read(table, &key(subscription.id, uid)))?;
         }
@@ -180,7 +182,6 @@ impl<'a> Selector<'a> {
         {
             return None;
         }
-        let is_plain = subscription.target.format() == Format::Plain;
         if is_plain && facts.gone {
             // Plain callbacks expect only the types they subscribed to.
             if !may_hold {

@@ -1,11 +1,13 @@
 //! Systems whose node is restored from a backup that predates a policy.
 
-use fasti_core::command::{Command, Erase, Replay, Replayed};
-use fasti_core::outbox::{Delivery, Filter};
+use fasti_core::command::{CancelUnknown, Command, Erase, Replay, Replayed};
+use fasti_core::outbox::{Delivery, DeliveryState, Filter};
 use fasti_core::policy::PolicyEvent;
 use serde_json::json;
 
-use super::{EFFECTIVE, Network, WEBHOOK, approve, approved, only, publish, start, update};
+use super::{
+    CALENDAR, EFFECTIVE, Network, PLAIN, WEBHOOK, approve, approved, only, publish, start, update,
+};
 
 /// Delivers policy A and `changes` after a backup, and restores it. The node cannot know which of them arrived.
 fn restored<const N: usize>(filter: Filter, changes: [Command; N]) -> (Network, Delivery) {
@@ -77,4 +79,28 @@ fn a_system_never_learns_the_id_of_an_erased_draft_or_of_a_policy_outside_its_fi
     assert_eq!(network.run([update(json!({"fasti:offices": ["Core"]}))]).len(), 1);
     network.world.restore(network.branch, backup);
     assert_eq!(Vec::from_iter(network.run([]).into_iter().map(|call| call.uid)), ["policy-A"]);
+}
+
+#[test]
+fn an_unknown_policy_is_canceled_only_on_explicit_request() {
+    let cancel = |system: &str, uid: &str| CancelUnknown { system: system.into(), uid: uid.into() };
+    for (options, filter) in
+        [("{}", Filter::default()), (PLAIN, approved()), (EFFECTIVE, only("policy_start"))]
+    {
+        let mut network = Network::with(WEBHOOK, options, filter);
+        network.run([start()]);
+        network.subscribe("calendar", CALENDAR, "{}", Filter::default());
+        let replay = Replay { system: "crm".into(), what: Replayed::Event("policy-LOST".into()) };
+        network.world.ask(network.branch, replay).unwrap_err();
+        for (system, uid) in [("crm", "policy-A"), ("crm", ""), ("calendar", "policy-LOST")] {
+            network.world.ask(network.branch, cancel(system, uid)).unwrap_err();
+        }
+        network.world.ask(network.branch, cancel("crm", "policy-LOST")).unwrap();
+        let [call] = <[Delivery; 1]>::try_from(network.run([])).unwrap();
+        assert_eq!((call.uid.as_str(), call.state), ("policy-LOST", DeliveryState::Cancelled));
+        if options != "{}" {
+            assert_eq!(call.kind, "policy_cancel");
+            assert_eq!(json!(call.payload)["policy_id"], "LOST");
+        }
+    }
 }

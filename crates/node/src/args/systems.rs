@@ -232,6 +232,9 @@ pub struct ReplayArgs {
     /// Replay one event, even if it was confirmed
     #[arg(long, value_name = "UID", conflicts_with_all = ["since", "from", "to"])]
     pub event: Option<String>,
+    /// Send a cancellation of an event that this node does not have, such as one lost in a restore
+    #[arg(long, requires = "event", conflicts_with_all = ["since", "from", "to"])]
+    pub cancel_unknown: bool,
     /// Replay all events changed since a UTC date or date-time, or since the beginning, even if they were confirmed
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["from", "to"])]
     pub since: Option<Moment>,

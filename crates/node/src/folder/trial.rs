@@ -38,9 +38,18 @@ pub(crate) fn frontier(
     network: NetworkId,
     key: &[u8; 32],
 ) -> anyhow::Result<Digest> {
+    Ok(open_core(disk, network, key)?.frontier())
+}
+
+/// Opens a core for reading.
+pub(crate) fn open_core(
+    disk: Arc<dyn Disk>,
+    network: NetworkId,
+    key: &[u8; 32],
+) -> anyhow::Result<Core> {
     let now = Now { monotonic: Instant::default(), wall: Timestamp::now().as_millisecond() };
     let config = Config::new(network, Signer::from_seed(key), [0; 32]);
-    Ok(Core::open(config, disk, now)?.frontier())
+    Ok(Core::open(config, disk, now)?)
 }
 
 /// Fails unless there are so many entries, and each is what its hash says.

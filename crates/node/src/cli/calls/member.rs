@@ -116,7 +116,10 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
     Ok(if json {
         pretty(&json!({ "office": office, "name": name }))
     } else {
-        format!("{name} is no longer a member\n")
+        format!(
+            "{name} is no longer a member\n\
+             take a new backup at every office: a node restored from an older one admits {name} until it learns of the removal\n"
+        )
     })
 }
 

@@ -10,6 +10,7 @@ use std::fs::{self, File};
 use std::io::{self, BufReader, Seek as _};
 use std::os::fd::AsFd as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use fasti_store::{Contents, Store, check, read_attachments};
@@ -27,6 +28,15 @@ use crate::folder::{
 
 /// What the root of a file system may hold.
 const OF_THE_SYSTEM: &str = "lost+found";
+
+/// What a restored node cannot detect.
+const WARNINGS: [&str; 2] = [
+    "the node admits every listed office. If one was removed or had its key replaced after the backup, use a newer backup, or \
+     firewall the node from all but an office that knows of it until `fasti member list` shows the change",
+    "systems keep changes that were delivered after the backup but reached no other office. Once the node has caught up, \
+     compare each system with it. Correct an event with `fasti subscription replay NAME --event UID`, and add \
+     --cancel-unknown if the node does not have it",
+];
 
 /// Checks the backup, and makes the folder if that is asked.
 pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Result<String> {
@@ -74,7 +84,7 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         return Ok(print::card(&name, cells) + whole);
     }
     let plan = if args.dry_run {
-        plan_and_warn(&contents, &trial::open(&file, &contents, &room)?.0)?
+        plan_and_warn(&contents, &trial::open(&file, &contents, &room)?.0, &key)?
     } else {
         file.rewind()?;
         make(dir, &file, &contents, &key)
@@ -83,11 +93,13 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     if json {
         let mut facts = facts(&contents);
         plan.add_to(&mut facts);
+        facts["warnings"] = serde_json::json!(WARNINGS);
         facts["dry_run"] = args.dry_run.into();
         return Ok(print::pretty(&facts));
     }
     let card =
         print::card(&name, cells(&contents).into_iter().chain(plan.cells()).collect::<Vec<_>>());
+    let card = format!("{card}warning: {}\n", WARNINGS.join("\nwarning: "));
     if args.dry_run {
         return Ok(card + "dry run: nothing was restored\n");
     }
@@ -101,11 +113,19 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
     ))
 }
 
-fn plan_and_warn(backup: &Contents, store: &Store) -> anyhow::Result<Plan> {
+fn plan_and_warn(backup: &Contents, store: &Arc<Store>, key: &[u8; 32]) -> anyhow::Result<Plan> {
     if let Some(problem) = document_problem(backup, store)? {
         anstream::eprintln!("warning: {problem}");
     }
-    Plan::of(store)
+    // A backup with damaged rows must still be restored, so that it can be repaired.
+    let offices = match trial::open_core(Arc::<Store>::clone(store), backup.head.network, key) {
+        Ok(core) => core.member_names(),
+        Err(error) => {
+            anstream::eprintln!("warning: cannot list the backup's offices: {error:#}");
+            Vec::new()
+        }
+    };
+    Plan::of(store, offices)
 }
 
 fn document_problem(backup: &Contents, store: &Store) -> anyhow::Result<Option<String>> {
@@ -209,7 +229,8 @@ fn fill(dir: &Path, mut backup: &File, checked: &Contents, key: &[u8; 32]) -> an
     }
     store.set(settings::RESTORED, contents.head.time.to_string().as_bytes())?;
     store.commit(&[fasti_core::backup::require_catch_up()])?;
-    let plan = plan_and_warn(checked, &store)?;
+    let store = Arc::new(store);
+    let plan = plan_and_warn(checked, &store, key)?;
     drop(store);
     if unfinished.path().join(folder::JOURNAL).exists() {
         bail!("could not finish writing the database: free some disk space and try again");

@@ -425,6 +425,8 @@ fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::Result<Stri
         ("to", args.to.as_ref().map(Moment::as_str)),
     ];
     let wanted = wanted.into_iter().filter_map(|(name, it)| Some((name.to_owned(), json!(it?))));
+    let wanted =
+        wanted.chain(args.cancel_unknown.then(|| ("cancel_unknown".to_owned(), json!(true))));
     let path = format!("/v1/subscriptions/{}/replay", path_segment(&args.system));
     let answer = client.post(&path, &Value::Object(wanted.collect()))?;
     if json {
@@ -432,6 +434,9 @@ fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::Result<Stri
     }
     Ok(match answer["replayed"].as_u64() {
         _ if args.since.is_some() => "all events are being delivered again\n".into(),
+        _ if args.cancel_unknown => {
+            "queued a cancellation; this node cannot verify the UID, so check the system\n".into()
+        }
         Some(1) => "retrying 1 delivery\n".into(),
         count => format!("retrying {} deliveries\n", count.unwrap_or(0)),
     })

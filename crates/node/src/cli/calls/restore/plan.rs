@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use fasti_api::Record;
 use fasti_core::command::PersonRole;
-use fasti_core::outbox;
+use fasti_core::{OfficeId, outbox};
 use fasti_store::{Contents, Store};
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -20,18 +20,20 @@ struct Group {
     items: Vec<[String; 2]>,
 }
 
-/// The users, tokens, feeds and subscriptions in a backup.
-pub(super) struct Plan([Group; 4]);
+/// The offices, users, tokens, feeds and subscriptions in a backup.
+pub(super) struct Plan([Group; 5]);
 
 impl Plan {
-    pub(super) fn of(store: &Store) -> anyhow::Result<Self> {
+    pub(super) fn of(store: &Store, offices: Vec<(String, OfficeId)>) -> anyhow::Result<Self> {
         let subscriptions = outbox::subscriptions(store)?.into_iter();
         let items = subscriptions.map(|system| [system.name, system.target.scheme().to_owned()]);
+        let offices = offices.into_iter().map(|(name, key)| [name, key.to_string()]);
         Ok(Self([
             Group::of_setting(store, settings::USERS, ["name", "role"])?,
             Group::of_setting(store, settings::TOKENS, ["name", "scope"])?,
             Group::of_setting(store, settings::FEEDS, ["id", "calendar"])?,
             Group { label: "subscriptions", fields: ["name", "scheme"], items: items.collect() },
+            Group { label: "offices", fields: ["name", "key"], items: offices.collect() },
         ]))
     }
 
