@@ -254,13 +254,41 @@ fn a_display_name_matches_an_account_unless_two_people_have_it() {
     {
         assert!(output.contains(text), "{output}");
     }
-    let (output, remaining) = erase(&network, "Kim Lee");
-    assert!(output.contains("may be different people"), "{output}");
-    assert_eq!(remaining, json!({ "Boston": 1, "Denver": 1 }));
+    assert!(api.text("/v1/records?person=Kim%20Lee").unwrap().contains("may be different people"));
+    refuses(network.denver().dir(), &["event", "erase", "--person", "Kim Lee", "--yes"], BOB);
     assert!(
         cy.get("cys").is_none()
             && reads(ann, "anns")
             && reads(bob, "bobs")
             && reads(&namesake, "namesakes")
     );
+}
+
+#[test]
+fn a_name_neither_erases_another_offices_user_nor_reports_completion() {
+    let network = Network::start();
+    let (denver, boston) = (network.denver(), network.boston());
+    let active = User::add(boston, "bo", "editor");
+    active.save("one", &event("alone", "one", "PRIVATE"));
+    for (name, uid, class) in [("una", "two", "PRIVATE"), ("eve", "three", "CONFIDENTIAL")] {
+        User::add(boston, name, "editor").save(uid, &event("alone", uid, class));
+        run(boston, &format!("user remove {name}"));
+    }
+    network.sync();
+    let principal = network.ann.0.at("/dav/principals/eve@boston.fasti.invalid/");
+    wait_for("the removal", || Ok(principal.request("PROPFIND", "", &[], "")?.status == 404))
+        .unwrap();
+    for name in ["bo", "una"] {
+        let address = format!("{name}@boston.fasti.invalid");
+        refuses(denver.dir(), &["event", "erase", "--person", name, "--yes"], &address);
+        let report = denver.api().get(&format!("/v1/records?person={name}")).unwrap();
+        assert!(report["warnings"].to_string().contains(&address), "{report}");
+    }
+    // Only Boston knows that this user existed.
+    let (output, remaining) = erase(&network, "eve");
+    assert!(output.contains("requires an address"), "{output}");
+    assert_eq!(remaining, json!({ "Boston": 1 }));
+    for uid in ["one", "two", "three"] {
+        assert!(boston.api().text(&format!("/v1/events/{uid}")).unwrap().contains("Topic"));
+    }
 }

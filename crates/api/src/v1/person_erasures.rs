@@ -29,7 +29,7 @@ use crate::v1::subject::{self, Match};
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ErasePersonBody {
-    /// A full name, an email address or a user's ID.
+    /// A full name, an email address or a user's ID. Another office's user requires an address.
     #[schemars(length(min = 2))]
     person: String,
     /// The UIDs of events that may lose their approvals. Other events with approvals are kept.
@@ -122,8 +122,14 @@ async fn erase(
         }
         None => false,
     };
-    let Match { subject, user, account_addresses, mut warnings } =
+    let Match { subject, user, mut account_addresses, remote_users, mut warnings } =
         subject::find(&app, &person).await?;
+    if !remote_users.is_empty() && !replayed {
+        return Err(Problem::unprocessable(format!(
+            "person: {person:?} can mean a user at another office; erase by address instead, such as {}",
+            remote_users.join(" or ")
+        )));
+    }
     let account = subject.account.clone();
     let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
     let PersonMatches { names, uids, other_records } = search.await?;
@@ -156,6 +162,14 @@ async fn erase(
         account_addresses.first().filter(|_| !plan.plan.kept.is_empty() && !person.contains('@'))
     {
         warnings.push(format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address"));
+    }
+    let is_id = account.as_ref().is_some_and(|account| account.id().to_string() == person.trim());
+    if !is_id && !person.contains('@') {
+        // This office cannot know everyone who has the name, so it selects no account elsewhere.
+        account_addresses.clear();
+        if !offices.is_empty() {
+            warnings.push("a name erases no account or private appointment at another office; that requires an address".into());
+        }
     }
     if !offices.is_empty() && !account_addresses.is_empty() && active >= PERSON_ERASURE.level {
         warnings.push(format!(

@@ -16,6 +16,8 @@ pub(super) struct Match {
     pub(super) user: Option<User>,
     /// The addresses that identify the person's account at any office.
     pub(super) account_addresses: Vec<String>,
+    /// An address of each user at another office whom a name can mean, if it matched no user here.
+    pub(super) remote_users: Vec<String>,
     pub(super) warnings: Vec<String>,
 }
 
@@ -31,8 +33,13 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
         Some(user) => Some(user),
         None => only_user(&users, &typed, &office)?,
     };
-    let mut found =
-        Match { subject, user: None, account_addresses: Vec::new(), warnings: Vec::new() };
+    let mut found = Match {
+        subject,
+        user: None,
+        account_addresses: Vec::new(),
+        remote_users: Vec::new(),
+        warnings: Vec::new(),
+    };
     if let Some(user) = user {
         if !person.contains('@') {
             // Text never has the number of an author name such as `dana (2)`.
@@ -66,7 +73,45 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
             ));
         }
     }
+    // Names with a colon belong to systems and tokens, which have no address.
+    if !person.contains(['@', ':']) {
+        found.remote_users =
+            remote_users(app, &found.subject, &candidates, &users, &office).await?;
+    }
+    if !found.remote_users.is_empty() {
+        found.warnings.push(format!(
+            "this name can mean a user at another office ({}), and the records may be those of different people; give an address",
+            found.remote_users.join(" or ")
+        ));
+    }
     Ok(found)
+}
+
+/// The addresses of other offices' current and former users who are among the candidates, or wrote under the subject's name.
+async fn remote_users(
+    app: &AppState,
+    subject: &Subject,
+    candidates: &[Vec<String>],
+    users: &[User],
+    office: &str,
+) -> Result<Vec<String>, Problem> {
+    let mut addresses = candidates.concat();
+    let current = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    let mut found: BTreeSet<String> =
+        current.into_iter().filter_map(|all| all.into_iter().next()).collect();
+    let (named, mut index) = (subject.clone(), app.handle.records_index().await);
+    let authors =
+        app.handle.read(move |reader| Ok::<_, Problem>(reader.namesakes(&mut index, &named)?));
+    addresses.extend(authors.await?);
+    found.extend(addresses.into_iter().filter(|known| {
+        let domain = known.rsplit('@').next();
+        subject
+            .offices
+            .values()
+            .any(|other| address::of_person("", other).rsplit('@').next() == domain)
+    }));
+    found.retain(|known| !users.iter().any(|user| user.all_addresses(office).contains(known)));
+    Ok(found.into_iter().collect())
 }
 
 /// The addresses that events use with these names, and the display names that they use with these addresses.

@@ -74,7 +74,8 @@ impl Account {
     }
 }
 
-fn stem(author: &str) -> String {
+/// An author name in lowercase, without its number.
+pub(crate) fn stem(author: &str) -> String {
     let parts = author.strip_suffix(')').and_then(|rest| rest.rsplit_once(" ("));
     let numbered = parts.filter(|(_, number)| number.parse::<usize>().is_ok());
     numbered.map_or(author, |(name, _)| name).to_lowercase()

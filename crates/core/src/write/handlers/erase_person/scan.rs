@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{is_in_log, is_private_appointment, json, label};
-use crate::base::account::Account;
+use crate::base::account::{Account, stem};
 use crate::base::error::{CommandError, Condition};
 use crate::base::person::{Tag, User};
 use crate::events::address;
@@ -37,7 +37,7 @@ pub(crate) fn repeat_completed(tx: &mut Transaction<'_>) {
 pub(crate) struct PrivateScan {
     request: Index,
     names: Names,
-    /// This office's users with one of these addresses. The first batch finds them.
+    /// This office's users with one of these names or addresses. The first batch finds them.
     users: Vec<User>,
     /// The user whose appointments the request destroys. Those of other `users` are only reported.
     selected: Option<(Account, User)>,
@@ -103,7 +103,9 @@ impl PrivateScan {
                 user.shared_tag != Some(*tag) && self.names.contains(&account_term(*tag))
             };
             self.listed.extend(&user.name_tags);
-            if user.addresses.iter().any(|address| self.names.contains(address)) {
+            if user.addresses.iter().any(|address| self.names.contains(address))
+                || account.authors.iter().any(|author| self.names.contains(&stem(author)))
+            {
                 self.users.push(user.clone());
             }
             if user.address_tags.iter().any(selects) {
