@@ -292,3 +292,25 @@ fn a_name_neither_erases_another_offices_user_nor_reports_completion() {
         assert!(boston.api().text(&format!("/v1/events/{uid}")).unwrap().contains("Topic"));
     }
 }
+
+#[test]
+fn a_plan_promises_no_hold_that_another_office_decides() {
+    let network = Network::start();
+    let (denver, bob) = (network.denver(), &network.bob);
+    for uid in ["free", "held"] {
+        bob.save(uid, &event("alone", uid, "PRIVATE"));
+    }
+    network.sync();
+    run(denver, "retention hr --hold case");
+    run(denver, "retention --event held --hold case");
+    let erase = ["event", "erase", "--person", BOB, "--yes"];
+    let output = fasti().says(denver.dir(), &erase).unwrap().out;
+    for text in ["legal hold: 1 event\n  held", "itself: 1 event\n  free", "may destroy"] {
+        assert!(output.contains(text), "{output}");
+    }
+    wait_for("Boston's decision", || {
+        Ok(!bob.read("/v1/events/free").to_string().contains("Topic"))
+    })
+    .unwrap();
+    assert!(reads(bob, "held"));
+}

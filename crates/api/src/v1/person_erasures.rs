@@ -6,8 +6,8 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ClaimKey, ErasePerson, EraseUser, ErasureView, Once, PERSON_EVENTS_AT_ONCE, PersonErasureView,
-    RequestPersonErasure, StatusWithoutConflicts, UserErasurePlan,
+    ClaimKey, ErasePerson, EraseUser, ErasureView, KeepReason, Once, PERSON_EVENTS_AT_ONCE,
+    PersonErasureView, RequestPersonErasure, StatusWithoutConflicts, UserErasurePlan,
 };
 use fasti_core::query::{ListErasures, PageRange};
 use fasti_core::reader::PersonMatches;
@@ -163,6 +163,9 @@ async fn erase(
     {
         warnings.push(format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address"));
     }
+    if plan.plan.kept.contains_key(&KeepReason::Private) {
+        warnings.push("another office may destroy its private events in this plan, unless it finds them in a held calendar; repeat the erasure after the hold to erase their shared history".into());
+    }
     let is_id = account.as_ref().is_some_and(|account| account.id().to_string() == person.trim());
     if !is_id && !person.contains('@') {
         // This office cannot know everyone who has the name, so it selects no account elsewhere.
@@ -243,7 +246,11 @@ fn describe(result: &UserErasurePlan, whom: &str) -> String {
         result.edited.count, result.destroyed.count
     );
     for (reason, sample) in &result.plan.kept {
-        text.push_str(&format!("; kept {} for the reason {}", sample.count, json!(reason)));
+        text.push_str(&if *reason == KeepReason::Private {
+            format!("; left {} for other offices to decide", sample.count)
+        } else {
+            format!("; kept {} for the reason {}", sample.count, json!(reason))
+        });
     }
     text
 }

@@ -27,7 +27,8 @@ use crate::replication::replica::erasures::is_erased;
 use crate::replication::statement::Statement;
 use crate::state::approvals::{Approval, object};
 use crate::state::retention::cleanup::Cleanup;
-use crate::state::rules::{history, holds, meetings, permissions, policies};
+use crate::state::retention::{Kept, Rules};
+use crate::state::rules::{history, holds, meetings, permissions, policies, privacy};
 use crate::write::transaction::Transaction;
 
 /// With an account, this also covers its entries, and erases its private appointments entirely.
@@ -53,7 +54,7 @@ pub(crate) fn erase(
         let search = Search::new(&names, &json(&whole));
         if user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
             if holds::check_erasure(log, calendars, &rules, uid).is_err() {
-                add_kept(plan, tx, uid, KeepReason::Held);
+                add_kept(plan, tx, uid, hold_reason(tx, &rules, uid));
             } else {
                 add_erased(plan, tx, uid);
                 destroyed.add(uid, title(tx, uid));
@@ -80,7 +81,7 @@ pub(crate) fn erase(
         let obstacle = if !rewrites && !edits_private {
             None
         } else if holds::check_erasure(log, calendars, &rules, uid).is_err() {
-            Some(KeepReason::Held)
+            Some(hold_reason(tx, &rules, uid))
         } else if rewrites && policies::superseded_by(log, calendars, uid).is_some() {
             Some(KeepReason::Supersedes)
         } else if rewrites
@@ -164,6 +165,13 @@ fn prepare(tx: &Transaction<'_>, names: &BTreeSet<String>) -> Result<(Names, Act
     let is_self = actor.name().is_some_and(|name| names.contains(name))
         || meetings::user(tx.log(), actor).is_some_and(|user| names.contains(user.address()));
     Ok((names, if is_self { actor.anonymous() } else { actor.clone() }))
+}
+
+/// The reason to give when a hold stops an erasure. Only a private event's own office knows whether its calendar is held.
+fn hold_reason(tx: &Transaction<'_>, rules: &Rules, uid: &str) -> KeepReason {
+    let is_certain = rules.holds.contains_key(&Kept::Event(uid.to_owned()))
+        || privacy::other_owners(tx.log(), tx.calendars(), uid).is_empty();
+    if is_certain { KeepReason::Held } else { KeepReason::Private }
 }
 
 /// Whether a user owns a private event in which no other person takes part.
