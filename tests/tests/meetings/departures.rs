@@ -314,3 +314,29 @@ fn a_plan_promises_no_hold_that_another_office_decides() {
     .unwrap();
     assert!(reads(bob, "held"));
 }
+
+#[test]
+fn a_private_meeting_loses_its_erased_creator_and_stays_private() {
+    let network = Network::start();
+    for (node, name, guest, address) in
+        [(network.denver(), "wes", &network.cy, CY), (network.boston(), "ida", &network.bob, BOB)]
+    {
+        let own = format!("{name}@example.org");
+        let user = sign_in(node, name, &run(node, &format!("user add {name} --address {own}")));
+        let meeting = json!({ "title": "Topic", "start": "2036-04-01T09:00:00", "privacy": "private", "participants": {
+            "1": { "sendTo": { "imip": format!("mailto:{address}") }, "roles": { "attendee": true } },
+        }});
+        let (uid, office) = if address == CY { ("one", "denver") } else { ("two", "boston") };
+        assert!(user.api(&format!("PUT /v1/events/{uid}"), &meeting).0 < 300);
+        run(node, &format!("user remove {name}"));
+        erase(&network, &format!("{name}@{office}.fasti.invalid"));
+        assert_eq!(erase(&network, &own).1, json!({}));
+        wait_for("no account and no records", || {
+            let report = node.api().get(&format!("/v1/records?person={name}"))?;
+            Ok(report["matched"].is_null() && report["records"] == json!([]))
+        })
+        .unwrap();
+        let sees = |user: &User| user.read(&format!("/v1/events/{uid}"))["title"] == "Topic";
+        assert!(sees(guest) && !sees(&User::add(node, name, "editor")));
+    }
+}

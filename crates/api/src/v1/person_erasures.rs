@@ -220,7 +220,7 @@ async fn erase(
         if let Some(user) =
             user.filter(|user| user.removed.is_some() && outcome.plan.plan.kept.is_empty())
         {
-            app.people.change(move |people| people.forget(&user.account)).await?;
+            app.people.forget(user.account).await?;
         }
     }
     Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))

@@ -251,6 +251,9 @@ impl Dispatcher<'_> {
             Command::EraseUser(request) => self.write(actor, request, |tx, request| {
                 erase_person::erase(tx, &request.erasure, request.account.as_ref())
             }),
+            Command::UnlinkUser(request) => {
+                self.write(actor, request, |tx, request| erase_person::unlink(tx, &request.account))
+            }
             Command::RequestPersonErasure(request) => {
                 self.write(actor, request, |tx, request| erase_person::request(tx, &request.names))
             }

@@ -63,7 +63,7 @@ pub use crate::model::{
 };
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
-    UnusedTicket, UnusedTickets, UserAddresses,
+    UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
 };
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
@@ -166,7 +166,8 @@ commands! {
     Invited(NetworkId) for Invite;
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), FourEyes, ActivateLevel, Succeed,
-        SkipCatchUp, SetUsers, SetAccounts, SetPrivateVisibility, SaveRefreshToken, Unsubscribe;
+        SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
+        Unsubscribe;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.
@@ -247,9 +248,10 @@ impl Command {
             | Self::PutObject(_)
             | Self::DeleteObject(_)
             | Self::EditCalendar(_) => PersonRole::Reader,
-            Self::SetPrivateVisibility(_) | Self::SetAccounts(_) | Self::HandOver(_) => {
-                PersonRole::Operator
-            }
+            Self::SetPrivateVisibility(_)
+            | Self::SetAccounts(_)
+            | Self::UnlinkUser(_)
+            | Self::HandOver(_) => PersonRole::Operator,
             other => other.right().of_people(),
         }
     }

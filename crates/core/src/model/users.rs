@@ -15,6 +15,11 @@ requests! {
         /// The removed users.
         removed: Vec<Account>,
     } for Anyone;
+    /// Remove an erased user as the creator and owner of the private events and calendars that remain.
+    UnlinkUser {
+        /// The account that is about to be deleted.
+        account: Account,
+    } for Anyone;
     /// All addresses of some users at any office.
     UserAddresses {
         /// One address of each user.

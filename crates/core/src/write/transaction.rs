@@ -10,7 +10,7 @@ use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
 use crate::base::level::Activate;
-use crate::base::person::Tag;
+use crate::base::person::{Tag, User};
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::parsed::Event;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
@@ -377,6 +377,10 @@ impl<'a> Transaction<'a> {
 
     pub(crate) fn mark_account_erased(&mut self, id: UserId) {
         self.calendars.cleanup_mut().mark_account_erased(id, self.time);
+    }
+
+    pub(crate) fn unlink_user(&mut self, uid: &str, user: &User) {
+        self.calendars.people_mut().update(uid, |people| people.unlink(user));
     }
 
     /// Destroys users' own reminders for an event.

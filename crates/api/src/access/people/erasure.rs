@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::command::Account;
+use fasti_core::command::{Account, UnlinkUser};
 
 use super::{People, PeopleError};
 use crate::http::problem::Problem;
@@ -11,8 +11,13 @@ use crate::http::problem::Problem;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl People {
-    /// Deletes the names and addresses of a removed user.
-    pub(crate) fn forget(&self, account: &Account) -> Result<(), PeopleError> {
+    /// Deletes the names and addresses of a removed user, and their link to the private events that remain.
+    pub(crate) async fn forget(self: &Arc<Self>, account: Account) -> Result<(), Problem> {
+        self.handle.ask(UnlinkUser { account: account.clone() }).await?;
+        self.change(move |people| people.delete_account(&account)).await
+    }
+
+    fn delete_account(&self, account: &Account) -> Result<(), PeopleError> {
         let office = self.office()?;
         let mut users = self.users();
         let mut changed = users.clone();
@@ -42,7 +47,7 @@ impl People {
             }
         }
         for account in due {
-            self.change(move |people| people.forget(&account)).await?;
+            self.forget(account).await?;
         }
         Ok(())
     }

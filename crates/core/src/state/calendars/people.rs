@@ -23,6 +23,8 @@ const BACKFILL: &[u8] = b"people backfill";
 const ACCOUNTS: &[u8] = b"account/";
 /// Present once every event has its row.
 pub(crate) const COMPLETE: &[u8] = b"people complete";
+/// An owner's name that matches no user.
+const UNKNOWN_OWNER: &str = "\0";
 
 pub(crate) struct PeopleIndex {
     pages: Pages,
@@ -236,6 +238,15 @@ impl EventPeople {
             || self.owner.or(self.author).is_some_and(|tag| user.author_tags.contains(&tag))
     }
 
+    /// Removes an erased user from a private event, which stays restricted.
+    pub(crate) fn unlink(&mut self, user: &User) {
+        if self.is_owned_by(user) {
+            self.owner = Some(Tag::of(UNKNOWN_OWNER));
+        }
+        self.author = self.author.filter(|tag| !user.author_tags.contains(tag));
+        self.former.retain(|tag| !user.address_tags.contains(tag) || user.shared_tag == Some(*tag));
+    }
+
     pub(crate) fn concerns(&self, user: &User) -> bool {
         self.belongs_to(user) || self.lists(&self.invited, user) && !self.is_predecessors(user)
     }
@@ -287,7 +298,8 @@ pub(crate) fn without_change_number(row: &[u8]) -> Result<Vec<u8>, DiskError> {
 
 /// Gives a private event an owner that matches no user. Without any, it would belong to the whole office.
 pub(crate) fn with_unknown_owner(disk: &dyn Disk, uid: &str) -> Result<Write, DiskError> {
-    let people = EventPeople { owner: Some(Tag::of("\0")), ..read_people(disk, Tag::of(uid))? };
+    let people =
+        EventPeople { owner: Some(Tag::of(UNKNOWN_OWNER)), ..read_people(disk, Tag::of(uid))? };
     let value = postcard::to_stdvec(&people).ok();
     Ok(Write { table: Table::Meta, key: people_key(Tag::of(uid)), value })
 }

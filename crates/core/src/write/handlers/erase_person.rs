@@ -79,7 +79,9 @@ pub(crate) fn erase(
         let rewrites = in_log && (new_merged != merged || !search.mentions(&json(&merged)));
         let edits_private = calendars.private().contains(uid) && new_whole != whole;
         let obstacle = if !rewrites && !edits_private {
-            None
+            user.as_ref()
+                .is_some_and(|user| is_held_for(tx, &rules, uid, user))
+                .then_some(KeepReason::Held)
         } else if holds::check_erasure(log, calendars, &rules, uid).is_err() {
             Some(hold_reason(tx, &rules, uid))
         } else if rewrites && policies::superseded_by(log, calendars, uid).is_some() {
@@ -150,6 +152,40 @@ pub(crate) fn request(
     let entry = tx.acting_as(actor).append(Cleanup::ErasePerson(hashed))?;
     let at = tx.log().graph().index(&entry).unwrap_or_default();
     Ok(views::erasures::of_person(tx.context(), at))
+}
+
+/// Removes an erased user as the creator and owner of private events and calendars, except held ones.
+pub(crate) fn unlink(tx: &mut Transaction<'_>, account: &Account) -> Result<(), CommandError> {
+    let office = tx.log().address_name_of(&tx.log().office());
+    let (user, rules) = (address::user(account, &office), holds::rules(tx.log(), tx.calendars()));
+    let accounts = tx.calendars().people().accounts();
+    let heirs = accounts.iter().filter(|other| !other.predecessors.is_empty());
+    let heirs: Vec<User> = heirs.map(|heir| address::user(heir, &office)).collect();
+    let mut next = Some(String::new());
+    while let Some(after) = next {
+        let mut uids = tx.calendars().private().uids_after(&after, PERSON_EVENTS_AT_ONCE);
+        for uid in &uids {
+            let people = tx.calendars().people().of(uid);
+            // Only the link keeps such an event from the next user of its address.
+            let protects =
+                !people.invited.is_empty() && heirs.iter().any(|heir| people.is_predecessors(heir));
+            if people.belongs_to(&user) && !protects && !is_held_for(tx, &rules, uid, &user) {
+                holds::check_caught_up(tx.is_catching_up())?;
+                tx.unlink_user(uid, &user);
+            }
+        }
+        next = uids.pop();
+    }
+    Ok(())
+}
+
+/// Whether a hold covers a private event that the user created or owns.
+fn is_held_for(tx: &Transaction<'_>, rules: &Rules, uid: &str, user: &User) -> bool {
+    let calendars = tx.calendars();
+    calendars.private().contains(uid)
+        && !is_calendar(uid)
+        && calendars.people().of(uid).belongs_to(user)
+        && !holds::on_event(tx.log(), calendars, rules, uid).is_empty()
 }
 
 /// Validates a request. If operators erase themselves, the returned actor omits their name.

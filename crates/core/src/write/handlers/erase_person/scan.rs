@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{is_in_log, is_private_appointment, json, label};
+use super::{is_held_for, is_in_log, is_private_appointment, json, label};
 use crate::base::account::{Account, stem};
 use crate::base::error::{CommandError, Condition};
 use crate::base::person::{Tag, User};
@@ -157,8 +157,9 @@ impl PrivateScan {
                 changed.insert(label(tx, uid, &search));
                 fields = tx.calendars().local_fields(tx.log().graph(), uid);
             }
-            let is_theirs = self.users.iter().any(|user| is_private_appointment(tx, uid, user))
-                || self.is_unlisted_users(tx, uid);
+            let is_theirs = self.users.iter().any(|user| {
+                is_private_appointment(tx, uid, user) || is_held_for(tx, &rules, uid, user)
+            }) || self.is_unlisted_users(tx, uid);
             if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
                 remaining.insert(label(tx, uid, &search));
             }
