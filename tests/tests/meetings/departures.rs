@@ -340,3 +340,23 @@ fn a_private_meeting_loses_its_erased_creator_and_stays_private() {
         assert!(sees(guest) && !sees(&User::add(node, name, "editor")));
     }
 }
+
+#[test]
+fn previews_and_hand_overs_record_their_private_events() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let [dana, _] = ["dana", "sam"].map(|name| User::add(node, name, "editor"));
+    for (uid, class) in [("one", "PRIVATE"), ("two", "CONFIDENTIAL"), ("open", "PUBLIC")] {
+        dana.save(uid, &event("alone", uid, class));
+    }
+    for (command, verb, count) in [
+        ("event erase --person dana --dry-run", "listed", 1),
+        ("user hand-over dana --to sam --dry-run", "listed", 2),
+        ("user hand-over dana --to sam --private transfer", "changed", 1),
+    ] {
+        run(node, command);
+        let (log, record) =
+            (run(node, "audit"), format!(r#"{verb} private events ["one", "two"]"#));
+        assert_eq!(log.matches(&record).count(), count, "{log}");
+    }
+}

@@ -4,6 +4,7 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use fasti_core::CommandError;
+use fasti_core::command::ErasurePlan;
 use fasti_core::query::Reader;
 
 use crate::guard::audit;
@@ -31,6 +32,20 @@ pub(crate) async fn of_event(app: AppState, Id(uid): Id, request: Request, next:
         response.extensions_mut().insert(audit::did(action).0);
     }
     response
+}
+
+/// Adds the private events whose titles a plan shows to the action to record.
+pub(crate) async fn with_plan(
+    app: &AppState,
+    action: &str,
+    plan: &ErasurePlan,
+) -> Result<String, CommandError> {
+    let mut uids: Vec<String> = plan.erased.examples.keys().cloned().collect();
+    for sample in plan.kept.values() {
+        uids.extend(sample.examples.keys().cloned());
+    }
+    let listed = app.handle.read(move |reader| describe(&reader, "; listed", &uids)).await?;
+    Ok(format!("{action}{}", listed.unwrap_or_default()))
 }
 
 /// The action to record, if any of these events is private.

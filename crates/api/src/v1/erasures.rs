@@ -115,7 +115,7 @@ pub(crate) async fn add(
     let (action, done, result) = if asked.dry_run {
         let plan = app.handle.ask(PlanErasure { uids }).await;
         let result = plan.map(|plan| EraseResponse::Plan(Json(plan)));
-        ("preview the erasure of", "previewed an erasure".to_owned(), result)
+        ("preview the erasure of", format!("previewed an erasure of {listed}"), result)
     } else {
         let (done, key) =
             (format!("erased {scope}: {}", json!(uids)), header.key(&json!([uids, keep])));

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::people::{PeopleError, User};
 use crate::guard::audit::{self, Did};
+use crate::guard::private_access;
 use crate::http::extract::Id;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
@@ -66,12 +67,33 @@ pub(crate) async fn hand_over(
     let events = run(&app, &from.account, successor, private, body.dry_run).await?;
     let count = events.iter().filter(|event| event.outcome != HandOverOutcome::Kept).count();
     let action = if body.dry_run { "previewed handing over" } else { "handed over" };
+    let access = describe_access(&app, &events, body.dry_run).await?;
     let done = audit::did(format!(
-        "{action} {count} events of {} to {to}; private events: {private:?}",
+        "{action} {count} events of {} to {to}; private events: {private:?}{access}",
         from.label()
     ));
     let warnings = warning.filter(|_| count > 0).into_iter().collect();
     Ok((done, Json(HandedOver { to, events, warnings })))
+}
+
+/// Names the private events of a result for the audit log.
+async fn describe_access(
+    app: &AppState,
+    events: &[HandedEvent],
+    dry_run: bool,
+) -> Result<String, Problem> {
+    let mut text = String::new();
+    for (verb, is_changed) in [("; listed", false), ("; changed", true)] {
+        let selected = events
+            .iter()
+            .filter(|event| is_changed == (!dry_run && event.outcome != HandOverOutcome::Kept));
+        let uids: Vec<String> = selected.map(|event| event.uid.clone()).collect();
+        let access = app
+            .handle
+            .read(move |reader| Ok::<_, Problem>(private_access::describe(&reader, verb, &uids)?));
+        text.extend(access.await?);
+    }
+    Ok(text)
 }
 
 /// Mailed invitations keep their first organizer, because apps reject updates from another.

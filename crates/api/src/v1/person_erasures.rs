@@ -158,6 +158,10 @@ async fn erase(
         (other_offices(&app).await?, app.handle.ask(StatusWithoutConflicts).await?.level.active);
     let whom = subject::for_audit(user.as_ref());
     let mut action = describe(&plan, &whom);
+    let listed = match &plan.private_examples()[..] {
+        [] => String::new(),
+        uids => format!("; listed private events {uids:?}"),
+    };
     if let Some(address) =
         account_addresses.first().filter(|_| !plan.plan.kept.is_empty() && !person.contains('@'))
     {
@@ -206,7 +210,7 @@ async fn erase(
     }
     if dry_run {
         return Ok((
-            audit::did(format!("previewed the erasure of a person{whom}")),
+            audit::did(format!("previewed the erasure of a person{whom}{listed}")),
             EraseResponse::Plan(Json(outcome)),
         ));
     }
@@ -223,7 +227,7 @@ async fn erase(
             app.people.forget(user.account).await?;
         }
     }
-    Ok((audit::did(action), EraseResponse::Started(Accepted(Json(outcome)))))
+    Ok((audit::did(format!("{action}{listed}")), EraseResponse::Started(Accepted(Json(outcome)))))
 }
 
 /// Warns of the person's other display names, which may also be a namesake's.

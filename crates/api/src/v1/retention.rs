@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::guard::audit::{self, Did};
+use crate::guard::private_access;
 use crate::http::json::{JsonBody, nullable};
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
@@ -66,7 +67,9 @@ pub(crate) async fn edit(
             plan.merge(page);
             cursor = next;
         }
-        return Ok((audit::did("previewed a retention change"), KeepResponse::Plan(Json(plan))));
+        let action =
+            private_access::with_plan(&app, "previewed a retention change", &plan.plan).await?;
+        return Ok((audit::did(action), KeepResponse::Plan(Json(plan))));
     }
     let (RetentionPreview { matched, warnings, .. }, _) =
         app.handle.ask(PreviewRetention { edit: edit.clone(), after: String::new() }).await?;

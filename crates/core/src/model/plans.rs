@@ -36,6 +36,9 @@ pub struct UserErasurePlan {
     /// Events that remain, without the person and their history.
     #[serde(default)]
     pub edited: EventSample,
+    /// The audit log's label for each private event that was examined, by UID.
+    #[serde(skip)]
+    pub(crate) private: BTreeMap<String, String>,
 }
 
 /// The effect of changing a retention period or a legal hold.
@@ -120,6 +123,20 @@ impl UserErasurePlan {
         self.plan.merge(other.plan);
         self.destroyed.merge(other.destroyed);
         self.edited.merge(other.edited);
+        self.private.extend(other.private);
+    }
+
+    /// The private events among the examples, for the audit log. A UID that names the person is replaced by its hash.
+    pub fn private_examples(&self) -> Vec<String> {
+        let is_shown = |uid: &String| {
+            let erased = [&self.plan.erased, &self.destroyed, &self.edited];
+            self.plan.kept.values().chain(erased).any(|sample| sample.examples.contains_key(uid))
+        };
+        self.private
+            .iter()
+            .filter(|(uid, _)| is_shown(uid))
+            .map(|(_, label)| label.clone())
+            .collect()
     }
 }
 

@@ -44,7 +44,7 @@ pub(crate) fn erase(
     }
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
     let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
-    let UserErasurePlan { plan, destroyed, edited } = &mut result;
+    let UserErasurePlan { plan, destroyed, edited, private: examined } = &mut result;
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
     let user = account.map(|account| address::user(account, &log.address_name_of(&log.office())));
     let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
@@ -52,6 +52,9 @@ pub(crate) fn erase(
         let (whole, merged) =
             (calendars.local_fields(graph, uid), calendars.shared_fields(graph, uid));
         let search = Search::new(&names, &json(&whole));
+        if calendars.people().of(uid).is_restricted() {
+            examined.insert(uid.clone(), label(tx, uid, &search));
+        }
         if user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
             if holds::check_erasure(log, calendars, &rules, uid).is_err() {
                 add_kept(plan, tx, uid, hold_reason(tx, &rules, uid));
