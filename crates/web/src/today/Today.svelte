@@ -1,6 +1,6 @@
 <!-- What people open in the morning: what needs them, what comes next, and what happened while they were away. -->
 <script lang="ts">
-  import { onMount } from 'svelte';
+  import { onMount, untrack } from 'svelte';
   import AgendaList from '../calendar/Agenda.svelte';
   import { parentOf } from '../calendar/effective';
   import { addressOf, type Entry } from '../calendar/entries';
@@ -10,9 +10,9 @@
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { ago, dayAfter, format, localNow, wall } from '../lib/time';
+  import { atMoment, dayAfter, format, localNow, wall } from '../lib/time';
   import { needOf, type Need } from './needs';
-  import { since, type Happened } from './since';
+  import { readNews } from './since';
   import type { Waiting } from './waiting.svelte';
 
   let { waiting }: { waiting: Waiting } = $props();
@@ -28,19 +28,12 @@
   const next = $derived(schedule.entries.filter((it) => filter.passes(it) && !it.isCancelled && it.response !== 'declined' && it.end > now));
   const flags = $derived(schedule.flags.filter((it) => days.includes(it.day)));
 
-  let happened = $state<Happened[]>([]);
-  let happenedIsCut = $state(false);
-  let hasAsked = false;
+  const news = readNews(() => !login.isUser || (waiting.mine.agenda.askedAt > 0 && Boolean(directory.me)), (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid));
+  /** A cached list belongs to an earlier visit. */
+  const happened = $derived((news.askedAt > 0 && news.value?.all) || []);
+  // An invitation becomes relevant only once the user's agenda has it.
   $effect(() => {
-    if (hasAsked || (login.isUser && (waiting.mine.agenda.askedAt === 0 || !directory.me))) return;
-    hasAsked = true;
-    since(login.now?.office ?? '', directory.me?.author ?? login.now?.name ?? null, (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid))
-      .then((it) => {
-        happened = it.all;
-        happenedIsCut = it.isCut;
-        it.seen();
-      })
-      .catch(() => {});
+    if (waiting.mine.agenda.value) untrack(() => news.soon());
   });
 
   function open({ occurrence }: Entry) {
@@ -98,10 +91,10 @@
       <h2 id="since">{t.today.since}</h2>
       <ul>
         {#each happened as it, index (index)}
-          <li><a href={it.href}>{it.text}</a> <time class="quiet">{ago(it.time)}</time></li>
+          <li><a href={it.href}>{it.text}</a> <time class="quiet">{atMoment(it.time)}</time></li>
         {/each}
       </ul>
-      {#if happenedIsCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
+      {#if news.value?.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
     </section>
   {/if}
 </div>

@@ -2,7 +2,10 @@
 
 import { contentOf, isPart, isPolicy } from '../calendar/effective';
 import { get, segment, withQuery } from '../lib/api';
+import { directory } from '../lib/directory.svelte';
+import { reading } from '../lib/read.svelte';
 import { eventHref, href } from '../lib/route.svelte';
+import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { atDay, atHour, readersZone, rezoned } from '../lib/time';
 import type { CalendarEvent, Change, Edit, Policy } from '../lib/types';
@@ -13,15 +16,33 @@ const SHOWN = 12;
 /** Read once: whoever opens one of the list and comes back finds the others still there. */
 let before = localStorage.getItem(SEEN);
 
-export interface Happened {
+interface Happened {
   uid: string;
   text: string;
   time: number;
   href: string;
 }
 
+interface News {
+  all: Happened[];
+  isCut: boolean;
+}
+
+/** The listed events by UID, each with the number of its last change, so that only changed ones are read again. */
+type Known = Map<string, { number: number; item: Happened | null }>;
+
+/** Call in a component. The list follows changes, which count as seen only in a visible tab. */
+export function readNews(isReady: () => boolean, isRelevant: (uid: string) => boolean) {
+  const known: Known = new Map();
+  return reading(() => isReady() && '/v1/changes', (news: News) => news, undefined, undefined, async (_, signal) => {
+    const { seen, ...news } = await since(login.now?.office ?? '', directory.me?.author ?? login.now?.name ?? null, isRelevant, known);
+    if (!signal.aborted && !document.hidden) seen();
+    return JSON.stringify(news);
+  });
+}
+
 /** Gives what happened, and what says that it was seen. */
-export async function since(office: string, person: string | null, isRelevant: (uid: string) => boolean): Promise<{ all: Happened[]; isCut: boolean; seen: () => void }> {
+async function since(office: string, person: string | null, isRelevant: (uid: string) => boolean, known: Known): Promise<News & { seen: () => void }> {
   const { changes, last } = await get<{ changes: Change[]; last: number }>(withQuery('/v1/changes', { after: before ?? undefined }));
   const seen = () => localStorage.setItem(SEEN, String(last));
   // Whoever comes for the first time has missed nothing.
@@ -34,7 +55,14 @@ export async function since(office: string, person: string | null, isRelevant: (
   const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid) && isRelevant(uid));
   // The node returns only its latest changes.
   const isCut = uids.length > SHOWN || last - Number(before) > changes.length;
-  const all = await Promise.all(uids.slice(0, SHOWN).map((uid) => told(uid, entries).catch(() => null)));
+  const listed = uids.slice(0, SHOWN);
+  for (const uid of known.keys()) if (!listed.includes(uid)) known.delete(uid);
+  const describe = async (uid: string) => {
+    const { number } = changes.filter((change) => change.uids.includes(uid)).at(-1)!;
+    if (known.get(uid)?.number !== number) known.set(uid, { number, item: await told(uid, entries) });
+    return known.get(uid)!.item;
+  };
+  const all = await Promise.all(listed.map((uid) => describe(uid).catch(() => null)));
   return { all: all.filter((it) => it !== null), isCut, seen };
 }
 
