@@ -231,6 +231,10 @@ test('each rejected amendment is revised by itself, and so is a discarded one', 
   await denver.logIn();
   await denver.go('policies/BOTH');
   await denver.button('Discard change').click();
+  await expect(denver.page.getByRole('region', { name: 'Approvals' }).locator('.badge')).toHaveText(['In effect', 'Published']);
+  await expect(denver.page.getByText('Waiting for an approver')).toBeHidden();
+  await denver.go('policies');
+  await expect(denver.page.getByRole('row', { name: 'BOTH' }).locator('.badge')).toHaveText(['In effect', 'Published']);
   await author.go('today');
   await page.getByRole('article').filter({ hasText: 'discarded your proposed change' }).getByRole('link').click();
   await page.locator('article .rejection').first().waitFor();

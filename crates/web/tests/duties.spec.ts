@@ -34,8 +34,8 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await core.post('/v1/policies/MEALS/reject', { reason: 'The budget allows $60.' });
   const duties = dana.page.getByRole('article', { name: 'Meals' });
   await expect(duties).toHaveText([/^Overdue: your office’s sign-off/, /rejected your proposal.*The budget allows \$60/]);
-  await dana.page.reload();
-  await expect(dana.page.getByRole('region', { name: 'Since your last visit' })).toContainText('rejected');
+  // The news arrives without a reload, and its time cannot go stale.
+  await expect(dana.page.getByRole('region', { name: 'Since your last visit' })).toContainText(/rejected the proposal.*\d:\d\d/);
   await look(dana.page, 'duties', true);
 
   await duties.last().getByRole('link').click();
@@ -73,14 +73,22 @@ test('a duty signs its own request, and views tell current terms from future one
   await core.button('Sign off').click();
   await core.choose('Sign off');
   await expect(page.locator('.duty .badge')).toHaveText(['Overdue', 'Signed off']);
+  await expect(page.locator('aside .total')).toHaveText([/^Original terms.*: 0 of/, /^Amendment.*: 1 of/]);
 
   await core.go('report/now/TRAVEL');
   await expect(page.locator('.periods .of-text p')).toHaveText(['HotelsUp to $5075.']);
+  await expect(page.locator('.duty').first()).toContainText('Original terms · Due Feb 1, 2020');
+  await expect(page.locator('.evidence, .sheet > .facts').filter({ hasText: 'Sign-off due' })).toHaveCount(0);
   await look(page, 'report-timeline');
   await core.calendar('Week');
   await expect(core.shown.locator('.in-force')).toContainText('Travel');
   await look(page, 'in-effect');
   await core.go('policies/TRAVEL');
+  await core.button('Replace…').click();
+  await expect(page.getByText('amendments that begin later')).toBeVisible();
+  await page.getByLabel('Effective date').fill(from);
+  await expect(page.getByText('amendments that begin later')).toBeHidden();
+  await page.keyboard.press('Escape');
   await core.button('Correct').click();
   await expect(page.getByText('25 MiB')).toBeVisible();
 });

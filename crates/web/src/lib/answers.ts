@@ -2342,6 +2342,8 @@ export interface components {
             standing: components["schemas"]["Standing"];
             /** @description Whether a change is pending. */
             changed: boolean;
+            /** @description Whether the open proposals are all for a change that was discarded. */
+            discarded: boolean;
             disputed: boolean;
             canceled: boolean;
             /** @description The effective date. */

@@ -10,9 +10,10 @@
   import { reading } from '../lib/read.svelte';
   import { route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
+  import { atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { Policy } from '../lib/types';
-  import { adoptedOf, contentOn } from './amendments';
+  import { adoptedOf, amendmentsOf, contentOn } from './amendments';
   import { completed, formOf, payloadOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
   import { isStale, pathOf, send } from './requests';
@@ -28,6 +29,8 @@
   const empty = { number: '', form: initial() };
   const draft = typed(untrack(() => (predecessor ? `policy/${(adoptedOf(predecessor) ?? predecessor).version}` : 'policy')), empty);
   draft.now.form = completed(draft.now.form);
+  /** The copied amendments that would apply earlier than they do in the predecessor. */
+  const early = $derived(amendmentsOf(predecessor ? (adoptedOf(predecessor) ?? predecessor).content : {}).filter(([day]) => day > (draft.now.form.first || (predecessor?.terms?.on ?? ''))));
   const settings = reading(() => '/v1/policy-settings', (answer: PolicySettings) => answer);
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
@@ -67,6 +70,7 @@
 <Dialog title={t.policies.publish} isWide {close}>
   <form class="policy-form" aria-busy={isBusy} onsubmit={submit}>
     {#if draft.now.form.replaces}<p class="note">{t.authoring.replacing(draft.now.form.replaces)}</p>{/if}
+    {#if early.length > 0}<p class="note warn" role="status">{t.authoring.copiesLater(early.map(([day]) => atWall(day, true)).join('; '))}</p>{/if}
     <label for="number">{t.policies.number}</label>
     <!-- svelte-ignore a11y_autofocus -->
     <input id="number" bind:value={draft.now.number} required pattern=".*\S.*" autofocus autocomplete="off" placeholder="YSP-{new Date().getFullYear() + 1}" />

@@ -10,9 +10,11 @@
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';
   import { amendmentsOf } from './amendments';
+  import { withoutDiscarded } from './discarded';
   import Duties from './Duties.svelte';
   import Periods from './Periods.svelte';
   import PolicyState from './PolicyState.svelte';
+  import { requestsOf } from './progress';
   import Prose from './Prose.svelte';
   import Rejections from './Rejections.svelte';
   import StandingBadge from './StandingBadge.svelte';
@@ -74,18 +76,19 @@
       <h2>{t.report.contents}{isApprovedOnly ? ` (${t.systems.approved})` : ''}</h2>
       <ol>
         {#each listed.slice(0, rows) as it (it.uid)}
-          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={it} standing={it.compliance?.standing} /></li>
+          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={withoutDiscarded(it, it.compliance?.standing)} standing={it.compliance?.standing} /></li>
         {/each}
       </ol>
     </nav>
   {/if}
   {#each listed.slice(0, rows) as it (it.uid)}
+    {@const hasOneDueDate = requestsOf(it.compliance).length <= 1}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
-      <p class="quiet">{it.policy} <PolicyState policy={it} standing={it.compliance?.standing} /></p>
+      <p class="quiet">{it.policy} <PolicyState policy={withoutDiscarded(it, it.compliance?.standing)} standing={it.compliance?.standing} /></p>
       <h2 id="r-{it.uid}">{titleOf(it)}</h2>
       {#if it.compliance && (!isAdopted(it) || amendmentsOf(content(it)).length > 0)}
         <dl class="facts">
-          {#each it.compliance.fields as { name, label, text } (name)}<div><dt>{label}</dt><dd>{#if name === 'description'}<Prose {text} level={3} />{:else}<Linked {text} />{/if}</dd></div>{/each}
+          {#each it.compliance.fields.filter(({ name }) => hasOneDueDate || name !== 'fasti:implement_by') as { name, label, text } (name)}<div><dt>{label}</dt><dd>{#if name === 'description'}<Prose {text} level={3} />{:else}<Linked {text} />{/if}</dd></div>{/each}
         </dl>
       {:else}
         <p>{daysOf(content(it))}</p>
@@ -122,7 +125,7 @@
         {/if}
       </dl>
       <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} />
-      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} policy={it.policy} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
+      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} {hasOneDueDate} policy={it.policy} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
       {#if !policy && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
       {:else if it.omitted_versions > 0}

@@ -17,6 +17,7 @@
   import { amendmentChanges } from './differences';
   import Differences from './Differences.svelte';
   import Duties from './Duties.svelte';
+  import { requestsOf } from './progress';
   import { attempt } from './requests';
 
   /** `request` is the one that the address names. */
@@ -31,6 +32,7 @@
   const auditors = $derived(report.value?.versions?.flatMap((version) => version.offices).filter(({ auditor }) => auditor).map(({ office }) => office) ?? []);
   const expected = $derived(offices.filter((office) => (office.standing !== 'not_applicable' || has(office, 'open', 'overdue')) && !auditors.includes(office.office)));
   const done = $derived(expected.filter((office) => latestOf(office) && !has(office, 'open', 'overdue', 'missed')));
+  const requests = $derived(requestsOf(compliance));
   const own = $derived(offices.find(({ office }) => office === login.now?.office));
   const latest = $derived(latestOf(own));
   const owed = $derived(own?.duties.filter(({ state }) => state === 'open' || state === 'overdue').map((duty) => duty.request) ?? []);
@@ -75,7 +77,12 @@
     <h2 {id} tabindex="-1" bind:this={heading}>{t.signOff.title}</h2>
     {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
     {#if compliance}
-      <p>{t.signOff.total(done.length, expected.length)}</p>
+      {#each requests.length > 1 ? requests : [] as counted (counted)}
+        {@const duties = expected.flatMap((office) => office.duties).filter((duty) => duty.request === counted)}
+        <p class="total">{nameOf(counted)} · {t.signOff.total(duties.filter(({ signed }) => signed).length, duties.length)}</p>
+      {:else}
+        <p>{t.signOff.total(done.length, expected.length)}</p>
+      {/each}
       {#each ['overdue', 'missed', 'late'] as const as state (state)}
         {@const names = offices.filter((office) => has(office, state)).map(({ name }) => name)}
         {#if names.length > 0}<p><span class="badge {state === 'late' ? 'warning' : 'bad'}">{t.timeline.duties[state]}</span> {names.join(', ')}</p>{/if}

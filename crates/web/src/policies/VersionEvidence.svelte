@@ -7,7 +7,8 @@
   import type { Evidence, VersionReport } from '../lib/types';
   import { signer } from '../views/said';
 
-  let { version, policy, number }: { version: VersionReport; policy: string; number: number | undefined } = $props();
+  /** `hasOneDueDate` is false if the sign-offs can answer different requests. */
+  let { version, policy, number, hasOneDueDate }: { version: VersionReport; policy: string; number: number | undefined; hasOneDueDate: boolean } = $props();
   const id = $props.id();
   const { by, totals, offices } = $derived(version);
   const isCutOff = $derived(offices.some((office) => [office.received, office.confirmed, office.signed_off].some((evidence) => evidence?.cut_off)));
@@ -32,7 +33,7 @@
   <h3 {id}><a href={href('policies', policy, ...(number ? [`v${number}`] : []))}>{t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
   <p class="quiet">
     <code>{version.version.slice(0, 8)}</code> ·
-    {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}{version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}
+    {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}{hasOneDueDate && version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}
   </p>
   <div class="scroll" {@attach scrolls}>
     <table aria-labelledby={id}>

@@ -1,8 +1,8 @@
 // Describes, filters and exports offices' progress on policies.
 
-import type { OverviewOffice, Standing } from '../lib/answers';
+import type { Compliance, OverviewOffice, Standing } from '../lib/answers';
 import { t } from '../lib/texts';
-import { atWall } from '../lib/time';
+import { atWall, isDay } from '../lib/time';
 import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
 
 /** Worst first. */
@@ -43,6 +43,10 @@ export function approvalOf(state: Row['state'], standing: Standing | undefined):
   const isPublished = state === 'draft' || (standing !== 'cancelled' && standing !== 'not_applicable' && (state === 'withdrawn' || state === 'rejected'));
   return isPublished ? t.timeline.published : t.policies.states[state]!;
 }
+
+/** A policy's sign-off requests, with the original one first. */
+export const requestsOf = (compliance?: Compliance | null): string[] =>
+  [...new Set(compliance?.offices.flatMap(({ duties }) => duties.map(({ request }) => request)))].sort((a, b) => Number(isDay(a)) - Number(isDay(b)) || a.localeCompare(b));
 
 export const FILTERS = ['all', 'current', 'overdue', 'missing', 'unsigned', 'pending'] as const;
 export type Filter = (typeof FILTERS)[number];

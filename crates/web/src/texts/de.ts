@@ -598,6 +598,7 @@ const de: Texts = {
     from: 'Ab',
     replace: 'Ersetzen',
     replaces: 'Ersetzt',
+    copiesLater: (days) => `Diese Kopie enthält später beginnende Änderungen (${days}). Wenn Sie sie nicht entfernen, gelten sie ab dem neuen Beginn.`,
     replacing: (id) => `Nach der Genehmigung ersetzt diese Richtlinie ${id} ab ihrem Beginn.`,
     preview: 'Vorschau',
     markdown: 'Markdown: # Überschrift, - Liste, 1. Nummerierung, **fett**',
@@ -865,7 +866,7 @@ const de: Texts = {
     addresses: 'E-Mail-Adressen',
     addressesHint: 'Mit Kommas trennen. Erinnerungen gehen an die erste.',
     responsible: 'Zuständig für Bescheinigungen',
-    noneResponsible: 'Niemand ist für Bescheinigungen zuständig, daher werden alle Genehmigenden und Admins erinnert. Bearbeiten Sie einen Benutzer, um das zu ändern.',
+    noneResponsible: 'Niemand ist für Bescheinigungen zuständig, daher werden alle Genehmigenden und Admins erinnert, ersatzweise alle Bearbeitenden. Bearbeiten Sie einen Benutzer, um das zu ändern.',
     disabled: 'Konto gesperrt',
   },
   mail: {

@@ -609,6 +609,7 @@ const en = {
     from: 'From',
     replace: 'Replace',
     replaces: 'Replaces',
+    copiesLater: (days: string) => `This copy includes amendments that begin later (${days}). Unless you edit them out, they apply from the new effective date.`,
     replacing: (id: string) => `Once approved, this policy replaces ${id} from its own effective date.`,
     preview: 'Preview',
     markdown: 'Markdown: # Heading, - List, 1. Numbered list, **bold**',
@@ -876,7 +877,7 @@ const en = {
     addresses: 'Email addresses',
     addressesHint: 'Separate them with commas. Reminders go to the first one.',
     responsible: 'Responsible for sign-offs',
-    noneResponsible: 'No user is responsible for sign-offs, so all approvers and admins are reminded. Edit a user to change that.',
+    noneResponsible: 'No user is responsible for sign-offs, so all approvers and admins are reminded, or all editors if the office has neither. Edit a user to change that.',
     disabled: 'Account disabled',
   },
   mail: {

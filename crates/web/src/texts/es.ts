@@ -598,6 +598,7 @@ const es: Texts = {
     from: 'Desde',
     replace: 'Sustituir',
     replaces: 'Sustituye a',
+    copiesLater: (days) => `Esta copia incluye enmiendas que empiezan más tarde (${days}). Si no las quita, se aplican desde la nueva entrada en vigor.`,
     replacing: (id) => `Una vez aprobada, esta política sustituye a ${id} desde su entrada en vigor.`,
     preview: 'Vista previa',
     markdown: 'Markdown: # Título, - Lista, 1. Lista numerada, **negrita**',
@@ -865,7 +866,7 @@ const es: Texts = {
     addresses: 'Direcciones de correo',
     addressesHint: 'Sepárelas con comas. Los recordatorios van a la primera.',
     responsible: 'Responsable de las certificaciones',
-    noneResponsible: 'Nadie es responsable de las certificaciones, así que se avisa a todos los aprobadores y administradores. Edite un usuario para cambiarlo.',
+    noneResponsible: 'Nadie es responsable de las certificaciones, así que se avisa a todos los aprobadores y administradores o, si no hay, a todos los editores. Edite un usuario para cambiarlo.',
     disabled: 'Cuenta desactivada',
   },
   mail: {

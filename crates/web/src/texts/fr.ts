@@ -598,6 +598,7 @@ const fr: Texts = {
     from: 'À partir du',
     replace: 'Remplacer',
     replaces: 'Remplace',
+    copiesLater: (days) => `Cette copie inclut des amendements qui commencent plus tard (${days}). Si vous ne les retirez pas, ils s’appliquent dès la nouvelle entrée en vigueur.`,
     replacing: (id) => `Une fois approuvée, cette politique remplace ${id} dès son entrée en vigueur.`,
     preview: 'Aperçu',
     markdown: 'Markdown : # Titre, - Liste, 1. Liste numérotée, **gras**',
@@ -865,7 +866,7 @@ const fr: Texts = {
     addresses: 'Adresses e-mail',
     addressesHint: 'Séparez-les par des virgules. Les rappels vont à la première.',
     responsible: 'Responsable des attestations',
-    noneResponsible: 'Personne n’est responsable des attestations : tous les approbateurs et administrateurs reçoivent les rappels. Modifiez un utilisateur pour le désigner.',
+    noneResponsible: 'Personne n’est responsable des attestations : tous les approbateurs et administrateurs, ou à défaut tous les éditeurs, reçoivent les rappels. Modifiez un utilisateur pour le désigner.',
     disabled: 'Compte désactivé',
   },
   mail: {
