@@ -33,7 +33,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await page.getByLabel('Title').fill('Pool rules');
   await page.getByLabel('Effective date').fill(dayFromToday(0));
   await attach(dan, 'scan.pdf', Buffer.alloc(25 * 2 ** 20 + 1));
-  await expect(page.getByRole('alert')).toContainText(/scan.pdf is too large.*26.2.MB/);
+  await expect(page.getByRole('alert')).toContainText(/scan.pdf is too large.*25.MiB/);
   await attach(dan, 'rules.pdf', first);
   await expect(dan.button('Remove: rules.pdf')).toBeVisible();
   await attach(dan, 'more.txt', Buffer.alloc(0));
@@ -80,7 +80,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await expectDownload(changes.locator('ins').getByRole('button'), 'old.pdf', inline);
 
   await kim.go('today');
-  const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policies\?approved/), kim.page.reload()]);
+  const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policy-spans/), kim.page.reload()]);
   expect((await list.body()).length, 'opening the UI downloads no documents').toBeLessThan(20_000);
   await Promise.all([core, denver, kim, dan].map((office) => office.close()));
 });

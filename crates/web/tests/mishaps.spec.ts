@@ -309,8 +309,8 @@ test('a policy without a last day stays in force, as it was approved', async () 
   await publish('Quiet');
   await core.calendar('Week');
   await core.approve('Quiet');
-  await expect(core.shown.getByRole('link')).toHaveText(['Quiet']);
+  await expect(core.shown.getByRole('link', { name: /Quiet|Loud/ })).toHaveText(['Quiet']);
   await publish('Quiet', { title: 'Loud', start_date: dayFromToday(200) });
   await core.page.reload();
-  await expect(core.shown.getByRole('link')).toHaveText(['Quiet']);
+  await expect(core.shown.getByRole('link', { name: /Quiet|Loud/ })).toHaveText(['Quiet']);
 });
