@@ -29,7 +29,8 @@ fn a_discarded_change_is_corrected_although_no_remaining_change_matches_the_filt
             calls.dedup_by_key(|call| call.uid.clone());
             Vec::from_iter(calls.iter().map(|call| call.event["title"].clone()))
         };
-        let expected: &[&str] = if by_office { &["Lunch", "Travel"] } else { &["Travel"] };
+        // Plain callbacks get only policies by default.
+        let expected: &[&str] = if options == "{}" { &["Lunch", "Travel"] } else { &["Travel"] };
         assert_eq!(titles(&mut network), vec!["Forged"; expected.len()], "{options}");
 
         network.world.restart(branch);
