@@ -79,8 +79,8 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await kim.go('policies/POOL');
   await expectDownload(changes.locator('ins').getByRole('button'), 'old.pdf', inline);
 
-  await kim.go('today');
-  const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policy-spans/), kim.page.reload()]);
+  await kim.page.goto('about:blank');
+  const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policy-spans/), kim.page.goto('/#/today')]);
   expect((await list.body()).length, 'opening the UI downloads no documents').toBeLessThan(20_000);
   await Promise.all([core, denver, kim, dan].map((office) => office.close()));
 });
