@@ -533,7 +533,7 @@ impl Outbox {
                 match mailers.map(|all| all.turn(&current, gossip, now, queued, &delivery)) {
                     None | Some(Turn::Send) => {}
                     Some(turn @ (Turn::Skip | Turn::Unmailed)) => {
-                        mailer::silence(&mut delivery, turn)
+                        mailer::silence(&mut delivery, turn);
                     }
                     Some(Turn::Wait) => {
                         let owed = slot.owed.clone();
