@@ -254,8 +254,9 @@ fn a_display_name_matches_an_account_unless_two_people_have_it() {
     {
         assert!(output.contains(text), "{output}");
     }
-    assert!(api.text("/v1/records?person=Kim%20Lee").unwrap().contains("may be different people"));
-    refuses(network.denver().dir(), &["event", "erase", "--person", "Kim Lee", "--yes"], BOB);
+    let (output, remaining) = erase(&network, "Kim Lee");
+    assert!(output.contains("may be different people"), "{output}");
+    assert_eq!(remaining, json!({ "Boston": 1, "Denver": 1 }));
     assert!(
         cy.get("cys").is_none()
             && reads(ann, "anns")
@@ -280,9 +281,11 @@ fn a_name_neither_erases_another_offices_user_nor_reports_completion() {
         .unwrap();
     for name in ["bo", "una"] {
         let address = format!("{name}@boston.fasti.invalid");
-        refuses(denver.dir(), &["event", "erase", "--person", name, "--yes"], &address);
         let report = denver.api().get(&format!("/v1/records?person={name}")).unwrap();
         assert!(report["warnings"].to_string().contains(&address), "{report}");
+        let (output, remaining) = erase(&network, name);
+        assert!(output.contains(&address), "{output}");
+        assert_eq!(remaining, json!({ "Boston": 1 }));
     }
     // Only Boston knows that this user existed.
     let (output, remaining) = erase(&network, "eve");
@@ -359,4 +362,17 @@ fn previews_and_hand_overs_record_their_private_events() {
             (run(node, "audit"), format!(r#"{verb} private events ["one", "two"]"#));
         assert_eq!(log.matches(&record).count(), count, "{log}");
     }
+}
+
+#[test]
+fn a_name_that_users_at_two_other_offices_have_is_refused() {
+    let offices = ["Denver", "Boston", "Chicago"];
+    let cluster = fasti_tests::Cluster::of(&fasti_tests::fasti(), &offices).unwrap();
+    for node in &cluster.nodes[1..] {
+        User::add(node, "bo", "editor").save(&node.name, &event("alone", &node.name, "PRIVATE"));
+    }
+    run(&cluster.nodes[1], "user remove bo");
+    cluster.wait_until_equal().unwrap();
+    let both = "bo@boston.fasti.invalid or bo@chicago.fasti.invalid";
+    refuses(cluster.nodes[0].dir(), &["event", "erase", "--person", "bo", "--yes"], both);
 }

@@ -29,7 +29,7 @@ use crate::v1::subject::{self, Match};
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ErasePersonBody {
-    /// A full name, an email address or a user's ID. Another office's user requires an address.
+    /// A full name, an email address or a user's ID. Erasing an account at another office requires an address.
     #[schemars(length(min = 2))]
     person: String,
     /// The UIDs of events that may lose their approvals. Other events with approvals are kept.
@@ -124,9 +124,9 @@ async fn erase(
     };
     let Match { subject, user, mut account_addresses, remote_users, mut warnings } =
         subject::find(&app, &person).await?;
-    if !remote_users.is_empty() && !replayed {
+    if remote_users.len() > 1 && !replayed {
         return Err(Problem::unprocessable(format!(
-            "person: {person:?} can mean a user at another office; erase by address instead, such as {}",
+            "person: {person:?} can mean several users at other offices; erase by address instead, such as {}",
             remote_users.join(" or ")
         )));
     }

@@ -96,13 +96,14 @@ async fn remote_users(
     office: &str,
 ) -> Result<Vec<String>, Problem> {
     let mut addresses = candidates.concat();
-    let current = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
-    let mut found: BTreeSet<String> =
-        current.into_iter().filter_map(|all| all.into_iter().next()).collect();
     let (named, mut index) = (subject.clone(), app.handle.records_index().await);
     let authors =
         app.handle.read(move |reader| Ok::<_, Problem>(reader.namesakes(&mut index, &named)?));
     addresses.extend(authors.await?);
+    let current = app.handle.ask(UserAddresses { addresses: addresses.clone() }).await?;
+    addresses.retain(|address| !current.iter().any(|all| all.contains(address)));
+    let mut found: BTreeSet<String> =
+        current.into_iter().filter_map(|all| all.into_iter().next()).collect();
     found.extend(addresses.into_iter().filter(|known| {
         let domain = known.rsplit('@').next();
         subject
