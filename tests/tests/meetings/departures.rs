@@ -367,7 +367,7 @@ fn previews_and_hand_overs_record_their_private_events() {
 #[test]
 fn a_name_that_users_at_two_other_offices_have_is_refused() {
     let offices = ["Denver", "Boston", "Chicago"];
-    let cluster = fasti_tests::Cluster::of(&fasti_tests::fasti(), &offices).unwrap();
+    let cluster = Cluster::of(&fasti(), &offices).unwrap();
     for node in &cluster.nodes[1..] {
         User::add(node, "bo", "editor").save(&node.name, &event("alone", &node.name, "PRIVATE"));
     }
