@@ -1150,7 +1150,7 @@ export interface components {
             dry_run: boolean;
         };
         ErasePersonBody: {
-            /** @description A full name, an email address or a user's ID. */
+            /** @description A full name, an email address or a user's ID. Erasing an account at another office requires an address. */
             person: string;
             /** @description The UIDs of events that may lose their approvals. Other events with approvals are kept. */
             void_approvals?: string[];
@@ -3004,6 +3004,11 @@ export interface components {
         ReplayBody: {
             /** @description Replay this event. */
             uid?: string | null;
+            /**
+             * @description Send a cancellation of `uid`, which this node must not have. For an event that was lost in a restore.
+             * @default false
+             */
+            cancel_unknown: boolean;
             /** @description Replay every event changed since this day or RFC 3339 time, or since the `beginning`. */
             since?: string | null;
             /** @description Only dead-lettered deliveries from this day or time on. */
