@@ -141,8 +141,8 @@ fn dry_runs_change_nothing_and_the_audit_log_lists_what_was_erased() {
     }
 
     says(&core, &["keep", "default", "7y", "--yes"]);
-    wait_for("the audit record", || Ok(says(&core, &["audit"]).contains("[\"old-talk\"]")))
-        .unwrap();
+    let is_expiry = |line: &str| line.contains("[\"old-talk\"]") && !line.contains("previewed");
+    wait_for("the audit record", || Ok(says(&core, &["audit"]).lines().any(is_expiry))).unwrap();
     let result = says(&core, &["event", "erase", "--person", "Kim Lee", "--yes"]);
     assert!(result.contains("Pending offices: Denver"), "{result}");
     wait_for("Denver's result", || Ok(says(&core, &["event", "erase"]).contains("complete")))
