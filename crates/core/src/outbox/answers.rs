@@ -107,8 +107,10 @@ impl Outbox {
         let mode =
             |target: &Target| (target.shows_effective(), target.format(), target.is_import_only());
         let has_new_view = former.as_ref().is_some_and(|former| mode(former) != mode(&it.target));
-        let told_anew =
-            has_new_view || filter.approved != it.filter.approved || filter.room != it.filter.room;
+        let told_anew = has_new_view
+            || filter.approved != it.filter.approved
+            || filter.room != it.filter.room
+            || filter.calendars != it.filter.calendars;
         if has_new_view || filter != it.filter {
             Progress(id).set_filtered_since(&mut self.pages, now.wall);
         }
