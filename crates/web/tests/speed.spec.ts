@@ -88,15 +88,15 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
   await measure('first visit', 3, () => visit(true));
   await measure('second visit', 5, () => visit(false));
   await measure('next week', 7, () => page.evaluate(() => timed(() => document.querySelector<HTMLElement>('[aria-label=Next]')!.click())));
-  await core.edit(core.event('Event').first());
-  await expect(core.panel).toContainText('Last changed');
-  await measure('an edit', 3, () => page.evaluate(() => timed(() => {
-    const title = document.querySelector<HTMLTextAreaElement>('.panel .title')!;
-    title.value += '!';
-    for (const kind of ['input', 'change']) title.dispatchEvent(new Event(kind, { bubbles: true }));
-  })));
+  await measure('an edit', 3, async () => {
+    await core.edit(core.event('Event').first());
+    await expect(core.panel).toContainText('Last changed');
+    const title = core.panel.getByLabel('Title', { exact: true });
+    await title.fill(`${await title.inputValue()}!`);
+    const time = await page.evaluate(() => timed(() => { document.querySelector<HTMLTextAreaElement>('.panel .title')?.form?.requestSubmit(); }));
+    await expect(core.notice('was updated').last()).toBeVisible();
+    return time;
+  });
   await expect(core.event('Event').first()).toContainText('!');
-  await core.save();
-  await expect(core.notice('was updated')).toBeVisible();
   await core.close();
 });
