@@ -62,6 +62,21 @@ test('rescheduling a meeting is one edit, and nothing is sent without Save or a 
   await expect.poll(() => stored('hearing')).toMatchObject({ start: at(2, '12:00') });
 });
 
+test('an edit is drawn in place before the node responds', async () => {
+  await core.post('/v1/events', ['a', 'b'].map((name) => event(`Parallel ${name}`, 20, '10:00', { uid: `parallel-${name}` })));
+  await core.calendar('Day', dayFromToday(20));
+  await expect(core.event('Parallel')).toContainText(['Parallel a', 'Parallel b']);
+  await core.edit(core.event('Parallel a'));
+  let respond = () => {};
+  const released = new Promise<void>((resolve) => (respond = resolve));
+  await core.page.route('**/v1/events/parallel-a', (route) => released.then(() => route.continue()));
+  await core.enter('Title', 'Parallel c');
+  await expect(core.panel.getByRole('heading', { name: 'Parallel c' })).toBeVisible();
+  await expect(core.event('Parallel')).toContainText(['Parallel c', 'Parallel b']);
+  respond();
+  await core.dismiss('was updated');
+});
+
 test('a save that waited for the connection does not take later typing along', async () => {
   await core.post('/v1/events', event('Audit', 3, '10:00', { uid: 'audit' }));
   await core.calendar('Day', dayFromToday(3));

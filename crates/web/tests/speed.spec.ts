@@ -15,7 +15,7 @@ const LATENCY_MS = 400;
 const SLOWED = 4;
 
 /** In milliseconds. */
-const BARS = { 'first visit': 3000, 'second visit': 1500, 'next week': 100, 'an edit': 100 };
+const BARS = { 'first visit': 3000, 'second visit': 1500, 'next week': 100, 'an edit': 100, Save: 100 };
 
 const median = (all: number[]) => [...all].sort((a, b) => a - b)[all.length >> 1]!;
 
@@ -40,9 +40,10 @@ function stopwatch() {
     act();
     return (await end) - begun;
   };
-  Object.assign(window, { timed, usable: drawn(first) });
+  Object.assign(window, { timed, drawn, usable: drawn(first) });
 }
 declare const usable: Promise<number>;
+declare const drawn: (isThere: () => unknown) => Promise<number>;
 declare const timed: (act: () => void) => Promise<number>;
 
 test('the page can be used soon with 50,000 events, 400 ms away, on a phone', async ({ browser }) => {
@@ -88,13 +89,24 @@ test('the page can be used soon with 50,000 events, 400 ms away, on a phone', as
   await measure('first visit', 3, () => visit(true));
   await measure('second visit', 5, () => visit(false));
   await measure('next week', 7, () => page.evaluate(() => timed(() => document.querySelector<HTMLElement>('[aria-label=Next]')!.click())));
-  await measure('an edit', 3, async () => {
-    await core.edit(core.event('Event').first());
-    await expect(core.panel).toContainText('Last changed');
+  await core.edit(core.event('Event').first());
+  await expect(core.panel).toContainText('Last changed');
+  await measure('an edit', 5, () => page.evaluate(() => timed(() => {
+    const title = document.querySelector<HTMLTextAreaElement>('.panel .title')!;
+    title.value += '!';
+    for (const kind of ['input', 'change']) title.dispatchEvent(new Event(kind, { bubbles: true }));
+  })));
+  // The grid already shows the draft, so this ends when the event's card replaces the editor.
+  await measure('Save', 5, async () => {
+    await core.edit();
     const title = core.panel.getByLabel('Title', { exact: true });
     await title.fill(`${await title.inputValue()}!`);
-    const time = await page.evaluate(() => timed(() => { document.querySelector<HTMLTextAreaElement>('.panel .title')?.form?.requestSubmit(); }));
-    await expect(core.notice('was updated').last()).toBeVisible();
+    const time = await title.evaluate(async ({ form, value }: HTMLTextAreaElement) => {
+      const [begun, end] = [performance.now(), drawn(() => document.querySelector('.panel h2')?.textContent === value)];
+      form!.requestSubmit();
+      return (await end) - begun;
+    });
+    await core.dismiss('was updated');
     return time;
   });
   await expect(core.event('Event').first()).toContainText('!');

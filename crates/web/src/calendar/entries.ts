@@ -40,7 +40,8 @@ export interface Expected {
 export function withExpected(saved: Entry[], changes: Expected[]): Entry[] {
   const entries = new Map(saved.map((entry) => [entry.id, entry]));
   for (const { replaces, entry } of changes) {
-    for (const id of replaces) entries.delete(id);
+    // An entry keeps its position, which decides its column among simultaneous events.
+    for (const id of replaces) if (id !== entry?.id) entries.delete(id);
     if (entry) entries.set(entry.id, entry);
   }
   return [...entries.values()];
