@@ -13,6 +13,8 @@ use crate::replication::bodies::receipts::Claim;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::approvals::What;
+use crate::state::rules::adoption::Scope;
 
 pub(super) struct Concern<'a> {
     /// The last entry that changed the event or decided on it.
@@ -53,6 +55,25 @@ impl<'a> Concern<'a> {
             current,
             is_over: last_second.is_some_and(|last| last < wall / 1000),
         })
+    }
+
+    /// The entries that an office needs to know what to send: the last edits, and the decisions on the policy and its successors.
+    pub(super) fn causes(&self) -> Vec<Index> {
+        let Current { log, calendars, uid, .. } = &self.current;
+        let scope = Scope::now(log, calendars);
+        let mut causes = calendars.documents().latest(log.graph(), uid);
+        causes.push(self.entry);
+        for policy in scope.all_successors(uid).iter().chain([uid]) {
+            for (at, statement) in &scope.statements(policy).said {
+                if matches!(
+                    statement.what,
+                    What::Approved(_) | What::Withdrawn | What::Superseded(_)
+                ) {
+                    causes.push(*at);
+                }
+            }
+        }
+        causes
     }
 
     pub(super) fn coverage(&self, office: &OfficeId, system: &System) -> Coverage {

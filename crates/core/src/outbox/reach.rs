@@ -58,10 +58,10 @@ pub(crate) fn unconfirmed(
 pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<ReachView> {
     let Context { log, calendars, actor, now: wall } = cx;
     let concern = Concern::of(log, calendars, uid, wall)?;
-    let (graph, entry) = (log.graph(), concern.entry);
-    let covers = |heads: &[EntryHash]| {
+    let (graph, entry, causes) = (log.graph(), concern.entry, concern.causes());
+    let covers = |heads: &[EntryHash], entries: &[Index]| {
         let held: Vec<Index> = heads.iter().filter_map(|it| graph.index(it)).collect();
-        graph.is_ancestor(entry, &held)
+        entries.iter().all(|at| graph.is_ancestor(*at, &held))
     };
     let own = log.office();
     let mut offices = Vec::new();
@@ -69,11 +69,12 @@ pub(crate) fn reach(cx: Context<'_>, gossip: &Gossip, uid: &str) -> Option<Reach
         let acknowledged = gossip.acknowledgment(office);
         let keys = log.roster().office_keys(office);
         let wrote = keys.iter().any(|key| graph.first_descendant(*key, entry).next().is_some());
-        let holds =
-            keys.contains(&own) || wrote || acknowledged.is_some_and(|it| covers(&it.heads));
+        let holds = keys.contains(&own)
+            || wrote
+            || acknowledged.is_some_and(|it| covers(&it.heads, &[entry]));
         let replied = gossip.replied_systems(office).and_then(|body| exactly(body).ok());
         let status = replied.or_else(|| said(gossip, office));
-        let heard = status.as_ref().is_some_and(|it| covers(&it.heads));
+        let heard = status.as_ref().is_some_and(|it| covers(&it.heads, &causes));
         let all = || status.iter().flat_map(|status| &status.systems);
         let coverages: Vec<Coverage> =
             all().map(|system| concern.coverage(office, system)).collect();

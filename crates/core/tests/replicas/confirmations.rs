@@ -151,3 +151,38 @@ fn a_skipped_delivery_confirms_nothing_and_blocks_nothing() {
         assert_eq!(network.counts(), (1, 1, 1), "{url} {options}");
     }
 }
+
+#[test]
+fn an_offline_office_is_unconfirmed_after_a_decision_on_a_successor() {
+    let mut network = Network::with(WEBHOOK, PLAIN, approved());
+    network.run([start(), approve()]);
+    network.run(supersede("2021-01-01"));
+    let confirmed = |network: &mut Network| {
+        network.world.settle();
+        network.world.ask(network.core, Reach { policy: "A".into() }).unwrap().confirmed_by
+    };
+    // The last decision changes nothing for A.
+    for (stay, limit) in [(true, 1), (false, 1), (false, 2)] {
+        isolate(&mut network.world, network.branch);
+        network.write([update(json!({"policy_id": "B", "start_date": "2021-01-01", "fasti:suspended": stay, "limit": limit}))]);
+        let (policy, supersedes) = ("B".into(), Vec::new());
+        network.write([Approve { policy, supersedes, condition: Condition::Always }.into()]);
+        assert_eq!(confirmed(&mut network), 0);
+        heal(&mut network.world);
+        network.run([]);
+        assert_eq!(confirmed(&mut network), 1);
+    }
+}
+
+#[test]
+fn an_office_that_lacks_one_of_two_concurrent_edits_is_unconfirmed() {
+    let mut network = Network::with(WEBHOOK, PLAIN, Filter::default());
+    network.run([start()]);
+    isolate(&mut network.world, network.core);
+    network.world.ask(network.other, update(json!({"limit": 1}))).unwrap();
+    network.run([update(json!({"budget": 1}))]);
+    network.world.settle();
+    isolate(&mut network.world, network.branch);
+    network.world.link(network.core, network.other);
+    assert_eq!(network.counts(), (0, 0, 1));
+}
