@@ -9,7 +9,7 @@ mod write_backs;
 use fasti_core::command::{Approve, Condition, Propose, Reject, Withdraw};
 use fasti_core::outbox::{Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, OfficeId};
+use fasti_core::{Command, Disk as _, OfficeId, Table, Write};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -246,6 +246,27 @@ fn a_future_successor_sets_the_end_and_a_running_one_cancels() {
             call("policy_cancel", json!({"end_date": "2020-12-31", "fasti:status": "superseded"}))
         );
     }
+}
+
+#[test]
+fn a_policy_that_an_earlier_release_canceled_returns_as_a_start() {
+    let mut network = Network::with(WEBHOOK, PLAIN, approved());
+    network.run([start(), approve()]);
+    network.run(supersede("2021-01-01"));
+    // Earlier releases did not record which version a system holds.
+    let (disk, mut writes) = (&network.world.offices[&network.branch].disk.0, Vec::new());
+    let mut each = |key: &[u8], _: &[u8]| {
+        if key.strip_prefix(b"progress/").is_some_and(|rest| rest[8] == b'h') {
+            writes.push(Write { table: Table::Meta, key: key.to_vec(), value: None });
+        }
+        true
+    };
+    disk.range(Table::Meta, &[], &mut each).unwrap();
+    assert_eq!(writes.len(), 2);
+    disk.commit(&writes);
+    network.world.restart(network.branch);
+    let expected = call("policy_start", json!({"end_date": "2090-06-30"}));
+    assert_eq!(network.calls(supersede("2090-07-01")), expected);
 }
 
 #[test]

@@ -107,9 +107,15 @@ impl<'a> Selector<'a> {
 
     /// Whether the system takes starts, and was last told to drop the policy.
     fn is_reinstated(&self, pages: &Pages, subscription: &Subscription) -> bool {
-        let status = self.known_ruling(pages, subscription).and_then(|known| known.status);
-        subscription.filter.accepts(PolicyKind::Start.as_str())
-            && status.is_some_and(Standing::is_ended)
+        let (id, uid) = (subscription.id, &self.current.uid);
+        let was_dropped = match Progress(id).holding(pages, &parts::family(uid)) {
+            Some(holding) => holding.ruling.status.is_some_and(Standing::is_ended),
+            // Releases 0.1 and 0.2 stored only this row.
+            None => pages
+                .read_as::<Confirmed>(Table::Confirmed, &key(id, uid))
+                .is_some_and(|last| last.kind == PolicyKind::Cancel.as_str()),
+        };
+        was_dropped && subscription.filter.accepts(PolicyKind::Start.as_str())
     }
 
     /// Whether a canceled event has left the filter's calendars since Fasti copied it to a synced calendar.
