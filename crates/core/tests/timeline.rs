@@ -302,6 +302,33 @@ fn bad_amendments_are_refused() {
 }
 
 #[test]
+fn an_undated_stay_that_equals_the_present_state_outlasts_a_backdated_one() {
+    for (stay, expected) in [(false, Standing::InForce), (true, Standing::Suspended)] {
+        let mut network = Network::new(json!({}));
+        if stay {
+            network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": true}));
+        }
+        assert!(network.update(json!({"fasti:suspended": stay})).warnings.is_empty());
+        network.update(json!({"fasti:from": "2023-11-06", "fasti:suspended": !stay}));
+        assert_ne!(network.terms("2023-11-13").0, expected);
+        assert_eq!(network.terms("2023-11-14").0, expected);
+    }
+}
+
+#[test]
+fn a_whole_record_that_repeats_a_stay_writes_nothing_and_warns() {
+    let mut network = Network::new(json!({}));
+    let stayed = network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": true}));
+    let mut record = network.terms("2023-11-14").1;
+    let echo = network.update_at_branch(record.clone()).unwrap();
+    assert_eq!(echo.etag, stayed.etag);
+    assert!(echo.warnings.concat().contains("was not recorded"), "{echo:?}");
+    record["fasti:amendments"] = json!({"2023-11-03": null});
+    network.update(record);
+    assert_eq!(network.terms("2023-11-14").0, Standing::Suspended);
+}
+
+#[test]
 fn another_office_can_neither_begin_nor_end_a_stay_and_its_changes_to_duties_are_flagged() {
     let mut network = Network::new(json!({"fasti:implement_by": "2023-11-02"}));
     let is_refused = |result| matches!(result, Err::<Written, _>(CommandError::NotAllowed(_)));

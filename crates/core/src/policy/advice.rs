@@ -14,6 +14,17 @@ use super::{PolicyEvent, parts};
 use crate::base::error::Object;
 use crate::events::event::FieldEdits;
 
+/// Warns if a publication's undated stay is not in the working copy `after`.
+pub(crate) fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<String> {
+    Dated::of(publication, Some(after)).ok()?.stay.filter(|stay| !stay.is_null())?;
+    amendments::values(after, &SUSPENDED).all(|(day, _)| day != today).then(|| {
+        format!(
+            "{} repeats today's value and was not recorded; to record it, publish it without the first day",
+            SUSPENDED.name
+        )
+    })
+}
+
 /// `before` and `after` are the working copy.
 pub(crate) fn on_edit(
     before: &Object,

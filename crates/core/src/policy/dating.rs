@@ -16,7 +16,7 @@ pub(crate) struct Dated {
     pub(crate) correction: PolicyEvent,
     /// The fields of each amendment, before names are resolved. `None` removes it.
     pub(crate) amendments: BTreeMap<Date, Option<Object>>,
-    /// A stay without a date, which begins today unless it already applies.
+    /// A stay without a date, which begins today unless a whole record only repeats it.
     pub(crate) stay: Option<Value>,
     /// Why the edit awaits approval.
     pub(crate) review: Option<&'static str>,

@@ -7,6 +7,7 @@ use crate::events::meeting::Meeting;
 use crate::events::place::{CALENDAR_UIDS, Place};
 use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
+use crate::policy::fields::SUSPENDED;
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::{history, meeting_rooms, meetings, policies};
@@ -42,6 +43,8 @@ pub(super) fn publish_as(
     if let Some(before) = (!publication.terms.is_empty()).then(|| tx.event(&uid).ok()).flatten() {
         warnings.extend(advice::on_publication(publication, before.event.object()));
     }
+    let has_stay =
+        matches!(change, Change::Publish(_)) && publication.terms.contains_key(SUSPENDED.member);
     let written = match change {
         Change::Publish(fields) if publisher::adopts(tx, publication) => {
             publisher::adopt(tx, publication, || Change::Publish(fields))
@@ -57,6 +60,9 @@ pub(super) fn publish_as(
         }
         other => other,
     })?;
+    if has_stay && let Ok(after) = tx.event(&uid) {
+        warnings.extend(advice::on_stay(publication, after.event.object(), tx.calendars().today()));
+    }
     if dating::is_proposal(publication) {
         submission::submit(tx, &uid, true)?;
     }

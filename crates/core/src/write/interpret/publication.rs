@@ -49,7 +49,9 @@ pub(super) fn edits(
         let (today, stay) = (calendars.today(), terms::stay(log, SUSPENDED.name, &stay)?.to_json());
         let current =
             amended.and_then(|event| SUSPENDED.value(&amendments::on(event, today)).cloned());
-        if current.unwrap_or(json!(false)) != stay {
+        // Whole records repeat the delivered stay. Storing it would add an amendment on each day that they are published.
+        let is_record = periods.is_some() || publication.start.is_some() && amendments.is_empty();
+        if !is_record || current.unwrap_or(json!(false)) != stay {
             amendments
                 .entry(today)
                 .or_default()
