@@ -39,6 +39,39 @@ fn thresholds(node: &Node, office: &str) -> Value {
 }
 
 #[test]
+fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
+    let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
+    let ohio = &cluster.nodes[0];
+    for command in [
+        "publish policy_start --policy A --start 2024-01-01",
+        "publish policy_update --policy A --from 2025-01-01 --title Second",
+        "publish policy_update --policy A --remove-amendment 2025-01-01",
+        "approve A",
+        "publish policy_update --policy A --from 2026-01-01 --title Third",
+        "reject A --reason Unfunded",
+        "withdraw A",
+        "approve A",
+    ] {
+        run(ohio, &format!("policy {command}"));
+    }
+    let mut export = Command::new(env!("CARGO_BIN_EXE_fasti"));
+    isolated(&mut export).arg("--dir").arg(ohio.dir());
+    let bundle = ohio.dir().join("report.fasti");
+    let output = export.args(["report", "--policy", "A", "--format", "bundle"]).output().unwrap();
+    fs::write(&bundle, output.stdout).unwrap();
+    let verified = says(ohio.dir(), &["report", "verify", bundle.to_str().unwrap()]);
+    for report in [run(ohio, "report --policy A"), verified] {
+        let text = Vec::from_iter(report.split_whitespace()).join(" ");
+        for phrase in ["withdrawn by Ohio", "Unfunded", "Removal of the amendment from 2025-01-01"]
+        {
+            assert_eq!(text.matches(phrase).count(), 1, "{phrase}: {report}");
+        }
+        assert!(!text.contains("from 2026-01-01"), "{report}");
+    }
+    assert_prints(ohio, "report --policy A --format json", "Unfunded");
+}
+
+#[test]
 fn the_overtime_example_gives_the_documented_thresholds() {
     let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
     let (ohio, texas) = (&cluster.nodes[0], &cluster.nodes[1]);

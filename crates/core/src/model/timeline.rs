@@ -240,6 +240,21 @@ pub struct Compliance {
     /// The approvals that were given while the four-eyes rule was off, oldest first. Absent in an overview, and if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_four_eyes: Vec<UncheckedApproval>,
+    /// All withdrawals and rejections by approvers, oldest first. Absent in an overview, and if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub refusals: Vec<PolicyRefusal>,
+}
+
+/// An approver's withdrawal of a policy, or rejection of a version.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PolicyRefusal {
+    /// The approver, and the time.
+    pub by: SignatureView,
+    /// The digest of the rejected version. Null for a withdrawal.
+    pub version: Option<String>,
+    /// The reason for a rejection. Empty for a withdrawal.
+    pub reason: String,
 }
 
 /// An approval that needed no second user, because the four-eyes rule was off.

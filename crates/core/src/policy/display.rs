@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::amendments::{self, ORIGINAL, published_amendments};
 use super::fields::{CUSTOM, Kind, Term};
+use super::marks;
 use super::meeting::Meeting;
 use super::payload::published;
 use super::{paragraphs, parse_day, text};
@@ -94,6 +95,9 @@ pub(crate) fn label(name: &str) -> &str {
 /// The label of a field path. `None` if it is no term.
 #[doc(hidden)]
 pub fn path_label(path: &str) -> Option<String> {
+    if marks::is_mark(path) {
+        return marks::removal(path).map(|day| format!("Removal of the amendment from {day}"));
+    }
     let name = match (Term::at(path), amendments::locate(path)) {
         (Some(term), _) if term.kind == Kind::Internal => return None,
         (_, Some((day, name))) if day != ORIGINAL => {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::events::event::Leaf;
 use crate::model::WrittenView;
+use crate::policy::amendments::path_in;
 use crate::policy::marks;
 use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
@@ -26,7 +27,11 @@ pub(super) fn written(
         let visible = marks::visible(
             fields.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect(),
         );
-        fields.retain(|path, _| visible.contains_key(path) && !marks::is_bookkeeping(path));
+        let is_gone = |day| marks::under(&visible, &path_in(day, "")).next().is_none();
+        fields.retain(|path, _| {
+            visible.contains_key(path) && !marks::is_bookkeeping(path)
+                || marks::removal(path).is_some_and(is_gone)
+        });
         reverts = rejection_reverts(scope, uid);
     }
     // A rejection restores a value that an earlier edit wrote.
@@ -43,7 +48,12 @@ pub(super) fn written(
     for (path, value) in fields {
         let Some(mut at) = graph.index_by_prefix(&value.by) else { continue };
         if reverts.contains(&at) {
-            at = original(at, (path.clone(), Some(value.leaf))).unwrap_or(at);
+            match original(at, (path.clone(), Some(value.leaf))) {
+                Some(earlier) => at = earlier,
+                // A rejected amendment never applied.
+                None if marks::removal(&path).is_some() => continue,
+                None => {}
+            }
         }
         by_edit.entry(at).or_default().push(path);
     }

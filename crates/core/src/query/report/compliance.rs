@@ -10,8 +10,8 @@ use crate::base::error::Object;
 use crate::base::ids::OfficeIdentity;
 use crate::events::policy_terms::Policy;
 use crate::model::{
-    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, PeriodView, ReportDetail,
-    SignOffRecord, UncheckedApproval,
+    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, PeriodView, PolicyRefusal,
+    ReportDetail, SignOffRecord, UncheckedApproval,
 };
 use crate::policy::duties::Request;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, TITLE, Term};
@@ -20,6 +20,7 @@ use crate::query::views::terms;
 use crate::replication::log::graph::Index;
 use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::statement::Role;
+use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::policy_versions::PolicyVersions;
 use crate::state::rules::adoption::{Scope, approvals_in};
@@ -113,6 +114,10 @@ impl Audit<'_> {
             conflicts: self.conflicts(&edits),
             key_replacements: self.key_replacements(),
             evidence_keys: BTreeMap::new(),
+            refusals: match detail {
+                ReportDetail::Full => self.refusals(),
+                ReportDetail::Overview => Vec::new(),
+            },
             without_four_eyes: match detail {
                 ReportDetail::Full => self.without_four_eyes(),
                 ReportDetail::Overview => Vec::new(),
@@ -139,6 +144,20 @@ impl Audit<'_> {
             state: request.state(&self.adopted.timeline, origin, self.day, signed),
             signed: signed.map(|day| day.to_string()),
         }
+    }
+
+    fn refusals(&self) -> Vec<PolicyRefusal> {
+        let mut all = Vec::new();
+        for (at, statement) in &self.scope.statements(self.uid).said {
+            let (version, reason) = match &statement.what {
+                What::Withdrawn => (None, String::new()),
+                What::Rejected { content, reason } => (Some(content.version()), reason.clone()),
+                _ => continue,
+            };
+            all.push(PolicyRefusal { by: signature(self.scope.log, *at), version, reason });
+        }
+        all.sort_by_key(|refusal| (refusal.by.time, refusal.by.entry));
+        all
     }
 
     fn without_four_eyes(&self) -> Vec<UncheckedApproval> {
@@ -263,9 +282,6 @@ fn original_terms(content: &Object, day: Date) -> Object {
 }
 
 fn labels<'a>(paths: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let label = |path: &String| match marks::removal(path) {
-        Some(day) => Some(format!("Removal of the amendment from {day}")),
-        None => display::path_label(path).filter(|_| !marks::is_mark(path)),
-    };
+    let label = |path: &String| display::path_label(path);
     BTreeSet::from_iter(paths.filter_map(label)).into_iter().collect()
 }
