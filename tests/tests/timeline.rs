@@ -72,6 +72,21 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
 }
 
 #[test]
+fn removing_a_missing_amendment_reports_no_write() {
+    let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
+    let ohio = &cluster.nodes[0];
+    run(ohio, "policy publish policy_start --policy A --start 2024-01-01");
+    run(ohio, "policy publish policy_update --policy A --from 2025-01-01 --title Second");
+    for phrase in ["written in entry", "A is unchanged"] {
+        assert_prints(
+            ohio,
+            "policy publish policy_update --policy A --remove-amendment 2025-01-01",
+            phrase,
+        );
+    }
+}
+
+#[test]
 fn the_overtime_example_gives_the_documented_thresholds() {
     let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
     let (ohio, texas) = (&cluster.nodes[0], &cluster.nodes[1]);

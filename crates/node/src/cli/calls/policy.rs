@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use crate::args::{ApprovalArgs, PolicyCall, PublishArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{
-    Cell, GREEN, RED, YELLOW, card, cell, pretty, signer, styled, table, time, warning, word,
-    written,
+    Cell, GREEN, RED, YELLOW, card, cell, pretty, signer, styled, table, time, warning, warnings,
+    word, written,
 };
 
 /// The option of `fasti policy publish` that sets each payload field. The first match applies.
@@ -105,6 +105,10 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
     let read_version =
         super::documents::apply(client, &args.policy, &args.documents, &mut payload)?;
     let if_match = args.if_match.or(read_version);
+    // The response does not say whether anything was written. A token may be unable to read the policy.
+    let before = (!json && payload.contains_key("fasti:amendments"))
+        .then(|| client.get(&format!("/v1/policies/{}", path_segment(&args.policy))).ok())
+        .flatten();
     let event = json!({ "type": args.kind.as_str(), "payload": payload });
     let (answer, _) =
         client.ask("POST", "/v1/publish", if_match.as_deref(), Some(&event)).map_err(|error| {
@@ -112,6 +116,10 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
             let message = refused.and_then(|refused| with_option(&refused.to_string(), &data));
             message.map_or(error, anyhow::Error::msg)
         })?;
+    if before.is_some_and(|before| before["etag"] == answer["etag"]) {
+        warnings(&answer);
+        return Ok(format!("{} is unchanged\n", args.policy));
+    }
     written(&answer, json)
 }
 
