@@ -25,7 +25,7 @@ fn addresses_are_validated_replaced_and_cleared() {
         (&["Boston", &own], "the ID of another office"),
         (&[&["Boston"][..], &[unused.as_str(); 5]].concat(), "at most 4"),
         (&["Denver", &unused], "this node's own office"),
-        (&["Reno", &unused], "member \"Reno\" not found"),
+        (&["Reno", &unused], "member \"Reno\" not found; the offices are"),
     ] {
         refuses(denver, &[&["member", "address"], args].concat(), expected);
     }

@@ -113,3 +113,13 @@ fn under_required_approval_each_change_is_reported_as_pending() {
     assert_eq!(messages(&report).concat().matches("is pending").count(), 3, "{report}");
     assert_eq!([&report["canceled"], &report["pending_cancellations"]], [0, 1]);
 }
+
+#[test]
+fn an_unknown_office_is_refused_with_the_valid_names() {
+    let node = start();
+    for (name, hint) in [("denver", "did you mean \"Denver\"?"), ("Reno", "the offices are \"")] {
+        let file = format!("ID,Start,Offices\nA,2020-01-01,{name}");
+        let message = messages(&import(&node, "policies", file.as_bytes())).concat();
+        assert!(message.starts_with("\"offices\": ") && message.contains(hint), "{message}");
+    }
+}

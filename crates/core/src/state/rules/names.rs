@@ -1,6 +1,6 @@
 //! Resolves the names that users type to IDs. Only IDs are stored and compared.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -117,6 +117,17 @@ pub fn offices<'a>(
     found.into_iter().map(|(key, _)| key).collect()
 }
 
+/// For a message about an unknown office: the name that differs only in letter case, or else the valid names.
+pub fn office_choices<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> String {
+    let names = BTreeSet::from_iter(names);
+    if let Some(meant) = names.iter().find(|name| fold(name) == fold(typed)) {
+        return format!("did you mean {meant:?}?");
+    }
+    let listed = Vec::from_iter(names.iter().take(LISTED_MAX).map(|name| format!("{name:?}")));
+    let more = if names.len() > LISTED_MAX { " and more (fasti member list)" } else { "" };
+    format!("the offices are {}{more}", listed.join(", "))
+}
+
 /// Resolves the names in legal holds, as one actor sees them.
 pub(crate) struct HoldNames<'a> {
     log: &'a Replica,
@@ -200,7 +211,11 @@ pub(crate) fn origin(
     found.dedup();
     match found[..] {
         [origin] => Ok(origin),
-        [] => Err(invalid(path, format!("no member office is named {name:?}"))),
+        [] => {
+            let choices =
+                office_choices(roster.members_in_use().map(|(_, member)| &*member.name), name);
+            Err(invalid(path, format!("no member office is named {name:?}; {choices}")))
+        }
         _ => Err(invalid(path, format!("several offices are named {name:?}; use a key"))),
     }
 }

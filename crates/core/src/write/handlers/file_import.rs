@@ -259,7 +259,8 @@ fn import_policy(
     notes.warnings.extend_from_slice(&publication.warnings);
     let periods = to.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
     let change = Change::PolicyRow { publication: &publication, periods, cleared };
-    let outcome = match write(to, &row.uid, change, period::labeled, &mut notes.warnings)? {
+    let written = write(to, &row.uid, change, period::labeled, &mut notes.warnings);
+    let outcome = match written.map_err(without_stored_path)? {
         SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,
         other => other,
     };
@@ -274,6 +275,16 @@ fn import_policy(
     row.baseline.extend(baseline);
     source.record(to, &key, SourceRow { is_canceled: false, ..row });
     Ok(outcome)
+}
+
+/// Names only the field, because a row does not show where the policy stores it.
+fn without_stored_path(error: CommandError) -> CommandError {
+    match error {
+        CommandError::Invalid { path, problem } => {
+            invalid(path.rsplit('/').next().unwrap_or_default(), problem)
+        }
+        other => other,
+    }
 }
 
 /// Has the same text as the file reader's warning about two rows, so that a report lists it once.

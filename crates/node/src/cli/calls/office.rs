@@ -25,6 +25,8 @@ pub(super) fn find(client: &Client, who: &str) -> anyhow::Result<OfficeView> {
         .flat_map(|office| office.keys.iter().map(move |key| (key.key, office.name.as_str())))
         .collect();
     let keys = fasti_core::names::offices(named.into_iter(), who);
+    let members = offices.iter().filter(|office| office.member).map(|office| office.name.as_str());
+    let choices = fasti_core::names::office_choices(members, who);
     offices.retain(|office| keys.iter().any(|key| office.has_key(key)));
     if offices.iter().any(|office| office.member) {
         offices.retain(|office| office.member);
@@ -33,7 +35,7 @@ pub(super) fn find(client: &Client, who: &str) -> anyhow::Result<OfficeView> {
         let ids: Vec<String> = offices.iter().map(|office| office.key.to_string()).collect();
         bail!("several members are named {who:?}; use an ID: {}", ids.join(", "));
     }
-    offices.pop().with_context(|| format!("member {who:?} not found; see `fasti member list`"))
+    offices.pop().with_context(|| format!("member {who:?} not found; {choices}"))
 }
 
 pub(super) fn keys(client: &Client, who: &str, json: bool) -> anyhow::Result<String> {
