@@ -82,6 +82,12 @@ pub(crate) fn range(text: &str) -> Option<(Clock, Clock)> {
     Some((Clock { offset: first.offset.or(last.offset), ..first }, last))
 }
 
+/// Whether a [`range`] says that it crosses midnight, as `10 PM - 2 AM` does.
+pub(crate) fn is_overnight(text: &str) -> bool {
+    let text = compact(text).replace('.', "");
+    text.contains("pm") && text.ends_with("am")
+}
+
 /// Reads `90`, `1:30`, `1h30`, `1.5 hours` and `PT90M`. `unit` applies to a bare number.
 pub(crate) fn duration(text: &str, unit: Option<&str>) -> Option<SignedDuration> {
     /// A smaller number without a unit could be hours.

@@ -56,14 +56,14 @@ pub enum DateOrder {
 
 impl DateOrder {
     pub(crate) const ALL: [Self; 3] = [Self::Dmy, Self::Mdy, Self::Ymd];
+    pub(crate) const NAMES: [&str; 3] = ["dmy", "mdy", "ymd"];
 }
 
 impl FromStr for DateOrder {
     type Err = UnknownDateOrder;
 
     fn from_str(text: &str) -> Result<Self, UnknownDateOrder> {
-        let position =
-            ["dmy", "mdy", "ymd"].iter().position(|name| text.eq_ignore_ascii_case(name));
+        let position = Self::NAMES.iter().position(|name| text.eq_ignore_ascii_case(name));
         position.map(|index| Self::ALL[index]).ok_or(UnknownDateOrder)
     }
 }

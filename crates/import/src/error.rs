@@ -43,6 +43,9 @@ pub enum Error {
         /// The valid names.
         choices: String,
     },
+    /// A date is impossible in the order that the source remembers.
+    #[error("{0}; correct the date")]
+    DateOrderChanged(String),
     /// Two columns have the same name.
     #[error("row {row}: there are two columns named {name:?}; rename or remove one")]
     DuplicateColumn {
@@ -87,6 +90,7 @@ impl Error {
             Self::DateOrder { .. } => {
                 format!("{self}; set {} to dmy, mdy or ymd", option("date_order"))
             }
+            Self::DateOrderChanged(_) => format!("{self}, or set {}", option("date_order")),
             Self::Encoding(EncodingError::Undeclared(_) | EncodingError::Invalid(_)) => {
                 format!(
                     "{self}; set {} to its encoding, such as windows-1251 or gbk",

@@ -66,6 +66,20 @@ impl<'a> Revision<'a> {
         let known = BTreeSet::from_iter(known.map(|label| key(label)));
         for (position, label) in labels.iter().enumerate() {
             let column = &table.columns.list[position];
+            // A source remembers a letter only for columns that share a name.
+            let letter = letters(column.index);
+            if remembered.column(&letter) == Some(SKIP)
+                && *label == column.name
+                && !present.contains(&key(&letter))
+                && remembered.column(label).is_none()
+                && !self.is_chosen(column)
+            {
+                let reason = format!(
+                    "column {} is not imported, because an earlier import skipped the column at this position; set {letter} to a field or skip with --column",
+                    column.label()
+                );
+                findings.push(Finding::warning(table.header_row, reason));
+            }
             let cause = if skips {
                 "it is new and this source skips columns"
             } else if skipped.contains(&key(&column.name)) {
@@ -86,7 +100,7 @@ impl<'a> Revision<'a> {
                     column.label(),
                     column.meaning
                 );
-                findings.push(Finding::warning(1, reason));
+                findings.push(Finding::warning(table.header_row, reason));
                 self.withheld_columns.push(column.name.clone());
                 table.skip(position);
             }
@@ -120,12 +134,12 @@ impl<'a> Revision<'a> {
             );
             findings.push(match NEVER_HIDDEN.contains(&meaning.as_str()) {
                 true => Finding::error(
-                    1,
+                    table.header_row,
                     format!(
                         "{lost}; assign another, or set {label:?} to auto to import without it"
                     ),
                 ),
-                false => Finding::warning(1, lost),
+                false => Finding::warning(table.header_row, lost),
             });
         }
         let read = columns.into_iter().filter(|(_, column)| column.meaning != SKIP);

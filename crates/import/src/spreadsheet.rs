@@ -115,7 +115,10 @@ pub(crate) fn read(
             None if reading.skipped.is_some() => {
                 table.infer_order(layout, mapping.date_order).unwrap_or(None)
             }
-            None => table.infer_order(layout, mapping.date_order)?,
+            None => match mapping.date_order {
+                Some(order) => table.check_order(layout, order).map(|()| Some(order))?,
+                None => table.infer_order(layout, None)?,
+            },
         };
         reading.date_order = table.order;
         if !has_several {

@@ -33,7 +33,7 @@ pub(crate) struct Table {
     pub(crate) is_recognized: bool,
     /// Whether the header may be a record.
     is_header_doubtful: bool,
-    header_row: usize,
+    pub(crate) header_row: usize,
     /// The rows below the header.
     sheet: Sheet,
     /// Column indexes by meaning.
@@ -158,12 +158,7 @@ impl Table {
         layout: &Layout,
         fallback: Option<DateOrder>,
     ) -> Result<Option<DateOrder>, Error> {
-        let days = |is_hidden: bool| {
-            let rows = self.rows().filter(move |row| row.is_hidden() == is_hidden);
-            let cells =
-                rows.flat_map(|row| layout.dates.iter().filter_map(move |field| row.get(field)));
-            cells.filter_map(|cell| Some((Written::parse(cell.content.moment())?.day?, cell)))
-        };
+        let days = |is_hidden: bool| self.days(layout.dates, is_hidden);
         let error = |cell: Cell<'_>, is_mixed| Error::DateOrder {
             cell: format!("row {}, column {}", cell.row, self.label(cell.index)),
             value: cell.text.to_owned(),
@@ -191,6 +186,27 @@ impl Table {
             }
             (None, None) => Ok(Some(orders[0])),
         }
+    }
+
+    /// Refuses a date that contradicts a remembered order. It may be a typo, or the whole file may have another order.
+    pub(crate) fn check_order(&self, layout: &Layout, order: DateOrder) -> Result<(), Error> {
+        let misfit =
+            self.days(layout.dates, false).find(|(day, _)| day.resolve(Some(order)).is_none());
+        let Some((_, cell)) = misfit else { return Ok(()) };
+        let name = DateOrder::NAMES[order as usize];
+        let problem =
+            format!("does not fit the date order of this source's earlier imports, {name}");
+        Err(Error::DateOrderChanged(cell.error(&problem).to_string()))
+    }
+
+    fn days(
+        &self,
+        fields: &'static [&'static str],
+        is_hidden: bool,
+    ) -> impl Iterator<Item = (Day, Cell<'_>)> {
+        let rows = self.rows().filter(move |row| row.is_hidden() == is_hidden);
+        let cells = rows.flat_map(move |row| fields.iter().filter_map(move |field| row.get(field)));
+        cells.filter_map(|cell| Some((Written::parse(cell.content.moment())?.day?, cell)))
     }
 
     fn is_past_header(&self, index: usize) -> bool {

@@ -100,7 +100,7 @@ pub fn policy_workbook(policies: &[Object]) -> io::Result<Vec<u8>> {
 }
 
 fn sheet(policies: &[Object]) -> String {
-    let columns = columns(policies);
+    let (columns, omitted) = columns(policies);
     let mut xml = String::from(
         r#"<sheetViews><sheetView workbookViewId="0"><pane ySplit="1" topLeftCell="A2" activePane="bottomLeft" state="frozen"/></sheetView></sheetViews><cols>"#,
     );
@@ -115,6 +115,10 @@ fn sheet(policies: &[Object]) -> String {
     xml += r#"</cols><sheetData><row r="1">"#;
     for (index, (_, header)) in columns.iter().enumerate() {
         xml += &text_cell(&format!("{}1", letters(index)), HEADER, header);
+    }
+    if omitted > 0 {
+        let note = format!("Fields not exported for lack of room ({omitted})");
+        xml += &text_cell(&format!("{}1", letters(columns.len())), HEADER, &note);
     }
     for (policy, row) in policies.iter().zip(2..) {
         let _ = write!(xml, r#"</row><row r="{row}">"#);
@@ -143,26 +147,28 @@ fn baseline_sheet(policies: &[Object]) -> String {
     xml + "</sheetData>"
 }
 
-/// Each column's field and header. A custom field gets brackets if an import would read its name as another.
-fn columns(policies: &[Object]) -> Vec<(&str, String)> {
+/// Each column's field and header, and the number of omitted fields.
+/// A custom field gets brackets if an import would read its name as another.
+fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
     let mut custom =
         BTreeSet::from_iter(policies.iter().flat_map(Object::keys).map(String::as_str));
     let mark = custom.take(CANCELED_MARK).map(|name| (name, name));
     custom.retain(|name| {
         *name != "description" && TERMS.iter().all(|term| term.name != *name) && fits(name)
     });
+    let omitted = custom.len().saturating_sub(CUSTOM_COLUMNS_MAX);
     let custom = custom.into_iter().take(CUSTOM_COLUMNS_MAX).map(|name| {
         let is_plain = name.starts_with(char::is_alphabetic)
             && field_name(name) == name
             && LAYOUT.meaning(name).is_none();
         (name, if is_plain { name.into() } else { format!("payload[{name}]") })
     });
-    COLUMNS
+    let columns = COLUMNS
         .into_iter()
         .chain(mark)
         .map(|(field, header)| (field, header.to_owned()))
-        .chain(custom)
-        .collect()
+        .chain(custom);
+    (columns.collect(), omitted)
 }
 
 fn cell(at: &str, field: &str, value: &Value) -> String {

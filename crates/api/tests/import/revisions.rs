@@ -320,3 +320,52 @@ fn a_new_id_that_differs_from_a_stored_one_only_in_case_warns_once() {
     assert_eq!(messages(&list("s-2")), [""; 0]);
     assert_eq!(messages(&list("T-1 t-1")).len(), 1);
 }
+
+#[test]
+fn a_date_that_contradicts_the_remembered_order_stops_the_import() {
+    for (route, key) in [(EVENTS, "Title"), (POLICIES, "ID")] {
+        let (node, file) = (TestNode::start(), format!("{key},Start\nA,03/06/2027"));
+        import(&node, &format!("{route}&date_order=dmy"), file.as_bytes());
+        let (before, file) = (events(&node), file + "\nB,08/13/2027");
+        upload(&node, route, file.as_bytes()).assert_problem(422, "invalid", "imports, dmy");
+        assert_eq!(events(&node), before);
+        import(&node, &format!("{route}&date_order=mdy"), file.as_bytes());
+        assert!(has(&node, "2027-03-06") && has(&node, "2027-08-13"));
+    }
+}
+
+#[test]
+fn warnings_about_skipped_columns_repeat_and_cite_the_header_row() {
+    let (node, route) = (TestNode::start(), mapped(POLICIES, r#"{"columns":{"D":"skip"}}"#));
+    import(&node, &route, b"ID,Start,Notes,Notes\nA,2027-06-14,a,Secret");
+    let file = b"Register,,,\nID,Start,Fee,Notes\nA,2027-06-14,5,Secret";
+    for _ in 0..2 {
+        let report = import(&node, POLICIES, file);
+        assert_warns(&report, "D (Notes) is not imported");
+        assert!(
+            report["warnings"].as_array().unwrap().iter().all(|warning| warning["line"] == 2),
+            "{report}"
+        );
+    }
+    assert!(!has(&node, "Secret"));
+}
+
+#[test]
+fn a_range_from_pm_to_am_ends_on_the_next_day() {
+    let node = TestNode::start();
+    let report = import(&node, EVENTS, b"Title,Date,Time\nCount,2027-06-14,10 PM - 2 AM");
+    assert_warns(&report, "next day");
+    assert_eq!(member(&node, "/duration"), json!(["PT4H"]));
+}
+
+#[test]
+fn a_workbook_counts_the_fields_that_it_omits() {
+    let mut policy = json!({ "policy_id": "A", "start_date": "2027-06-14" });
+    for number in 0..250 {
+        policy[format!("f{number}")] = json!("x");
+    }
+    let file = fasti_import::policy_workbook(&[policy.as_object().unwrap().clone()]).unwrap();
+    let report = import(&TestNode::start(), POLICIES, &file);
+    assert_eq!(report["created"], 1, "{report}");
+    assert!(report["sheets"].to_string().contains("lack of room (4)"));
+}

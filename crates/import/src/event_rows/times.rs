@@ -51,6 +51,13 @@ pub(super) fn add(
     if last.is_some() && end.time == midnight && end.day == start.day && start.time > midnight {
         end.day = end.day.saturating_add(1.day());
     }
+    if let Some(cell) = start_time.filter(|cell| clock::is_overnight(cell.text))
+        && end_time.or(end_date).is_none()
+        && end.day == start.day
+    {
+        warn(cell, "ends on the next day");
+        end.day = end.day.saturating_add(1.day());
+    }
     let end_cell = if end.day < start.day { end_date } else { end_time.or(end_date) };
     let too_early = || match end_cell {
         Some(cell) => cell.error("is before the start"),

@@ -10,7 +10,7 @@ use super::times::Zone;
 /// The facts that a file may not reveal about itself.
 #[derive(Debug, Default, Args)]
 pub struct FileFormatArgs {
-    /// The order of ambiguous dates such as 1/2/2027: dmy, mdy or ymd [default: as the file's other dates show]
+    /// The order of ambiguous dates such as 1/2/2027: dmy, mdy or ymd [default: as in the last import, or as the file's other dates show]
     #[arg(long, value_name = "ORDER")]
     pub date_order: Option<DateOrder>,
     /// The text's encoding, such as windows-1250 or gbk [default: Unicode, or else windows-1252]
