@@ -397,3 +397,30 @@ fn an_export_marks_a_canceled_policy_and_warns_only_if_its_row_is_edited() {
     let report = import_edited(&cluster, 0, &workbook, |xml| xml.replace(">Water<", ">Sewers<"));
     assert!(report["warnings"].to_string().contains("is canceled"), "{report}");
 }
+
+#[test]
+fn imports_and_exports_call_a_change_pending_only_while_it_is() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let list = "Policy ID,Start date,Title\nT,2031-01-01,Travel";
+    let warnings = |title: &str| {
+        revise(&cluster, 0, "policy", &format!("{list}\nW,2031-01-01,{title}"), &[])["warnings"]
+            .to_string()
+    };
+    let approve = || says(cluster.nodes[0].dir(), &["policy", "approve", "W"]);
+    let assert_marked = |mark: &str| {
+        import_edited(&cluster, 0, &export(&cluster, 0), |xml| {
+            assert!(xml.contains(mark), "{xml}");
+            xml.to_owned()
+        });
+    };
+    warnings("Water");
+    approve();
+    assert!(warnings("Sewers").contains("is pending"));
+    assert_eq!(warnings("Water"), "[]");
+    revise(&cluster, 0, "policy", list, &[]);
+    assert!(warnings("Water").contains("cancellation is pending"));
+    assert_marked(">Pending<");
+    approve();
+    assert!(warnings("Water").contains("is canceled"));
+    assert_marked(">Yes<");
+}

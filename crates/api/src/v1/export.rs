@@ -2,7 +2,7 @@
 
 use axum::Extension;
 use axum::http::StatusCode;
-use fasti_core::command::{EventsQuery, Object, Version};
+use fasti_core::command::{EventView, EventsQuery, Object, Version};
 use fasti_core::query::Reader;
 use fasti_core::{CommandError, policy};
 
@@ -43,19 +43,39 @@ fn payloads(reader: Reader<'_>) -> Result<Option<Vec<Object>>, CommandError> {
     while query.after.as_ref().is_some_and(|uid| uid.starts_with(POLICY_UIDS)) {
         let page = reader.events(&query, Version::Working)?;
         query.after = page.next;
-        for payload in page.items.into_iter().flat_map(|view| rows(&view.read().event)) {
-            bytes += serde_json::to_vec(&payload).map_or(0, |json| json.len());
-            if bytes > BYTES_MAX {
-                return Ok(None);
+        for view in page.items {
+            let view = view.read();
+            for payload in rows(&view.event, canceled_mark(&reader, &view)?) {
+                bytes += serde_json::to_vec(&payload).map_or(0, |json| json.len());
+                if bytes > BYTES_MAX {
+                    return Ok(None);
+                }
+                payloads.push(payload);
             }
-            payloads.push(payload);
         }
     }
     Ok(Some(payloads))
 }
 
+/// The cell in the column [`policy::CANCELED_MARK`].
+fn canceled_mark(
+    reader: &Reader<'_>,
+    view: &EventView,
+) -> Result<Option<&'static str>, CommandError> {
+    let is_canceled =
+        |event: &Object| event.get("status").is_some_and(|status| status == "cancelled");
+    if !is_canceled(&view.event) {
+        return Ok(None);
+    }
+    let is_pending = view.approval.is_some_and(|approval| approval.changed)
+        && reader
+            .event_in(&view.uid, Version::Effective)?
+            .is_none_or(|shown| !is_canceled(&shown.event));
+    Ok(Some(if is_pending { "Pending" } else { "Yes" }))
+}
+
 /// A policy's original terms, and then its amendments.
-fn rows(event: &Object) -> Vec<Object> {
+fn rows(event: &Object, canceled: Option<&str>) -> Vec<Object> {
     let Some(original) = policy::published_fields(event) else { return Vec::new() };
     let id = original.get("policy_id").cloned().unwrap_or_default();
     let amendments = policy::published_amendments(event).into_iter().filter_map(|(day, fields)| {
@@ -64,9 +84,9 @@ fn rows(event: &Object) -> Vec<Object> {
         Some(row)
     });
     let mut rows = Vec::from_iter([original].into_iter().chain(amendments));
-    if event.get("status").is_some_and(|status| status == "cancelled") {
+    if let Some(mark) = canceled {
         for row in &mut rows {
-            row.insert(policy::CANCELED_MARK.into(), "Yes".into());
+            row.insert(policy::CANCELED_MARK.into(), mark.into());
         }
     }
     rows

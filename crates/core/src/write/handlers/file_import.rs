@@ -34,6 +34,7 @@ use crate::write::transaction::Transaction;
 
 const PENDING: &str = "this change is pending; it takes effect when it is approved";
 const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
+const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it";
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
@@ -269,7 +270,9 @@ fn import_policy(
     if !(is_marked && outcome == SourceOutcome::Unchanged)
         && to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled())
     {
-        notes.warnings.push(CANCELED.into());
+        let adopted = policies::approved(to.tx.log(), to.tx.calendars(), &row.uid);
+        let is_pending = adopted.is_some_and(|event| Status::of(&event) != Status::Canceled);
+        notes.warnings.push(if is_pending { CANCELING } else { CANCELED }.into());
     }
     // A column that is hidden for now keeps its baseline.
     row.baseline.extend(baseline);
@@ -393,7 +396,11 @@ fn write(
     let (log, calendars) = (to.tx.log(), to.tx.calendars());
     let needs_approval = effect.after.policy().is_some()
         && calendars.settings().requires_approval(log.graph(), &|_| true);
-    if needs_approval || policies::approved(log, calendars, uid).is_some() {
+    let is_pending = match policies::approved(log, calendars, uid) {
+        Some(_) => policies::state(log, calendars, uid, &effect.after, "").changed,
+        None => needs_approval,
+    };
+    if is_pending {
         warnings.push(PENDING.into());
     }
     to.write(uid, edit)?;
