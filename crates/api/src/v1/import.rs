@@ -111,6 +111,7 @@ pub(crate) async fn items(
 ) -> Result<ImportResponse, Problem> {
     query.owner = source::resolve_owner(&app, &query.context()).await?;
     let warning = source::resolve_calendar(&app, &mut query.calendar).await?;
+    let warning = warning.or(source::omitted_calendar(&app, query.context()).await?);
     let (mut result, mut groups) = (ImportResult::default(), group(items, &query).into_iter());
     while groups.len() > 0 && result.stopped.is_none() {
         write(&app, groups.by_ref().take(BATCH).collect(), &query, &mut result).await?;
@@ -210,6 +211,7 @@ async fn import_file(
     let (mut options, mut query) = query.split(subject)?;
     let warning = source::resolve_calendar(app, &mut query.calendar).await?;
     query.owner = source::resolve_owner(app, &query.context()).await?;
+    let warning = warning.or(source::omitted_calendar(app, query.context()).await?);
     let (query, has_source) = (&query, query.source.as_ref().is_some_and(|name| !name.is_empty()));
     if query.cancel_missing && !has_source {
         return Err(Problem::malformed("cancel_missing requires the parameter source"));

@@ -369,3 +369,25 @@ fn a_workbook_counts_the_fields_that_it_omits() {
     assert_eq!(report["created"], 1, "{report}");
     assert!(report["sheets"].to_string().contains("lack of room (4)"));
 }
+
+#[test]
+fn an_import_without_a_calendar_continues_the_only_source_of_its_name() {
+    let (node, one) = (TestNode::start(), "UID,Title,Date,Time\n1,Fair,2027-06-14,09:00-10:00");
+    let both = format!("{one}\n2,Vote,2027-06-15,09:00-10:00");
+    let north = "events?source=a&calendar=north&time_zone=Asia/Tokyo";
+    import(&node, north, both.as_bytes());
+    let other =
+        user(&node, "bob")(&format!("POST /v1/import/{EVENTS}"), "Title,Date\nB,2028-01-01");
+    assert_eq!(missing(&other.json()), json!([]));
+    let report = import(&node, EVENTS, one.as_bytes());
+    assert_eq!([&report["changed"], &report["canceled"]], [0, 1], "{report}");
+    assert_warns(&report, "named a calendar");
+    import(&node, north, both.as_bytes());
+    assert_eq!(agenda(&node), "14 00:00-01:00, 15 00:00-01:00");
+
+    let south = b"Title,Date\nParade,2027-06-20";
+    import(&node, "events?source=a&calendar=south", south);
+    let report = import(&node, EVENTS, south);
+    assert_warns(&report, "several calendars");
+    assert_eq!(missing(&report), json!([]));
+}

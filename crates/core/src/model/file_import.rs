@@ -73,6 +73,20 @@ impl ImportSource {
         Self { has_policies: self.has_policies, ..Self::default() }.tag(user)
     }
 
+    /// Shared by a user's lists of events with this name, in all calendars.
+    pub(crate) fn name_tag(&self, user: &str) -> Option<Tag> {
+        (!self.has_policies && !self.name.is_empty())
+            .then(|| Self { calendar: None, ..self.clone() }.tag(user))
+    }
+
+    /// Without a calendar, an import continues the only source that has its [`Self::name_tag`].
+    pub(crate) fn resolve(&self, user: &str, namesakes: &[Tag]) -> Tag {
+        match namesakes {
+            [only] if self.calendar.is_none() => *only,
+            _ => self.tag(user),
+        }
+    }
+
     pub(crate) fn tag(&self, user: &str) -> Tag {
         let user = Some(user).filter(|name| is_user_name(name) && !self.has_policies);
         Tag::of(&serde_json::json!([self.has_policies, user, self.calendar, self.name]).to_string())
@@ -88,6 +102,10 @@ pub struct ImportSourcePage {
     pub rows: Vec<[String; 3]>,
     /// The distinct mappings of the same owner's other sources.
     pub other_mappings: BTreeSet<String>,
+    /// Whether no calendar was given, and this is the source of an import that had one.
+    pub is_continued: bool,
+    /// Whether no calendar was given, and several sources have this name.
+    pub is_ambiguous: bool,
     /// The first row key of the next page.
     pub next: Option<String>,
 }

@@ -165,7 +165,7 @@ impl Reader<'_> {
     ) -> Result<ImportSourcePage, DiskError> {
         let account = read_account(self.disk, user)?;
         let user = account.first_author();
-        imports::page(self.disk, source.tag(user), source.group(user), from, limit)
+        imports::page(self.disk, source, user, from, limit)
     }
 
     /// A page of events, by UID.

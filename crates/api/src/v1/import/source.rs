@@ -67,6 +67,36 @@ pub(super) async fn page(
     from: String,
     limit: Option<usize>,
 ) -> Result<ImportSourcePage, Problem> {
+    let page = stored_page(app, context, from, limit).await?;
+    let mut mapping: Mapping =
+        page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
+    mapping.other_sources =
+        page.other_mappings.iter().filter_map(|json| OtherSource::parse(json)).collect();
+    Ok(ImportSourcePage { mapping, rows: page.rows, next: page.next })
+}
+
+/// A warning if an import names no calendar, although an earlier one with this source name did.
+pub(super) async fn omitted_calendar(
+    app: &AppState,
+    context: ImportContext,
+) -> Result<Option<Message>, Problem> {
+    let page = stored_page(app, context, String::new(), Some(1)).await?;
+    let reason = if page.is_continued {
+        "earlier imports of this source named a calendar; new events go there only if you name it again"
+    } else if page.is_ambiguous {
+        "several calendars have a source with this name; name a calendar to apply its remembered columns, date order and zone, and to find its missing rows"
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(Message { source: None, line: 0, item: None, reason: reason.into(), is_error: false }))
+}
+
+async fn stored_page(
+    app: &AppState,
+    context: ImportContext,
+    from: String,
+    limit: Option<usize>,
+) -> Result<fasti_core::command::ImportSourcePage, Problem> {
     let user = context.owner.unwrap_or_else(|| app.handle.viewer.name().to_owned());
     let read = move |reader: Reader<'_>| {
         reader
@@ -74,11 +104,7 @@ pub(super) async fn page(
             .map_err(fasti_core::CommandError::from)
     };
     let page = app.handle.read(read).await?;
-    let mut mapping: Mapping =
-        page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
-    mapping.other_sources =
-        page.other_mappings.iter().filter_map(|json| OtherSource::parse(json)).collect();
-    Ok(ImportSourcePage { mapping, rows: page.rows, next: page.next })
+    Ok(page)
 }
 
 /// Replaces a calendar's name with its ID. Returns a warning if the user should check the result.

@@ -3,6 +3,7 @@
 //! ```text
 //! Table::Meta   "import/k"                          -> the secret in generated UIDs
 //! Table::Meta   "import/g" group (12) source (12)   -> the remembered mapping, as JSON
+//! Table::Meta   "import/n" name (12)                -> the first two sources with that name
 //! Table::Meta   "import/r" source (12) row key      -> SourceRow
 //! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
 //! ```
@@ -13,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::disk::{Disk, DiskError, Pages, Table, decoded};
 use crate::base::person::Tag;
-use crate::model::ImportSourcePage;
+use crate::model::{ImportSource, ImportSourcePage};
 
 const SECRET: &[u8] = b"import/k";
 const PAGE_ROWS: usize = 5000;
@@ -65,6 +66,19 @@ impl ImportIndex {
         self.pages.put_as(Table::Meta, &key(b'g', group, &source.0), &json);
     }
 
+    pub(crate) fn namesakes(&self, name: Tag) -> Vec<Tag> {
+        self.pages.read_as(Table::Meta, &key(b'n', name, &[])).unwrap_or_default()
+    }
+
+    /// Two sources are enough to make a name ambiguous.
+    pub(crate) fn add_namesake(&mut self, name: Tag, source: Tag) {
+        let mut sources = self.namesakes(name);
+        if sources.len() < 2 && !sources.contains(&source) {
+            sources.push(source);
+            self.pages.put_as(Table::Meta, &key(b'n', name, &[]), &sources);
+        }
+    }
+
     pub(crate) fn row(&self, source: Tag, name: &str) -> Option<SourceRow> {
         self.pages.read_as(Table::Meta, &key(b'r', source, name.as_bytes()))
     }
@@ -103,11 +117,17 @@ impl ImportIndex {
 /// The mappings of a source and of its group, and its rows from the key `from` on.
 pub(crate) fn page(
     disk: &dyn Disk,
-    source: Tag,
-    group: Tag,
+    named: &ImportSource,
+    user: &str,
     from: &str,
     limit: Option<usize>,
 ) -> Result<ImportSourcePage, DiskError> {
+    let stored = named.name_tag(user).map(|name| disk.get(Table::Meta, &key(b'n', name, &[])));
+    let namesakes = match stored.transpose()?.flatten() {
+        Some(row) => decoded::<Vec<Tag>>(Table::Meta, &row)?,
+        None => Vec::new(),
+    };
+    let (source, group) = (named.resolve(user, &namesakes), named.group(user));
     let limit = limit.unwrap_or(PAGE_ROWS).clamp(1, PAGE_ROWS);
     let (prefix, mut found) = (key(b'r', source, &[]), Vec::new());
     disk.range(Table::Meta, &key(b'r', source, from.as_bytes()), &mut |key, row| {
@@ -121,7 +141,13 @@ pub(crate) fn page(
     let mut rows = found.into_iter().collect::<Result<Vec<_>, _>>()?;
     let next = rows.get(limit).map(|[name, ..]| name.clone());
     rows.truncate(limit);
-    let mut page = ImportSourcePage { rows, next, ..ImportSourcePage::default() };
+    let mut page = ImportSourcePage {
+        rows,
+        next,
+        is_continued: source != named.tag(user),
+        is_ambiguous: named.calendar.is_none() && namesakes.len() > 1,
+        ..ImportSourcePage::default()
+    };
     let (prefix, mut result) = (key(b'g', group, &[]), Ok(()));
     disk.range(Table::Meta, &prefix, &mut |key, row| {
         let Some(tag) = key.strip_prefix(&prefix[..]) else { return false };

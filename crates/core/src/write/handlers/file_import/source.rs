@@ -15,6 +15,7 @@ use crate::write::transaction::Transaction;
 pub(super) struct Source<'a> {
     pub(super) context: &'a ImportContext,
     pub(super) tag: Tag,
+    name_tag: Option<Tag>,
     /// The owner or the importing user. Empty for the office's token.
     pub(super) user_name: String,
     user: Option<User>,
@@ -44,9 +45,12 @@ impl<'a> Source<'a> {
             secret
         });
         let user_name = actor.account().map_or("", |account| account.first_author()).to_owned();
+        let name_tag = context.source.name_tag(&user_name);
+        let namesakes = name_tag.map(|name| tx.calendars().imports().namesakes(name));
         Ok(Self {
             context,
-            tag: context.source.tag(&user_name),
+            tag: context.source.resolve(&user_name, &namesakes.unwrap_or_default()),
+            name_tag,
             user_name,
             user: meetings::user(tx.log(), &actor),
             secret,
@@ -84,6 +88,9 @@ impl<'a> Source<'a> {
                 ..row
             };
             to.tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
+            if let Some(name) = self.name_tag {
+                to.tx.imports_mut().add_namesake(name, self.tag);
+            }
         }
     }
 
