@@ -188,3 +188,35 @@ fn each_author_learns_of_a_rejected_or_discarded_change() {
     discard(&kim);
     assert_eq!(ann.first()["summary"], "kim, Denver discarded the proposed change.");
 }
+
+#[test]
+fn a_discarded_change_awaits_no_approval() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let (ann, kim) = (office.add("ann", "editor"), office.add("kim", "approver"));
+    let get = |path: &str| office.ok(&format!("GET /v1/{path}"), Value::Null);
+    office.publish("P", json!({ "start_date": "2020-01-01", "fee": 1 }));
+    for state in ["draft", "approved"] {
+        // The second round submits the same change again.
+        for _ in 0..2 {
+            ann.publish("P", json!({ "fee": 2, "fasti:review": "proposal" }));
+            assert_eq!(get("policies?proposed=true")["policies"][0]["policy"], "P");
+            let path =
+                format!("POST /v1/conflicts/{}/resolve", kim.first()["id"].as_str().unwrap());
+            kim.ok(&path, json!({ "keep": "restore" }));
+            let policy = get("policies/P");
+            for view in [&policy, &get("report")["policies"][0]] {
+                assert_eq!(json!([view["state"], view["proposed"]]), json!([state, []]));
+            }
+            assert_eq!(policy["discarded"][0]["content"]["fasti:policy"]["payload"]["fee"], 2);
+            assert_eq!(get("report/overview")["policies"][0]["state"], state);
+            assert_eq!(get("policies?proposed=true")["policies"], json!([]));
+            assert_eq!(
+                [&ann, &kim, &office].map(|user| user.duties().contains("approve")),
+                [false; 3]
+            );
+            assert_eq!(ann.duties(), "revise P");
+        }
+        office.ok("POST /v1/policies/P/approve", json!({}));
+    }
+}

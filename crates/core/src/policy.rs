@@ -318,7 +318,7 @@ impl PolicyEvent {
 
 /// An event in the form in which versions of a policy are compared: with the text in `description` only, and without the
 /// type of the last publication.
-pub fn comparable(event: &Object) -> Object {
+pub(crate) fn comparable(event: &Object) -> Object {
     let mut event = event.clone();
     text::remove_copy(&mut event);
     if let Some(Value::Object(policy)) = event.get_mut(Policy::FIELD) {

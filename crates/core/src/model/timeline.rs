@@ -163,6 +163,9 @@ pub struct DatedPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "super::EventText")]
     pub content_today: Option<Object>,
+    /// The proposed changes that were discarded without a decision, until the next change. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub discarded: Vec<ApprovalView>,
 }
 
 /// A sign-off, and the requests that it answers.

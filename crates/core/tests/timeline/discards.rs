@@ -1,6 +1,6 @@
-//! Who counts as an author after a pending change was discarded.
+//! Who counts as an author, and what is proposed, after a pending change was discarded.
 
-use fasti_core::command::{Act, Command, Person, PersonRole, Policy, Request, Undo};
+use fasti_core::command::{Act, Command, Person, PersonRole, Policy, Propose, Request, Undo};
 
 use super::*;
 
@@ -95,4 +95,26 @@ fn a_discard_does_not_review_published_edits() {
     network.discard_as("ann");
     network.submit_as("dee", json!({"note": "new"}));
     assert!(!network.may_approve("pat"));
+}
+
+#[test]
+fn a_later_edit_does_not_reopen_a_discarded_proposal() {
+    for is_approved in [true, false] {
+        let mut network = Network::with_limit(is_approved);
+        network.submit_as("ann", json!({"limit": 60}));
+        network.discard_as("pat");
+        network.update(json!({"cap": 9}));
+        let policy = network.world.ask(network.branch, Policy { policy: "A".into() }).unwrap();
+        assert_eq!(policy.proposed, [], "approved: {is_approved}");
+    }
+}
+
+#[test]
+fn a_request_to_approve_the_published_terms_outlasts_an_edit() {
+    let mut network = Network::with_limit(false);
+    network.submit_as("ann", json!({"limit": 60}));
+    network.discard_as("pat");
+    network.ask_as("ann", Propose { policy: "A".into(), condition: Condition::Always });
+    network.update(json!({"cap": 9}));
+    assert_eq!(network.ask_as("pat", Policy { policy: "A".into() }).proposed.len(), 1);
 }

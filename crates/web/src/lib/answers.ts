@@ -193,6 +193,8 @@ export interface components {
             adopted?: components["schemas"]["Approval"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
+            /** @description The proposed changes that were discarded without a decision, until the next change. Absent if there are none. */
+            discarded?: components["schemas"]["Approval"][];
             /** @description The rooms that its meeting needs while they are taken. Absent if there are none. */
             warnings?: string[];
         };
@@ -2342,8 +2344,6 @@ export interface components {
             standing: components["schemas"]["Standing"];
             /** @description Whether a change is pending. */
             changed: boolean;
-            /** @description Whether the open proposals are all for a change that was discarded. */
-            discarded: boolean;
             disputed: boolean;
             canceled: boolean;
             /** @description The effective date. */
@@ -2608,6 +2608,8 @@ export interface components {
             adopted?: components["schemas"]["Approval"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
+            /** @description The proposed changes that were discarded without a decision, until the next change. Absent if there are none. */
+            discarded?: components["schemas"]["Approval"][];
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {

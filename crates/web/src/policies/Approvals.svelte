@@ -15,7 +15,6 @@
   import type { JsonObject, Policy } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
-  import { isDiscarded, withoutDiscarded } from './discarded';
   import PolicyState from './PolicyState.svelte';
   import RejectDialog from './RejectDialog.svelte';
   import { attempt, ifMatch, pathOf, send } from './requests';
@@ -27,8 +26,8 @@
   const path = untrack(() => pathOf(policy));
   const approved = $derived(adoptedOf(policy));
   const approvers = $derived(directory.offices.filter(({ roles }) => roles.includes('approver')));
-  /** A request is over once its change is dropped. */
-  const asked = $derived((policy.state === 'approved' && !policy.changed) || isDiscarded(policy, policy.terms?.standing) ? [] : policy.proposed);
+  /** A request for the approved version needs no decision. */
+  const asked = $derived(policy.state === 'approved' && !policy.changed ? [] : policy.proposed);
   /** Approving an unchanged predecessor would silently undo its replacement. */
   const isSettled = $derived((policy.state === 'superseded' && !policy.changed && asked.length === 0) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled'));
   let isBusy = $state(false);
@@ -84,7 +83,7 @@
 
 <section class="card" aria-labelledby="signatures">
   <h2 id="signatures" tabindex="-1" bind:this={heading}>{t.policies.signatures}</h2>
-  <p><PolicyState policy={withoutDiscarded(policy, policy.terms?.standing)} standing={policy.terms?.standing} /></p>
+  <p><PolicyState {policy} standing={policy.terms?.standing} /></p>
   {#if policy.superseded_by}<p>{policy.terms?.standing === 'superseded' ? t.policies.replacedBy : t.timeline.successor} <a href={href('policies', policy.superseded_by)}>{policy.superseded_by}</a></p>{/if}
   <ul class="signed">
     {#each policy.approved.flatMap((it) => it.by) as by, index (index)}<li>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</li>{/each}

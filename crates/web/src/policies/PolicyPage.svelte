@@ -45,7 +45,7 @@
 
   const request = $derived(route.parts[2] === 'sign-off' ? route.parts[3] : undefined);
   const picked = $derived(request === 'original' ? read.value?.terms?.timeline[0]?.from : route.parts.slice(2).find(isDay));
-  const duties = reading(() => Boolean(read.value?.rejected?.length || read.value?.proposed.length) && '/v1/duties', (list: DutyList) => list.duties);
+  const duties = reading(() => Boolean(read.value?.rejected?.length || read.value?.discarded?.length) && '/v1/duties', (list: DutyList) => list.duties);
   /** Other rejections are history. */
   const needsRevision = $derived((read.value?.state === 'rejected' && isUnadopted(read.value)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === read.value?.policy));
   const number = $derived(/^v\d+$/.test(route.parts[2] ?? '') ? Number(route.parts[2]!.slice(1)) : undefined);
@@ -75,7 +75,7 @@
     </div>
   {/snippet}
   <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} {revise} />
-  {#each login.mayEdit && !policy.changed && !isUnadopted(policy) ? policy.proposed : [] as { version, content } (version)}
+  {#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content } (version)}
     {@const changes = differences(policy.content, content)}
     {#if changes.length > 0}
       <div class="rejection screen">

@@ -10,7 +10,6 @@
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';
   import { amendmentsOf } from './amendments';
-  import { withoutDiscarded } from './discarded';
   import Duties from './Duties.svelte';
   import Periods from './Periods.svelte';
   import PolicyState from './PolicyState.svelte';
@@ -76,7 +75,7 @@
       <h2>{t.report.contents}{isApprovedOnly ? ` (${t.systems.approved})` : ''}</h2>
       <ol>
         {#each listed.slice(0, rows) as it (it.uid)}
-          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={withoutDiscarded(it, it.compliance?.standing)} standing={it.compliance?.standing} /></li>
+          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={it} standing={it.compliance?.standing} /></li>
         {/each}
       </ol>
     </nav>
@@ -84,7 +83,7 @@
   {#each listed.slice(0, rows) as it (it.uid)}
     {@const hasOneDueDate = requestsOf(it.compliance).length <= 1}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
-      <p class="quiet">{it.policy} <PolicyState policy={withoutDiscarded(it, it.compliance?.standing)} standing={it.compliance?.standing} /></p>
+      <p class="quiet">{it.policy} <PolicyState policy={it} standing={it.compliance?.standing} /></p>
       <h2 id="r-{it.uid}">{titleOf(it)}</h2>
       {#if it.compliance && (!isAdopted(it) || amendmentsOf(content(it)).length > 0)}
         <dl class="facts">

@@ -37,7 +37,7 @@ function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
       for (const index of indexes) bits[index]! |= bit;
     }
     const progress = applies_to.map((index, place) => [offices[index]!.office, { bits: bits[index]!, standing: standings[place], signedOn: signed_on[place], dueOn: due_on[place] }] as const);
-    return { ...policy, state: policy.discarded && policy.state === 'proposed' ? 'draft' : policy.state, title: policy.title || policy.policy, progress: Object.fromEntries(progress) };
+    return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(progress) };
   });
   return { rows, drafts, offices, next };
 }

@@ -8,10 +8,10 @@ use data_encoding::BASE64URL_NOPAD;
 use fasti_calendar::Zone;
 use fasti_core::command::{
     AsOf, DraftSummary, EvidenceView, OfficeDuties, OfficeEvidence, PolicyRange, PolicyState,
-    PolicyView, ReadScope, ReportDetail,
+    ReadScope, ReportDetail,
 };
 use fasti_core::domain::{Policy, Status};
-use fasti_core::policy::{DutyState, Standing, comparable};
+use fasti_core::policy::{DutyState, Standing};
 use fasti_core::{EntryHash, OfficeId};
 use jiff::Timestamp;
 use jiff::civil::Date;
@@ -77,8 +77,6 @@ pub(crate) struct OverviewPolicy {
     standing: Standing,
     /// Whether a change is pending.
     changed: bool,
-    /// Whether the open proposals are all for a change that was discarded.
-    discarded: bool,
     disputed: bool,
     canceled: bool,
     /// The effective date.
@@ -160,13 +158,6 @@ pub(crate) async fn overview(
     }
 }
 
-fn is_discarded(view: &PolicyView, standing: Standing) -> bool {
-    !view.changed
-        && !view.proposed.is_empty()
-        && !matches!(standing, Standing::Draft | Standing::Cancelled)
-        && view.proposed.iter().all(|open| comparable(&open.content) != comparable(&view.content))
-}
-
 impl Overview {
     fn count(&self) -> usize {
         self.policies.len() + self.drafts.len()
@@ -225,7 +216,6 @@ impl Overview {
             state: view.state,
             standing: compliance.standing,
             changed: view.changed,
-            discarded: is_discarded(view, compliance.standing),
             disputed: view.disputed,
             canceled: Status::of(event) == Status::Canceled,
             start: day(Policy::start),

@@ -53,13 +53,9 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         spans: spans(&adopted.timeline.periods(&log.origin())),
         duties: duties(scope, uid, &adopted, copy.event.object()),
         changed: decided.as_ref().is_some_and(|view| view.changed),
-        discarded: decided.as_ref().is_some_and(|view| {
-            adopted.adoption.content.is_some()
-                && !(adopted.adoption.is_revoked || adopted.timeline.is_draft || view.changed)
-                && view.proposed.iter().any(|proposal| {
-                    policy::comparable(&proposal.content) != policy::comparable(&view.content)
-                })
-        }),
+        discarded: decided
+            .as_ref()
+            .is_some_and(|view| !policies::discarded(scope, view, &adopted.adoption).is_empty()),
         rejection: decided
             .filter(|view| !adopted.timeline.is_draft || view.proposed.is_empty())
             .and_then(|mut view| view.rejected.pop())

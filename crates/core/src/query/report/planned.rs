@@ -132,7 +132,9 @@ impl ReadPlan {
     ) -> (Vec<PolicyView>, Option<String>) {
         let (uids, next) = self.select(log, calendars, range, &BTreeSet::new());
         let view = |copy| views::policies::view(log, calendars, &self.actor, copy);
-        (uids.iter().filter_map(|uid| view(calendars.event(log, uid)?)).collect(), next)
+        let all = uids.iter().filter_map(|uid| view(calendars.event(log, uid)?));
+        // The statements alone do not show that a proposed change was discarded.
+        (all.filter(|policy| !range.proposed || !policy.proposed.is_empty()).collect(), next)
     }
 
     /// The report on the policies in scope. Its `next` works as for [`Self::policies`].

@@ -12,6 +12,7 @@ use crate::policy::timeline::Period;
 use crate::policy::{self, Standing, amendments, display, paragraphs, text};
 use crate::state::approvals;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::policies;
 use crate::state::rules::timelines::Adopted;
 
 /// `now` is a Unix time in milliseconds.
@@ -32,6 +33,7 @@ pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
     let adopted = Adopted::of(scope, &policy.uid, &policy.content, today);
     let terms = (adopted.timeline.first > Date::MIN)
         .then(|| view(scope, &policy.policy, &adopted, &scope.log.origin(), today));
+    let discarded = policies::discarded(scope, &policy, &adopted.adoption);
     let adopted =
         adopted.adoption.content.filter(|_| policy.changed && policy.approved.is_empty()).map(
             |content| ApprovalView {
@@ -42,7 +44,7 @@ pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
         );
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
-    DatedPolicy { policy, terms, adopted, content_today }
+    DatedPolicy { policy, terms, adopted, content_today, discarded }
 }
 
 pub(crate) fn view(

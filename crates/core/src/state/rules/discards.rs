@@ -1,17 +1,17 @@
-//! Finds the edits of a policy that were discarded, and so make no one an author of a later change.
+//! Finds a policy's discarded edits and proposals. They await no decision, and make no one an author of a later change.
 //!
 //! A discard is an ordinary edit, so it is recognized by its result: the working copy equals the adopted content again.
 
 use std::collections::BTreeSet;
 
-use super::adoption::{Adoption, Scope};
+use super::adoption::{Adoption, Basis, Scope, approvals_in};
 use super::history;
 use crate::base::error::Object;
 use crate::events::event::{self, Leaf};
 use crate::events::responses;
 use crate::policy::{amendments, marks, text};
 use crate::replication::log::graph::Index;
-use crate::state::approvals::{Ignoring, content, is_same_substance};
+use crate::state::approvals::{Ignoring, Policy, What, content, is_same_substance};
 use crate::state::calendars::documents::edit_of;
 
 /// The limit on the possible discards that are examined. Beyond it, users remain authors.
@@ -50,6 +50,44 @@ pub(super) fn edits(
     let discards = earlier.iter().rev().copied().filter(|at| published.contains(at));
     let discards = discards.filter(follows_pending).take(CANDIDATES_MAX).filter(changes_nothing);
     earlier.iter().copied().filter(is_pending).chain(discards).collect()
+}
+
+/// The undecided proposals of a change that is no longer pending.
+///
+/// `discarded` is the result of [`edits`] if another change is pending.
+pub(super) fn proposals(
+    scope: Scope<'_>,
+    uid: &str,
+    adoption: &Adoption,
+    policy: &Policy,
+    working_copy: &Object,
+    discarded: Option<&BTreeSet<Index>>,
+) -> BTreeSet<Index> {
+    if adoption.content.is_none() || adoption.is_revoked {
+        return BTreeSet::new();
+    }
+    let has_ended = |proposal: Index| {
+        discarded.is_none_or(|discarded| {
+            let last = scope.edits(uid).into_iter().rfind(|at| scope.precedes(*at, proposal));
+            last.is_some_and(|at| discarded.contains(&at))
+        })
+    };
+    // A request to approve the published terms outlasts edits of them.
+    let was_change = |proposal: Index, proposed: &Object| {
+        if adoption.basis == Basis::Approved {
+            return approvals_in(policy).any(|at| scope.precedes(at, proposal));
+        }
+        let was_adopted = |at| !adoption.awaiting.contains(&at) && scope.precedes(at, proposal);
+        !is_same(&content_at(scope, uid, was_adopted), proposed)
+    };
+    let is_discarded = |at: &Index| match &policy.said[at].what {
+        What::Proposed(quoted) if has_ended(*at) => {
+            let proposed = quoted.object(scope.log.graph());
+            !is_same(&proposed, working_copy) && was_change(*at, &proposed)
+        }
+        _ => false,
+    };
+    policy.proposals.iter().copied().filter(is_discarded).collect()
 }
 
 /// The last position, from `first` on, up to which the edits merge to the adopted content.

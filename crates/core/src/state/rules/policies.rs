@@ -170,10 +170,6 @@ pub(crate) fn describe(scope: Scope<'_>, subject: Subject<'_>, adoption: &Adopti
         _ => None,
     });
     approved.sort_by(|a, b| a.version.cmp(&b.version));
-    let proposed = by_content(log, policy, &policy.proposals, |what| match what {
-        What::Proposed(content) => Some(content),
-        _ => None,
-    });
     let decisions = || policy.decisions.iter().map(|at| (*at, &policy.said[at].what));
     let successors = decisions().filter_map(|(at, what)| match what {
         What::Superseded(successor) => Some((log.graph().node(at), successor)),
@@ -192,19 +188,6 @@ pub(crate) fn describe(scope: Scope<'_>, subject: Subject<'_>, adoption: &Adopti
         && policy.said.values().any(|statement| matches!(statement.what, What::TakenBack));
     let follows_decisions = |rejection: &Index| {
         policy.decisions.iter().all(|at| log.graph().is_ancestor(*at, &[*rejection]))
-    };
-    let state = if !approved.is_empty() && superseded_by.is_none() || is_contested {
-        PolicyState::Approved
-    } else if superseded_by.is_some() {
-        PolicyState::Superseded
-    } else if !proposed.is_empty() {
-        PolicyState::Proposed
-    } else if policy.rejections.iter().any(follows_decisions) {
-        PolicyState::Rejected
-    } else if is_withdrawn || is_taken_back {
-        PolicyState::Withdrawn
-    } else {
-        PolicyState::Draft
     };
     let mut content = content(event.object());
     let mut version = version(&content);
@@ -227,6 +210,25 @@ pub(crate) fn describe(scope: Scope<'_>, subject: Subject<'_>, adoption: &Adopti
         discards::edits(scope, uid, adoption, &reviews(log, policy))
     } else {
         BTreeSet::new()
+    };
+    let mut open = policy.proposals.clone();
+    if ignoring == Ignoring::ResponsesAndForm {
+        let edits = changed.then_some(&discarded);
+        open = &open - &discards::proposals(scope, uid, adoption, policy, event.object(), edits);
+    }
+    let proposed = proposed_versions(log, policy, &open);
+    let state = if !approved.is_empty() && superseded_by.is_none() || is_contested {
+        PolicyState::Approved
+    } else if superseded_by.is_some() {
+        PolicyState::Superseded
+    } else if !proposed.is_empty() {
+        PolicyState::Proposed
+    } else if policy.rejections.iter().any(follows_decisions) {
+        PolicyState::Rejected
+    } else if is_withdrawn || is_taken_back {
+        PolicyState::Withdrawn
+    } else {
+        PolicyState::Draft
     };
     let is_change = |at: Index| {
         includes(at)
@@ -260,6 +262,20 @@ pub(crate) fn describe(scope: Scope<'_>, subject: Subject<'_>, adoption: &Adopti
         superseded_by,
         may: None,
     }
+}
+
+/// The proposed changes that were discarded without a decision. Empty while another change is pending.
+pub(crate) fn discarded(
+    scope: Scope<'_>,
+    view: &PolicyView,
+    adoption: &Adoption,
+) -> Vec<ApprovalView> {
+    if view.changed {
+        return Vec::new();
+    }
+    let policy = &*scope.statements(&view.uid);
+    let found = discards::proposals(scope, &view.uid, adoption, policy, &view.content, None);
+    proposed_versions(scope.log, policy, &found)
 }
 
 /// The decisions whose ancestors are no longer pending: approvals, and rejections that restored one.
@@ -348,6 +364,17 @@ fn is_approved_and_rejected(log: &Replica, policy: &approvals::Policy) -> bool {
         ) && !log.graph().is_ancestor(approval, &[rejection])
     };
     policy.rejections.iter().any(|at| policy.approvals().any(|approval| conflicts(approval, *at)))
+}
+
+fn proposed_versions(
+    log: &Replica,
+    policy: &approvals::Policy,
+    proposals: &BTreeSet<Index>,
+) -> Vec<ApprovalView> {
+    by_content(log, policy, proposals, |what| match what {
+        What::Proposed(content) => Some(content),
+        _ => None,
+    })
 }
 
 /// Groups the live proposals or approvals by their content.
