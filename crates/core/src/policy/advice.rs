@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use jiff::civil::Date;
+use serde_json::Value;
 
 use super::amendments::{self, ORIGINAL, locate};
 use super::dating::Dated;
@@ -10,9 +11,9 @@ use super::display::label;
 use super::duties::Request;
 use super::fields::{DUE, FROM, Kind, MEETING, MOVES, SUSPENDED, Term};
 use super::timeline::Timeline;
-use super::{PolicyEvent, parts};
+use super::{PolicyEvent, carry, parts};
 use crate::base::error::Object;
-use crate::events::event::FieldEdits;
+use crate::events::event::{self, FieldEdits};
 
 /// Warns if a publication's undated stay is not in the working copy `after`.
 pub(crate) fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<String> {
@@ -66,6 +67,7 @@ pub(crate) fn on_edit(
             ));
         }
     }
+    warnings.extend(on_removal(before, after));
     let changes_stay =
         edits.keys().any(|path| locate(path).is_some_and(|(_, name)| name == SUSPENDED.name));
     for request in Request::all(after).iter().filter(|_| changes_stay) {
@@ -118,4 +120,33 @@ pub(crate) fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<
         _ => None,
     };
     dated.amendments.into_iter().filter_map(warning).collect()
+}
+
+/// Names the first later amendment whose text or documents keep a change that a removed one made.
+fn on_removal(before: &Object, after: &Object) -> Vec<String> {
+    let (mut removed, kept) = (amendments::all(before), amendments::all(after));
+    removed.retain(|day, _| !kept.contains_key(day));
+    if removed.is_empty() {
+        return Vec::new();
+    }
+    let fields = [before, after].map(|content| event::flatten(content).unwrap_or_default());
+    let mut warnings = Vec::new();
+    for name in carry::FIELDS {
+        let [old, new] = fields.each_ref().map(|fields| carry::periods(fields, name));
+        for gone in removed.keys().filter(|day| old.contains_key(*day)) {
+            let unedited = new.range(*gone..).find(|(day, leaf)| old.get(*day) == Some(*leaf));
+            let Some((&day, leaf)) = unedited else { continue };
+            let [base, preceding] = [&old, &new].map(|periods| {
+                periods.range(..day).next_back().map_or(Value::Null, |(_, leaf)| leaf.to_json())
+            });
+            let own = leaf.to_json();
+            if !own.is_null() && carry::apply(name, &base, &preceding, &own) != Some(own) {
+                warnings.push(format!(
+                    "the amendment from {day} may still contain the change to {:?} from {gone}; check it and any later ones",
+                    label(name)
+                ));
+            }
+        }
+    }
+    warnings
 }

@@ -150,3 +150,32 @@ fn documents_merge_by_name() {
     network.resolve_with("both");
     assert_eq!(network.terms(JULY).1["fasti:documents"], json!([new, annex]));
 }
+
+#[test]
+fn a_change_that_does_not_reach_a_later_amendment_warns() {
+    let documents = |names: &str| {
+        let document = |name| json!({"name": name, "type": "text/plain", "size": 1, "sha256": "ab".repeat(32)});
+        names.split(' ').map(document).collect::<Value>()
+    };
+    for field in ["description", "fasti:documents"] {
+        let value =
+            |parts| if field == "description" { json!(text(parts)) } else { documents(parts) };
+        let from = |day, parts| json!({"fasti:from": day, field: value(parts)});
+        let removal = json!({"fasti:amendments": {MAY: null}});
+        let carried = json!({"fasti:amendments": {MAY: null, JULY: {field: value("a b z")}}});
+        for (july, change, expected) in [
+            ("x b z", json!({field: value("a y c")}), "2024-05-01 overrides"),
+            ("x b z", from("2024-06-01", "x y c"), "2024-07-01 overrides"),
+            ("x b z", removal.clone(), "2024-07-01 may still contain"),
+            ("a b z", removal, ""),
+            ("x b z", carried, ""),
+        ] {
+            let mut network = Network::new(json!({field: value("a b c")}));
+            network.update(from(MAY, "x b c"));
+            network.update(from(JULY, july));
+            let warnings = network.update(change.clone()).warnings.concat();
+            assert!(warnings.contains(expected), "{field}, {change}: {warnings}");
+            assert_eq!(warnings.is_empty(), expected.is_empty(), "{field}, {change}: {warnings}");
+        }
+    }
+}
