@@ -521,7 +521,8 @@ impl Outbox {
                 let state = self.watched.get(&uid).copied().unwrap_or(DeliveryState::Settled);
                 let subscription = Arc::clone(&line.subscription);
                 let Some(slot) = line.slots.get(&uid) else { continue };
-                let current = Current::of(log, calendars, &uid, state);
+                let mut current = Current::of(log, calendars, &uid, state);
+                current.is_recalled = discarded::needs_recall(&self.pages, &subscription, &current);
                 let (selected, resume) =
                     Selector::new(&current, true).next(&self.pages, &subscription);
                 let mut delivery = current.delivery(&subscription, &slot.owed, selected);

@@ -67,6 +67,8 @@ pub(super) struct Current<'a> {
     /// Whether the last edit changed nothing but the publication type.
     is_retyped: OnceCell<bool>,
     approved: Approved,
+    /// Whether the system at hand must drop the event, and gets none of its content.
+    pub(super) is_recalled: bool,
 }
 
 /// The changes and the version that a system gets.
@@ -191,6 +193,7 @@ impl<'a> Current<'a> {
             changed,
             decisions,
             is_retyped: OnceCell::new(),
+            is_recalled: false,
             approved,
         }
     }
@@ -548,7 +551,7 @@ impl<'a> Current<'a> {
 
     fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
         let Interest { filter, shows_effective, .. } = interest;
-        if self.is_withheld(interest) || self.is_kept_from_token(interest) {
+        if self.is_recalled || self.is_withheld(interest) || self.is_kept_from_token(interest) {
             return None;
         }
         if self.is_masked(interest) {

@@ -25,9 +25,12 @@ pub(super) fn must_keep_copy(
     id: SubscriptionId,
     uid: &str,
 ) -> bool {
-    is_synced(pages, id, uid)
-        && !is_exported(pages, id, uid)
-        && history::has_expired(log, calendars, uid)
+    has_original(pages, id, uid) && history::has_expired(log, calendars, uid)
+}
+
+/// Whether the system has a copy that Fasti did not create.
+pub(super) fn has_original(pages: &Pages, id: SubscriptionId, uid: &str) -> bool {
+    is_synced(pages, id, uid) && !is_exported(pages, id, uid)
 }
 
 /// Whether Fasti created the system's copy.

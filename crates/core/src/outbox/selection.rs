@@ -1,7 +1,6 @@
 //! Whether a subscription gets an event, and under which type.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
 
 use super::delivery::{Current, Interest};
 use super::holding::{Ruling, Standing};
@@ -58,6 +57,13 @@ impl<'a> Selector<'a> {
     ) -> Option<&'static str> {
         let (current, filter) = (self.current, &subscription.filter);
         let interest = Interest::from(subscription);
+        if discarded::needs_recall(pages, subscription, current) {
+            let last =
+                pages.read_as::<Confirmed>(Table::Confirmed, &key(subscription.id, &current.uid));
+            let kind =
+                if current.is_policy() { PolicyKind::Cancel.as_str() } else { "event_cancel" };
+            return last.is_none_or(|last| last.state != DeliveryState::Cancelled).then_some(kind);
+        }
         let filtered = self.filtered(pages, subscription, &cursor);
         if !current.has_versions() || current.is_absent(interest) {
             return filtered;
@@ -129,7 +135,7 @@ impl<'a> Selector<'a> {
             && origin::is_exported(pages, subscription.id, &current.uid)
     }
 
-    /// The type that corrects a discarded change, whatever the types and offices of the remaining ones.
+    /// The type that corrects a discarded change, whatever the types, offices and calendar of the remaining ones.
     fn correction(&self, pages: &Pages, subscription: &Subscription) -> Option<&'static str> {
         let (current, filter) = (self.current, &subscription.filter);
         if !discarded::needs_correction(pages, subscription, current) {
@@ -139,7 +145,7 @@ impl<'a> Selector<'a> {
         let is_live_policy = current.is_policy() && newest != PolicyKind::Cancel.as_str();
         let kinds = [newest, PolicyKind::Update.as_str(), PolicyKind::Start.as_str()];
         let wanted = kinds.into_iter().find(|kind| is_live_policy && filter.accepts(kind));
-        let scope = Filter { types: BTreeSet::new(), offices: BTreeSet::new(), ..filter.clone() };
+        let scope = Filter { approved: filter.approved, room: filter.room, ..Filter::default() };
         scope
             .matches(&current.facts(subscription, self.decided))
             .then_some(wanted.unwrap_or(newest))

@@ -4,7 +4,7 @@ use fasti_core::outbox::Filter;
 use fasti_core::statement::Remove;
 use serde_json::json;
 
-use super::{EFFECTIVE, Network, PLAIN, WEBHOOK, only, start, update};
+use super::{CALENDAR, EFFECTIVE, Network, PLAIN, WEBHOOK, only, start, update};
 
 #[test]
 fn a_discarded_change_is_corrected_although_no_remaining_change_matches_the_filter() {
@@ -40,5 +40,49 @@ fn a_discarded_change_is_corrected_although_no_remaining_change_matches_the_filt
         // The filter applies again.
         network.world.patch(core, "lunch", json!({"title": "Dinner"}));
         assert_eq!(network.run([]), []);
+    }
+}
+
+#[test]
+fn an_event_is_canceled_if_its_move_into_the_calendars_is_discarded() {
+    for (url, options, uid, kind) in [
+        (WEBHOOK, "{}", "lunch", "event_cancel"),
+        (CALENDAR, "{}", "lunch", "event_cancel"),
+        (WEBHOOK, PLAIN, "policy-A", "policy_cancel"),
+        (WEBHOOK, EFFECTIVE, "policy-A", "policy_cancel"),
+    ] {
+        let mut network = Network::new();
+        let Network { core, branch, other, .. } = network;
+        network.run([start()]);
+        network.world.put(
+            core,
+            "lunch",
+            json!({"title": "Travel", "start": "2030-01-01T12:00:00"}),
+        );
+        network.world.settle();
+        let filter = Filter { calendars: ["public".to_owned()].into(), ..Filter::default() };
+        network.subscribe("crm", url, options, filter);
+        network.world.cut(core, branch);
+        network.world.cut(core, other);
+        network.world.link(branch, other);
+        network.world.patch(other, uid, json!({"fasti:calendar": "public"}));
+        assert_eq!(network.run([]).pop().unwrap().event["title"], "Travel");
+
+        network.world.ask(core, Remove { office: other }).unwrap();
+        network.world.link(core, branch);
+        network.world.settle();
+        // The restart repeats the unconfirmed attempt.
+        network.world.restart(branch);
+        network.world.link(core, branch);
+        let calls = network.run([]);
+        assert!(!calls.is_empty(), "{url} {options}");
+        for call in calls {
+            assert_eq!((call.uid.as_str(), call.kind.as_str()), (uid, kind));
+            assert!(!json!([call.event, call.payload]).to_string().contains("Travel"));
+        }
+        network.world.patch(core, uid, json!({"title": "Dinner"}));
+        assert_eq!(network.run([]), []);
+        network.world.patch(core, uid, json!({"fasti:calendar": "public"}));
+        assert_eq!(network.run([]).pop().unwrap().event["title"], "Dinner");
     }
 }
