@@ -166,6 +166,10 @@ pub struct DatedPolicy {
     /// The proposed changes that were discarded without a decision, until the next change. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub discarded: Vec<ApprovalView>,
+    /// The day of an amendment that undoes a concurrent change, which prevents approval. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub outdated_amendment: Option<String>,
 }
 
 /// A sign-off, and the requests that it answers.

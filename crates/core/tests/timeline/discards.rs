@@ -33,7 +33,7 @@ impl Network {
         self.ask_as(user, Resolve { conflict, keep: json!("restore") });
     }
 
-    fn may_approve(&mut self, user: &str) -> bool {
+    pub(super) fn may_approve(&mut self, user: &str) -> bool {
         self.ask_as(user, Policy { policy: "A".into() }).may.unwrap().contains(&Act::Approve)
     }
 }

@@ -39,6 +39,11 @@ impl Network {
         conflicts
     }
 
+    fn outdated_amendment(&mut self) -> Option<String> {
+        let plan = plan(&mut self.world, self.core, ReadScope::One("A".into()));
+        plan.dated_policies(&disk(&self.world, self.core)).unwrap().0.remove(0).outdated_amendment
+    }
+
     fn resolve_with(&mut self, choice: &str) {
         let [conflict] = <[_; 1]>::try_from(self.field_conflicts()).unwrap();
         self.world
@@ -69,7 +74,11 @@ fn an_amendment_that_undoes_an_approved_one_cannot_be_approved_until_resolved() 
             Approve { policy: "A".into(), supersedes: vec![], condition: Condition::Always };
         let error = network.world.ask(network.core, request).unwrap_err().to_string();
         assert!(error.contains("2024-07-01 undoes"), "{error}");
+        assert!(!network.may_approve("pat"));
+        assert_eq!(network.outdated_amendment().as_deref(), Some(JULY));
         network.resolve_with(choice);
+        assert!(network.may_approve("pat"));
+        assert_eq!(network.outdated_amendment(), None);
         approve(&mut network.world, network.core, "A");
         network.assert_text(MAY, "A b c");
         network.assert_text(JULY, expected);

@@ -195,6 +195,8 @@ export interface components {
             content_today?: components["schemas"]["Event"];
             /** @description The proposed changes that were discarded without a decision, until the next change. Absent if there are none. */
             discarded?: components["schemas"]["Approval"][];
+            /** @description The day of an amendment that undoes a concurrent change, which prevents approval. Absent if there is none. */
+            outdated_amendment?: string;
             /** @description The rooms that its meeting needs while they are taken. Absent if there are none. */
             warnings?: string[];
         };
@@ -2610,6 +2612,8 @@ export interface components {
             content_today?: components["schemas"]["Event"];
             /** @description The proposed changes that were discarded without a decision, until the next change. Absent if there are none. */
             discarded?: components["schemas"]["Approval"][];
+            /** @description The day of an amendment that undoes a concurrent change, which prevents approval. Absent if there is none. */
+            outdated_amendment?: string;
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {

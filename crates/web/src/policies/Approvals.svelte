@@ -10,7 +10,7 @@
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { atMoment } from '../lib/time';
+  import { atMoment, atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { JsonObject, Policy } from '../lib/types';
   import { signer } from '../views/said';
@@ -89,7 +89,9 @@
     {#each policy.approved.flatMap((it) => it.by) as by, index (index)}<li>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</li>{/each}
     {#each asked.flatMap((it) => it.by) as by, index (index)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
   </ul>
-  {#if policy.may?.includes('approve') && !isSettled && !isReadOnly && (policy.state !== 'approved' || policy.changed)}
+  {#if policy.outdated_amendment}
+    <p class="note warn">{t.needs.outdated(policy.title, atWall(policy.outdated_amendment, true))} {t.policies.resolveFirst}</p>
+  {:else if policy.may?.includes('approve') && !isSettled && !isReadOnly && (policy.state !== 'approved' || policy.changed)}
     {#if read !== undefined && read !== policy.version}
       <p class="note warn" role="alert">{t.policies.stale}</p>
       <button type="button" onclick={() => (read = policy.version)}>{t.policies.haveRead}</button>

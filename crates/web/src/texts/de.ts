@@ -517,6 +517,7 @@ const de: Texts = {
     signatures: 'Genehmigungen',
     proposedBy: (who, when) => `${who} hat um Genehmigung gebeten, ${when}`,
     approvedBy: (who, when) => `${who} hat genehmigt, ${when}`,
+    resolveFirst: 'Die Genehmigung ist erst möglich, wenn dieser Konflikt gelöst ist.',
     waitsFor: (names) => `Wartet auf Genehmigende bei ${names}`,
     sign: 'Genehmigen',
     signs: 'Sie genehmigen diese Fassung.',

@@ -528,6 +528,7 @@ const en = {
     signatures: 'Approvals',
     proposedBy: (who: string, when: string) => `${who} requested approval, ${when}`,
     approvedBy: (who: string, when: string) => `${who} approved it, ${when}`,
+    resolveFirst: 'The policy can be approved once this conflict is resolved.',
     waitsFor: (names: string) => `Waiting for an approver at ${names}`,
     sign: 'Approve',
     signs: 'You are approving this version.',

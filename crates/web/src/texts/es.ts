@@ -517,6 +517,7 @@ const es: Texts = {
     signatures: 'Aprobaciones',
     proposedBy: (who, when) => `${who} pidió la aprobación, ${when}`,
     approvedBy: (who, when) => `${who} la aprobó, ${when}`,
+    resolveFirst: 'La aprobación será posible cuando se resuelva este conflicto.',
     waitsFor: (names) => `Espera a quien aprueba en ${names}`,
     sign: 'Aprobar',
     signs: 'Está aprobando esta versión.',

@@ -517,6 +517,7 @@ const fr: Texts = {
     signatures: 'Approbations',
     proposedBy: (who, when) => `${who} a demandé l’approbation, ${when}`,
     approvedBy: (who, when) => `${who} l’a approuvée, ${when}`,
+    resolveFirst: 'L’approbation sera possible une fois ce conflit résolu.',
     waitsFor: (names) => `Attend un approbateur de ${names}`,
     sign: 'Approuver',
     signs: 'Vous approuvez cette version.',

@@ -14,6 +14,7 @@ use crate::state::approvals::REJECTIONS;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Audience, present};
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::outdated;
 use crate::state::rules::timelines::Adopted;
 use crate::state::rules::{meetings, permissions, policies};
 
@@ -47,7 +48,8 @@ pub(crate) fn view(
     let is_open = !is_settled && permissions::check_public(calendars, &uid).is_ok();
     let may_approve = is_open
         && permissions::check_approver(log, actor, "").is_ok()
-        && permissions::check_four_eyes(log, calendars, actor, &uid).is_ok();
+        && permissions::check_four_eyes(log, calendars, actor, &uid).is_ok()
+        && outdated::in_content(Scope::now(log, calendars), &uid, &view.content).is_empty();
     let may_reject = view.can_be_rejected()
         && log.levels().active() >= REJECTIONS.level
         && permissions::check_public(calendars, &uid).is_ok()

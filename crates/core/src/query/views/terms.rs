@@ -12,6 +12,7 @@ use crate::policy::timeline::Period;
 use crate::policy::{self, Standing, amendments, display, paragraphs, text};
 use crate::state::approvals;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts::outdated;
 use crate::state::rules::policies;
 use crate::state::rules::timelines::Adopted;
 
@@ -44,7 +45,9 @@ pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
         );
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
-    DatedPolicy { policy, terms, adopted, content_today, discarded }
+    let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);
+    let outdated_amendment = conflicts.first().map(|found| found.day.to_string());
+    DatedPolicy { policy, terms, adopted, content_today, discarded, outdated_amendment }
 }
 
 pub(crate) fn view(

@@ -4,6 +4,7 @@ use jiff::civil::Date;
 use serde_json::Value;
 
 use super::{is_covered, moved};
+use crate::base::error::Object;
 use crate::events::event::{FieldEdits, Flat};
 use crate::events::parsed::Event;
 use crate::policy::amendments::{self, ORIGINAL, locate, path_in};
@@ -22,7 +23,7 @@ pub(crate) const AS_WRITTEN: &str = "as-written";
 
 /// A field of an amendment that lacks a change to the preceding value.
 pub(crate) struct Outdated {
-    day: Date,
+    pub(crate) day: Date,
     name: &'static str,
     pub(crate) value: Value,
     pub(crate) writer: Index,
@@ -80,6 +81,13 @@ pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     let is_marked =
         scope.calendars.conflicts().marks_of(uid).any(|mark| matches!(mark, Mark::Outdated(_)));
     if is_marked { find(scope, uid) } else { Vec::new() }
+}
+
+/// Like [`open`], for readers without marks. It reads no history unless an amendment has text or documents.
+pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> Vec<Outdated> {
+    let mut all = amendments::all(working_copy).into_values();
+    let is_possible = all.any(|fields| carry::FIELDS.iter().any(|name| fields.contains_key(*name)));
+    if is_possible { find(scope, uid) } else { Vec::new() }
 }
 
 /// Warns of the conflicts that edits end without including the earlier change.
@@ -161,8 +169,6 @@ pub(super) fn detect(
 ) -> Vec<(Mark, bool)> {
     let mut own = known.to_vec();
     own.retain(|mark| matches!(mark, Mark::Outdated(_)));
-    let mut all = event.into_iter().flat_map(|event| amendments::all(event.object()).into_values());
-    let is_possible = all.any(|fields| carry::FIELDS.iter().any(|name| fields.contains_key(*name)));
-    let found = if is_possible { find(scope, uid) } else { Vec::new() };
+    let found = event.map(|event| in_content(scope, uid, event.object())).unwrap_or_default();
     moved::replace(own, found.iter().map(|found| Mark::Outdated(found.path())).collect())
 }
