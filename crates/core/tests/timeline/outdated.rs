@@ -163,7 +163,7 @@ fn documents_merge_by_name() {
 #[test]
 fn a_change_that_does_not_reach_a_later_amendment_warns() {
     let documents = |names: &str| {
-        let document = |name| json!({"name": name, "type": "text/plain", "size": 1, "sha256": "ab".repeat(32)});
+        let document = |name| json!({"name": name, "size": 1, "sha256": "ab".repeat(32)});
         names.split(' ').map(document).collect::<Value>()
     };
     for field in ["description", "fasti:documents"] {
