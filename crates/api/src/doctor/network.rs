@@ -36,7 +36,8 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
         Check::warning(
             ID,
             "This node was restored or recovered, and has not caught up with its peers.",
-            "Wait for it to sync. If no other office is reachable, run `fasti restore --skip-catch-up`.",
+            "Wait for it to sync. If the office's key changed after the backup, peers reject this node and its new changes: \
+             restore a newer backup, or run `fasti key replace`. Otherwise, if no other office is reachable, run `fasti restore --skip-catch-up`.",
         )
     } else if !status.members.iter().any(|member| member.this) {
         Check::warning(
@@ -146,8 +147,12 @@ pub(super) fn versions(status: &StatusView) -> Check {
     }
     if !level.waiting_for.is_empty() {
         let names = list(level.waiting_for.iter().map(|office| &office.name));
-        let summary = format!("Feature level {} is not supported by {names}.", level.supported);
-        return Check::warning(ID, summary, UPGRADE);
+        let summary = format!(
+            "Support for feature level {} has not been reported by {names}.",
+            level.supported
+        );
+        let remedy = format!("{UPGRADE} An office with a new key reports when it next connects.");
+        return Check::warning(ID, summary, remedy);
     }
     if let Some((own, others)) = differing(status, |member| member.version.as_deref()) {
         return Check::warning(ID, format!("This node runs {own}, unlike {others}."), UPGRADE);
@@ -184,9 +189,9 @@ pub(super) fn names(status: &StatusView) -> Check {
     }
     Check::warning(
         ID,
-        format!("Several offices share a name: {}.", list(duplicates)),
+        format!("Several member keys share a name: {}.", list(duplicates)),
         "Find their IDs with `fasti member list`, and run `fasti member edit ID --name NAME` at an admin office. \
-         After a key rotation, restart that office's node instead.",
+         After a key rotation, both keys are one office's: restart its node and let it connect instead.",
     )
 }
 

@@ -158,7 +158,13 @@ pub(crate) fn cells(contents: &Contents) -> Vec<(&'static str, print::Cell)> {
         ("taken", print::cell(format!("{} by fasti {}", print::time(head.time), head.version))),
         ("contents", {
             let entries = if head.entries == 1 { "entry" } else { "entries" };
-            print::cell(format!("{} {entries} in {} bytes", head.entries, contents.bytes))
+            let text = format!("{} {entries} in {} bytes", head.entries, contents.bytes);
+            if head.entries == 0 {
+                let warning = "the node had not caught up, so this backup has no shared events";
+                print::styled(format!("{text}; warning: {warning}"), print::YELLOW)
+            } else {
+                print::cell(text)
+            }
         }),
         ("documents", print::cell(Verified::of_backup(contents).intact.len().to_string())),
         ("checksum", print::cell(hex::encode(contents.sha256))),

@@ -42,7 +42,11 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             styled(format!("{pending} pending, {dead} dead"), if dead > 0 { RED } else { PLAIN }),
         ),
     ];
-    facts.extend(super::level::facts(&status.level));
+    if status.members.is_empty() {
+        facts.push(("level", cell("unknown until this node has caught up")));
+    } else {
+        facts.extend(super::level::facts(&status.level));
+    }
     facts.extend(time_zones(&status.members).map(|text| ("time zones", text)));
     if status.private_visibility == PrivateVisibility::Office {
         let text = "all users and subscriptions here see private events; to limit them to their owners and \
