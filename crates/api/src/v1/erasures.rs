@@ -6,8 +6,9 @@ use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
     DescribeErasures, Erase, ErasurePlan, ErasureView, Once, PersonErasureView, PersonErasures,
-    PlanErasure,
+    PlanErasure, StatusWithoutConflicts, Subscriptions,
 };
+use fasti_core::outbox::{Target, TargetKind};
 use fasti_core::query::ListErasures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -68,10 +69,21 @@ struct Listed<T> {
     awaits_compaction: bool,
 }
 
+/// An erasure or its plan.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "{T}WithWarnings")]
+pub(crate) struct WithWarnings<T> {
+    #[serde(flatten)]
+    result: T,
+    /// Names the subscriptions that can keep erased data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
 responses! {
     pub(crate) enum EraseResponse {
-        Plan(Json<ErasurePlan>),
-        Started(Accepted<Json<ErasureView>>),
+        Plan(Json<WithWarnings<ErasurePlan>>),
+        Started(Accepted<Json<WithWarnings<ErasureView>>>),
     }
 }
 
@@ -112,14 +124,25 @@ pub(crate) async fn add(
     let (uids, keep) = (asked.events, asked.keep_present);
     let scope = if keep { "the history of events" } else { "events" };
     let listed = audit::uids(&Vec::from_iter(uids.iter().cloned()));
+    let warnings = match subscription_warnings(&app).await {
+        Ok(warnings) => warnings,
+        Err(problem) => {
+            return (
+                audit::attempted(&format!("erase {scope} {listed}"), problem.detail()),
+                Err(problem),
+            );
+        }
+    };
     let (action, done, result) = if asked.dry_run {
         let plan = app.handle.ask(PlanErasure { uids }).await;
-        let result = plan.map(|plan| EraseResponse::Plan(Json(plan)));
+        let result =
+            plan.map(|result| EraseResponse::Plan(Json(WithWarnings { result, warnings })));
         ("preview the erasure of", format!("previewed an erasure of {listed}"), result)
     } else {
         let (done, key) =
             (format!("erased {scope}: {}", json!(uids)), header.key(&json!([uids, keep])));
         let erasure = app.handle.ask(Once { key, request: Erase { uids, keep } }).await;
+        let erasure = erasure.map(|result| WithWarnings { result, warnings });
         ("erase", done, erasure.map(|erasure| EraseResponse::Started(Accepted(Json(erasure)))))
     };
     match result.map_err(Problem::from) {
@@ -129,6 +152,45 @@ pub(crate) async fn add(
             Err(problem),
         ),
     }
+}
+
+/// Names the subscriptions of all offices whose state an erasure does not reach.
+pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>, Problem> {
+    const NAMED_MAX: usize = 20;
+    let (mut feeds, mut mail) = (Vec::new(), Vec::new());
+    for own in app.handle.ask(Subscriptions).await? {
+        let target = Target { url: own.url, options: own.options };
+        match target.kind() {
+            Some(TargetKind::Feed) => feeds.push(format!("{:?}", own.name)),
+            Some(TargetKind::Mail) => mail.push(format!("{:?}", own.name)),
+            _ => {}
+        }
+    }
+    let status = app.handle.ask(StatusWithoutConflicts).await?;
+    for system in status.systems.iter().filter(|system| system.office != status.office) {
+        let name = format!("{:?} at {}", system.name, system.office_name);
+        // Other offices report only the scheme, which feeds share with webhooks.
+        match TargetKind::from_scheme(&format!("{}:", system.kind)) {
+            Some(TargetKind::Feed) => feeds.push(name),
+            Some(TargetKind::Webhook) => feeds.push(format!("{name} (if it is a feed)")),
+            Some(TargetKind::Mail) => mail.push(name),
+            _ => {}
+        }
+    }
+    let kinds = [
+        (feeds, "a feed subscription keeps the text that it imported"),
+        (mail, "a mail subscription keeps the addresses of the guests that it invited"),
+    ];
+    let warnings =
+        kinds.into_iter().filter(|(names, _)| !names.is_empty()).map(|(mut names, kept)| {
+            let more = if names.len() > NAMED_MAX { " and more" } else { "" };
+            names.truncate(NAMED_MAX);
+            format!(
+                "{kept}, even after an erasure, until the subscription is removed: {}{more}",
+                names.join(", ")
+            )
+        });
+    Ok(warnings.collect())
 }
 
 async fn with_details<T>(

@@ -22,6 +22,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
+use crate::v1::erasures::subscription_warnings;
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::records::{check_person, other_offices};
 use crate::v1::subject::{self, Match};
@@ -134,6 +135,7 @@ async fn erase(
     let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
     let PersonMatches { names, uids, other_records } = search.await?;
     warnings.extend(unsearched_names(&app, &names).await?);
+    warnings.extend(subscription_warnings(&app).await?);
     let batch = |uids: &[String]| EraseUser {
         account: account.clone(),
         erasure: ErasePerson {
@@ -174,6 +176,9 @@ async fn erase(
     if !is_id && !person.contains('@') {
         // This office cannot know everyone who has the name, so it selects no account elsewhere.
         account_addresses.clear();
+        if user.is_none() {
+            warnings.push("this name matches no user here, so no user's own appointments are covered; to finish a user's earlier erasure, give their address or ID (fasti user removed)".into());
+        }
         if !offices.is_empty() {
             warnings.push("a name erases no account or private appointment at another office; that requires an address".into());
         }

@@ -44,7 +44,7 @@ const BLACK: &str = "█████";
 pub struct PersonMatches {
     /// The given name or address, and the addresses of participants with exactly that name.
     pub names: BTreeSet<String>,
-    /// The events, including this office's private ones.
+    /// The events, including this office's private ones, and the calendars whose text names the person.
     pub uids: BTreeSet<String>,
     /// The number of records that erasing events does not remove, such as bookings and invitations.
     pub other_records: u64,
@@ -115,8 +115,14 @@ impl Reader<'_> {
             let used = people.iter().copied().filter(|names| names.contains(&given)).flatten();
             own.extend(used.filter(|name| !subject.excluded.contains(*name)).cloned());
         }
+        // The person's user names are not redacted, even if the search does not use them.
+        let wrote = index.authors().iter().filter(|(office, name)| subject.wrote(office, name));
+        let authors = subject.account.iter().flat_map(|account| &account.authors);
+        let mut visible = own.clone();
+        visible.extend(wrote.map(|(_, name)| normalize(name)));
+        visible.extend(authors.map(|name| normalize(name)));
         let others =
-            Names::new(people.iter().copied().flatten().filter(|name| !own.contains(*name)));
+            Names::new(people.iter().copied().flatten().filter(|name| !visible.contains(*name)));
         let names = Names::new(&own);
         let (mut records, mut more, mut matches) = (Vec::new(), false, 0);
         self.each_record(index, subject, &own, time, |mut record, _| {
@@ -202,8 +208,13 @@ impl Reader<'_> {
         index.update(*self)?;
         let names = subject.search_terms(&index.people());
         let (mut uids, mut other_records) = (BTreeSet::new(), 0);
+        let person = Names::new(&names);
+        let search = Search::new(&person, &Value::Null);
         self.each_record(&index, subject, &names, &(i64::MIN..=i64::MAX), |record, can_erase| {
-            match record.event.filter(|uid| can_erase && !is_calendar(uid)) {
+            let fields = &record.said["set"];
+            let is_named =
+                || ["title", "description"].iter().any(|key| search.mentions(&fields[*key]));
+            match record.event.filter(|uid| can_erase && (!is_calendar(uid) || is_named())) {
                 Some(uid) => drop(uids.insert(uid)),
                 None => other_records += 1,
             }

@@ -317,6 +317,11 @@ pub(crate) fn check_erasure(
             )));
         }
         if calendars.private().is_secret(uid) {
+            if let Some(id) = uid.strip_prefix(crate::events::place::CALENDAR_UIDS) {
+                return Err(CommandError::NotAllowed(format!(
+                    "calendar {id:?} exists only at this office; to delete it and its events, use its owner's calendar app, or send DELETE /dav/calendars/{id}/ with the node's token"
+                )));
+            }
             return Err(CommandError::NotAllowed(format!(
                 "event {uid:?} exists only at this office; delete it in a calendar app to destroy it"
             )));

@@ -9,7 +9,9 @@ use crate::cli::ask;
 use crate::cli::calls::member::counted;
 use crate::cli::calls::plan::{DRY_RUN, describe};
 use crate::cli::client::{Client, read};
-use crate::cli::print::{GREEN, PLAIN, YELLOW, ago, cell, clean, pretty, signer, styled, table};
+use crate::cli::print::{
+    GREEN, PLAIN, YELLOW, ago, cell, clean, pretty, signer, styled, table, warnings,
+};
 
 const COMPACTING: &str = "deleted; the text stays on this disk until compaction";
 
@@ -41,6 +43,9 @@ pub(super) fn erase(
             "/v1/erasures",
             &json!({ "events": uids, "keep_present": past, "dry_run": true }),
         )?;
+        if !json {
+            warnings(&answer);
+        }
         let plan = describe(&read(&answer)?, if past { "History to erase" } else { "To erase" });
         if dry_run {
             return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });
@@ -57,6 +62,9 @@ pub(super) fn erase(
     let answer = client.post("/v1/erasures", &json!({ "events": uids, "keep_present": past }))?;
     if json {
         return Ok(pretty(&answer));
+    }
+    if yes {
+        warnings(&answer);
     }
     let ErasureView { waits_for, .. } = read(&answer)?;
     Ok(match waits_for.is_empty() {
