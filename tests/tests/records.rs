@@ -108,3 +108,47 @@ fn erasing_a_signer_keeps_every_sign_off() {
     let out = says(core, &[&erase[..], &["--void-approvals", "policy-YSP"]].concat());
     assert!(out.contains("sign-offs of: policy-YSP"), "{out}");
 }
+
+#[test]
+fn several_holds_are_listed_released_and_audited() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let (core, api) = (cluster.nodes[0].dir(), cluster.nodes[0].api());
+    let keep =
+        |args: &[&str]| fasti().says(core, &[&["keep", "default"][..], args].concat()).unwrap();
+    let holds = || api.get("/v1/status").unwrap()["kept"][0]["holds"].clone();
+    for reason in ["caseA", "caseB", "caseC"] {
+        assert_eq!(keep(&["--hold", reason]).err.contains("several"), reason != "caseA");
+    }
+    assert!(keep(&["--release-hold", "caseD", "-y"]).err.contains("no legal hold"));
+    let both = json!({ "calendar": "default", "release": "caseA", "hold": null });
+    assert!(api.send("PUT", "/v1/retention", &both).is_err());
+    assert_eq!(keep(&["--release-hold", "caseB", "-y"]).status, 0);
+    assert_eq!(holds(), json!(["caseA", "caseC"]));
+    assert!(keep(&["--release", "-y"]).err.contains("releases 2 legal holds"));
+    assert_eq!(holds(), Value::Null);
+    for record in
+        [r#"placed: "caseA""#, r#"released: ["caseB"]"#, r#"released: ["caseA", "caseC"]"#]
+    {
+        wait_for(record, || Ok(says(core, &["audit"]).contains(record))).unwrap();
+    }
+}
+
+#[test]
+fn erasures_name_the_subscriptions_that_keep_data() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let core = &cluster.nodes[0];
+    let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = server.local_addr().unwrap();
+    let (mail, feed) = (format!("smtp://{address}"), format!("webcal://{address}/a.ics"));
+    let options = ["--option", "from=calendar@example.org", "--option", "to=ann@example.org"];
+    cluster.nodes[1].call(&[&["system", "add", "Mail", &mail], &options[..]].concat()).unwrap();
+    core.api().send("POST", "/v1/subscriptions", &json!({ "name": "News", "url": feed })).unwrap();
+    let names_both = |text: &str| text.contains("\"News\"") && text.contains("\"Mail\" at Denver");
+    let plan = ["event", "erase", "--person", "Kim Lee", "--dry-run"];
+    wait_for("Denver's subscription", || Ok(names_both(&says(core.dir(), &plan)))).unwrap();
+    core.api().send("PUT", "/v1/events/a", &json!({ "start": "2030-04-01T09:00:00" })).unwrap();
+    for flag in ["--dry-run", "--yes"] {
+        let said = fasti().says(core.dir(), &["event", "erase", "a", flag]).unwrap();
+        assert!(said.status == 0 && names_both(&said.err), "{said:?}");
+    }
+}

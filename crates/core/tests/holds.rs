@@ -3,7 +3,7 @@
 
 use fasti_core::command::{
     Discard, EditCalendar, ErasePerson, KeepEdit, Person, PersonRole, PreviewRetention,
-    Request as _,
+    ReleaseHold, Request as _,
 };
 use fasti_core::policy::PolicyEvent;
 use fasti_core::retention::Kept;
@@ -103,7 +103,7 @@ fn a_stored_hold_stays_released_under_either_name() {
 fn releasing_a_misnamed_hold_keeps_the_ids_own_hold() {
     let (mut world, ids @ [admin, ..]) = with_misnamed_holds();
     set(&mut world, admin, hold("bids", Some("audit")));
-    assert_eq!(rules(&mut world, admin)["bids"], json!([12, ["case 5; audit"]]));
+    assert_eq!(rules(&mut world, admin)["bids"], json!([12, ["case 5", "audit"]]));
     set(&mut world, admin, hold("Procurement", None));
     restart_all(&mut world, ids);
     assert_eq!(rules(&mut world, admin)["bids"], json!([12, ["audit"]]));
@@ -120,8 +120,11 @@ fn a_title_does_not_reveal_another_users_private_calendar() {
     world.ask(admin, fasti_core::command::SetPrivateVisibility { visibility }).unwrap();
     world.ask(admin, by("dana", calendar("zebra", "Doctors", "private").into())).unwrap();
     let plan = |world: &mut World, user| {
-        let request =
-            PreviewRetention { edit: hold("Doctors", Some("case 5")), after: String::new() };
+        let request = PreviewRetention {
+            edit: hold("Doctors", Some("case 5")),
+            only: None,
+            after: String::new(),
+        };
         PreviewRetention::from_reply(world.ask(admin, by(user, request.into()))).unwrap().0
     };
     assert_eq!(plan(&mut world, "dana").matched, ["zebra"]);
@@ -184,4 +187,58 @@ fn a_restored_node_destroys_no_private_details_until_it_has_caught_up() {
     heal(&mut world);
     assert!(world.ask(other, discard("legal")).unwrap_err().to_string().contains("case 12"));
     world.ask(other, discard("default")).unwrap();
+}
+
+fn release(calendar: &str, reason: &str) -> ReleaseHold {
+    ReleaseHold { what: Kept::Calendar(calendar.into()), reason: reason.into() }
+}
+
+#[test]
+fn an_event_stays_until_its_last_hold_is_released() {
+    let (mut world, [admin, other, boston]) = network();
+    world.put(boston, "bid", old("Evidence", "bids", "public"));
+    set(&mut world, admin, hold("bids", Some("A")));
+    isolate(&mut world, other);
+    set(&mut world, admin, hold("bids", Some("B")));
+    set(&mut world, other, hold("bids", Some("C")));
+    heal(&mut world);
+    assert_eq!(rules(&mut world, boston)["bids"], json!([null, ["A", "B", "C"]]));
+    set(&mut world, admin, period("bids", 12));
+    assert!(world.ask(admin, release("bids", "D")).is_err());
+    assert!(world.ask(boston, release("bids", "A")).is_err());
+    assert!(world.ask(admin, EditCalendar { calendar: "bids".into(), patch: None }).is_err());
+    for (office, reason) in [(other, "B"), (admin, "A"), (admin, "C")] {
+        assert!(world.event(boston, "bid").is_some(), "{reason}");
+        world.ask(office, release("bids", reason)).unwrap();
+        pass_days(&mut world, 2);
+    }
+    assert!(world.event(boston, "bid").is_none());
+}
+
+#[test]
+fn long_reasons_never_displace_a_hold() {
+    let (mut world, [admin, other, _]) = network();
+    let [first, second] = ["a", "b"].map(|letter| letter.repeat(200));
+    isolate(&mut world, other);
+    set(&mut world, admin, hold("default", Some(&first)));
+    assert!(world.ask(admin, hold("default", Some("C"))).is_err());
+    set(&mut world, other, hold("default", Some(&second)));
+    heal(&mut world);
+    assert!(world.ask(admin, period("default", 12)).is_err());
+    world.ask(admin, release("default", &first)).unwrap();
+    assert_eq!(rules(&mut world, admin)["default"], json!([null, [second]]));
+}
+
+#[test]
+fn a_release_by_reason_covers_misnamed_holds() {
+    for (reason, left) in [("audit", "case 5"), ("case 5", "audit")] {
+        let (mut world, ids @ [admin, ..]) = with_misnamed_holds();
+        set(&mut world, admin, hold("bids", Some("audit")));
+        world.ask(admin, release("bids", reason)).unwrap();
+        restart_all(&mut world, ids);
+        assert_eq!(rules(&mut world, admin)["bids"], json!([12, [left]]));
+        world.ask(admin, release("orders", "case 5")).unwrap();
+        let is_listed = rules(&mut world, admin)["Procurement"][1] == json!(["case 5"]);
+        assert_eq!(is_listed, left == "case 5");
+    }
 }

@@ -11,10 +11,10 @@ use fasti_core::command::{
     ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
     DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
     ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource,
-    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReplaceKey,
-    Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal,
-    RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts, SignOff, SourceImport,
-    SourceItem, Undo, UndoWithEffects, Withdraw,
+    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold,
+    ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
+    RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts,
+    SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
 };
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
@@ -182,6 +182,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         .into(),
         FourEyes { on: false }.into(),
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
+        ReleaseHold { what: Kept::Calendar("team".into()), reason: "audit".into() }.into(),
         EditMember { office: by, name: None, role: None, approver: None }.into(),
         Remove { office: key.office() }.into(),
         ReplaceKey { office: key.office(), request: KeyRequest::new(by, &key) }.into(),

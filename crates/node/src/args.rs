@@ -461,10 +461,13 @@ pub struct KeepArgs {
     /// Apply the hold or release to one event or policy ID instead of a calendar
     #[arg(long, value_name = "UID", conflicts_with = "calendar")]
     pub event: Option<String>,
-    /// Place a legal hold, which suspends erasure until it is released
+    /// Add a legal hold, which suspends erasure until it is released
     #[arg(long, value_name = "REASON", conflicts_with = "release")]
     pub hold: Option<String>,
-    /// Release a legal hold
+    /// Release the legal hold with this reason, and keep the others
+    #[arg(long, value_name = "REASON", conflicts_with_all = ["hold", "release", "term"])]
+    pub release_hold: Option<String>,
+    /// Release all legal holds on the calendar or event
     #[arg(long)]
     pub release: bool,
     /// Show what would be held or erased, and change nothing

@@ -111,7 +111,14 @@ test('legal holds are placed and released, and a mistyped ID is noticed', async 
   await core.dismiss('is on hold');
   await expect(page.getByRole('listitem')).toContainText(['Audit', 'Case 12']);
   await look(page, 'holds', true);
-  await core.button('Release hold: Policies').click();
+  await field('Policy ID or event UID').fill('FEES');
+  await field('Reason').fill('Case 13');
+  await core.button('Place hold').click();
+  await core.dismiss('is on hold');
+  await core.button('Release hold: FEES, Case 13').click();
+  await expect(page.getByRole('dialog')).toContainText('These holds remain: Case 12');
+  await core.choose('Release hold');
+  await core.button('Release hold: Policies, Audit').click();
   await core.choose('Release hold');
   await expect.poll(holds).toMatchObject([{ event: 'policy-FEES', holds: ['Case 12'] }]);
 });

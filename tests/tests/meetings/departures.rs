@@ -376,3 +376,36 @@ fn a_name_that_users_at_two_other_offices_have_is_refused() {
     let both = "bo@boston.fasti.invalid or bo@chicago.fasti.invalid";
     refuses(cluster.nodes[0].dir(), &["event", "erase", "--person", "bo", "--yes"], both);
 }
+
+#[test]
+fn holds_and_person_erasures_cover_calendars() {
+    let cluster = Cluster::of(&fasti(), &["Denver"]).unwrap();
+    let (node, address) = (&cluster.nodes[0], "fay@denver.fasti.invalid");
+    let fay = User::add(node, "fay", "editor");
+    for (id, privacy) in [("med", "private"), ("notes", "public")] {
+        let about = json!({ "title": "Fay Wong", "description": address, "privacy": privacy });
+        assert!(fay.api(&format!("PATCH /v1/calendars/{id}"), &about).0 < 300);
+    }
+    fay.calendar("med").save("visit", &event("alone", "visit", "PRIVATE"));
+    run(node, "retention med --hold case");
+    assert_eq!(fay.api("DELETE /dav/calendars/med/", &Value::Null).0, 403);
+    assert!(fay.calendar("med").get("visit").is_some());
+    run(node, "retention med --release-hold case --yes");
+
+    run(node, "user remove fay");
+    let report = || node.api().text(&format!("/v1/records?person={address}")).unwrap();
+    assert!(report().contains("Fay Wong"), "{}", report());
+    let erase = ["event", "erase", "--person", address, "--yes"];
+    let said = fasti().says(node.dir(), &erase).unwrap();
+    let is_listed = |id: &&str| said.out.contains(&format!("fasti:calendar/{id}"));
+    assert!(said.status == 1 && ["med", "notes"].iter().all(is_listed), "{said:?}");
+    refuses(node.dir(), &["event", "erase", "fasti:calendar/med", "-y"], "/dav/calendars/med/");
+    assert!(run(node, "event erase --person Wong --dry-run").contains("give their address"));
+    for id in ["med", "notes"] {
+        let about = json!({ "title": "Archive", "description": "Closed" });
+        node.api().send("PATCH", &format!("/v1/calendars/{id}"), &about).unwrap();
+    }
+    node.call(&erase).unwrap();
+    wait_for("the history to go", || Ok(!report().contains("Wong"))).unwrap();
+    assert!(node.api().text("/v1/calendars").unwrap().contains("Archive"));
+}

@@ -2,7 +2,7 @@
 
 use axum::http::HeaderValue;
 use axum::{Extension, Json};
-use fasti_core::command::{KeepEdit, PreviewRetention, RetentionPreview};
+use fasti_core::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
 use fasti_core::retention::Kept;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -27,10 +27,12 @@ pub(crate) struct KeepBody {
     #[serde(default, deserialize_with = "nullable")]
     #[schemars(range(min = 1, max = 1200))]
     months: Option<Option<u16>>,
-    /// The reason for a legal hold. Null releases the hold.
+    /// The reason of a legal hold to add. Null releases all holds.
     #[serde(default, deserialize_with = "nullable")]
     #[schemars(length(min = 1, max = 200))]
     hold: Option<Option<String>>,
+    /// The reason of the one legal hold to release. Excludes `months` and `hold`.
+    release: Option<String>,
     /// Return the plan and change nothing.
     #[serde(default)]
     dry_run: bool,
@@ -58,12 +60,17 @@ pub(crate) async fn edit(
             return Err(invalid("calendar", "expected a calendar, or an event"));
         }
     };
-    let edit = KeepEdit { what, months: asked.months, hold: asked.hold };
+    let only = asked.release;
+    if only.is_some() && (asked.months.is_some() || asked.hold.is_some()) {
+        return Err(invalid("release", "cannot be combined with months or hold"));
+    }
+    let hold = if only.is_some() { Some(None) } else { asked.hold };
+    let edit = KeepEdit { what, months: asked.months, hold };
+    let preview = |after| PreviewRetention { edit: edit.clone(), only: only.clone(), after };
     if asked.dry_run {
         let (mut plan, mut cursor) = (RetentionPreview::default(), Some(String::new()));
         while let Some(after) = cursor {
-            let (page, next) =
-                app.handle.ask(PreviewRetention { edit: edit.clone(), after }).await?;
+            let (page, next) = app.handle.ask(preview(after)).await?;
             plan.merge(page);
             cursor = next;
         }
@@ -71,11 +78,15 @@ pub(crate) async fn edit(
             private_access::with_plan(&app, "previewed a retention change", &plan.plan).await?;
         return Ok((audit::did(action), KeepResponse::Plan(Json(plan))));
     }
-    let (RetentionPreview { matched, warnings, .. }, _) =
-        app.handle.ask(PreviewRetention { edit: edit.clone(), after: String::new() }).await?;
-    let done = audit::did(format!("{}, matching {matched:?}", describe(&edit)));
-    app.handle.ask(edit).await?;
-    Ok((done, KeepResponse::Applied((warnings.first().and_then(|text| header(text)), NoContent))))
+    let (RetentionPreview { matched, released, warnings, .. }, _) =
+        app.handle.ask(preview(String::new())).await?;
+    let done = audit::did(format!("{}, matching {matched:?}", describe(&edit, &released)));
+    match only {
+        Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,
+        None => app.handle.ask(edit).await?,
+    }
+    let warning = if warnings.is_empty() { None } else { header(&warnings.join("; ")) };
+    Ok((done, KeepResponse::Applied((warning, NoContent))))
 }
 
 /// Proxies accept only short ASCII headers. A dry run has the whole text.
@@ -85,16 +96,16 @@ fn header(warning: &str) -> Option<Warning> {
     HeaderValue::try_from(ascii.take(BYTES_MAX).collect::<String>()).ok().map(Warning)
 }
 
-fn describe(edit: &KeepEdit) -> String {
+fn describe(edit: &KeepEdit, released: &[String]) -> String {
     let period = match edit.months {
         Some(Some(months)) => format!(", period {months} months"),
         Some(None) => ", period unlimited".into(),
         None => String::new(),
     };
-    let hold = match edit.hold {
-        Some(Some(_)) => ", legal hold placed",
-        Some(None) => ", legal hold released",
-        None => "",
+    let hold = match &edit.hold {
+        Some(Some(reason)) => format!(", legal hold placed: {reason:?}"),
+        Some(None) => format!(", legal hold released: {released:?}"),
+        None => String::new(),
     };
     match &edit.what {
         Kept::Calendar(id) => format!("changed retention of calendar {id:?}{period}{hold}"),

@@ -239,11 +239,11 @@ impl Dispatcher<'_> {
                 self.write(actor, request, |tx, request| plan::erasure(tx, &request))
             }
             Command::PlanRetention(request) => self.write(actor, request, |tx, request| {
-                let (preview, next) = plan::retention(tx, request.edit, &request.after)?;
+                let (preview, next) = plan::retention(tx, request.edit, None, &request.after)?;
                 Ok((preview.plan, next))
             }),
             Command::PreviewRetention(request) => self.write(actor, request, |tx, request| {
-                plan::retention(tx, request.edit, &request.after)
+                plan::retention(tx, request.edit, request.only.as_ref(), &request.after)
             }),
             Command::ErasePerson(request) => self.write(actor, request, |tx, request| {
                 Ok(erase_person::erase(tx, &request, None)?.plan)
@@ -257,7 +257,10 @@ impl Dispatcher<'_> {
             Command::RequestPersonErasure(request) => {
                 self.write(actor, request, |tx, request| erase_person::request(tx, &request.names))
             }
-            Command::Keep(edit) => self.write(actor, edit, retention::set),
+            Command::Keep(edit) => {
+                self.write(actor, edit, |tx, edit| retention::set(tx, edit, None))
+            }
+            Command::ReleaseHold(request) => self.write(actor, request, retention::release),
 
             Command::Invite(invite) => self.write(actor, invite, members::invite),
             Command::Admit(admit) => self.write(actor, admit, members::admit),
@@ -553,6 +556,6 @@ pub(super) fn write_blocker(log: &Replica, gossip: &Gossip) -> Option<CommandErr
 
 /// A removal or a demotion based on part of the log would reject the rest of its target's entries.
 fn rebuilding() -> CommandError {
-    let problem = "it was recovered from its key and is still fetching the log; try again later";
+    let problem = "it was recovered or repaired and is still fetching the log; try again later";
     CommandError::Unavailable(problem.into())
 }

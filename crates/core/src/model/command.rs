@@ -59,7 +59,7 @@ pub use crate::model::{
 };
 pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, DescribeErasures, ErasureBacklog, ErasureDetails,
-    UserErasurePlan,
+    ReleaseHold, UserErasurePlan,
 };
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
@@ -165,7 +165,7 @@ commands! {
     /// The ticket is good, and leads to this network.
     Invited(NetworkId) for Invite;
     /// It is as wanted.
-    Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), FourEyes, ActivateLevel, Succeed,
+    Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
         Unsubscribe;
     /// By their keys.

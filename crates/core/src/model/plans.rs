@@ -53,7 +53,10 @@ pub struct RetentionPreview {
     /// For a legal hold that is placed or released: the number of this office's events that it covers.
     #[serde(default)]
     pub held: u64,
-    /// Explains a name that matched nothing.
+    /// The reasons of the legal holds that the change ends.
+    #[serde(default)]
+    pub released: Vec<String>,
+    /// Explains a name that matched nothing, or that has several holds.
     #[serde(default)]
     pub warnings: Vec<String>,
 }
@@ -145,6 +148,7 @@ impl RetentionPreview {
     pub fn merge(&mut self, other: Self) {
         self.plan.merge(other.plan);
         self.held += other.held;
+        self.released = other.released;
         (self.matched, self.warnings) = (other.matched, other.warnings);
     }
 }

@@ -16,6 +16,13 @@ use crate::replication::bodies::retention::Kept;
 requests! {
     /// Set a retention period or a legal hold.
     Keep(KeepEdit) for Admin;
+    /// Release one legal hold and keep the others.
+    ReleaseHold {
+        /// The calendar or event.
+        what: Kept,
+        /// The hold's reason.
+        reason: String,
+    } for Admin;
     /// Compute the effect of changing a retention period or a hold.
     PlanRetention {
         /// The change.
@@ -25,6 +32,8 @@ requests! {
     } for Anyone;
     /// Like `PlanRetention`, and report what the name matches.
     PreviewRetention {
+        /// Limits a release to the hold with this reason.
+        only: Option<String>,
         /// The change.
         edit: KeepEdit,
         /// The cursor. Empty for the first page.
@@ -108,7 +117,7 @@ pub struct KeepEdit {
     pub what: Kept,
     /// For how many months (none for ever), if that is said.
     pub months: Option<Option<u16>>,
-    /// Why nothing of it may go (none if it may), if that is said.
+    /// The reason of a legal hold to add. `Some(None)` releases all holds.
     pub hold: Option<Option<String>>,
 }
 

@@ -13,6 +13,20 @@ use crate::replication::log::row::Verdict;
 /// Joins the reasons of several holds on one calendar or event.
 pub(crate) const SEPARATOR: &str = "; ";
 
+/// The distinct reasons in these hold texts. Each text has at least one.
+pub(crate) fn reasons<'a>(texts: impl IntoIterator<Item = &'a String>) -> Vec<String> {
+    let mut found: Vec<String> = Vec::new();
+    for text in texts {
+        let mut parts = text.split(SEPARATOR).filter(|part| !part.is_empty());
+        for reason in [parts.next().unwrap_or(";")].into_iter().chain(parts) {
+            if !found.iter().any(|known| known == reason) {
+                found.push(reason.to_owned());
+            }
+        }
+    }
+    found
+}
+
 /// What stands of that.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Rule {
@@ -174,9 +188,7 @@ impl Retention {
         let is_for_ever = last.iter().any(|it| it.months.is_none());
         let months = last.iter().filter_map(|it| it.months).max().filter(|_| !is_for_ever);
         let mut holds: Vec<String> = last.into_iter().filter_map(|it| it.hold.clone()).collect();
-        // Several admins can copy one hold at once.
         holds.sort();
-        holds.dedup();
-        Rule { months, holds }
+        Rule { months, holds: reasons(&holds) }
     }
 }

@@ -28,10 +28,9 @@
     problem = null;
     const request = { ...(calendar ? { calendar } : { event: uid.trim() }), hold: reason.trim() };
     try {
-      // A mistyped ID would protect nothing, and a second hold replaces the first one's reason.
-      const { warnings } = (await ask<RetentionPreview>('PUT', '/v1/retention', { ...request, dry_run: true })).body;
-      const earlier = held.find((hold) => nameOf(hold) === nameOf(request));
-      const text = earlier ? t.holds.replaces(earlier.holds.join('; ')) : calendar ? '' : warnings.join(' ');
+      // A mistyped ID would protect nothing.
+      const { matched, warnings } = (await ask<RetentionPreview>('PUT', '/v1/retention', { ...request, dry_run: true })).body;
+      const text = calendar || matched.length > 0 ? '' : warnings.join(' ');
       if (text && !(await confirm({ title: nameOf(request), text, action: t.holds.place }))) return;
       await ask('PUT', '/v1/retention', request);
       notices.tell(t.holds.placed(nameOf(request)));
@@ -41,10 +40,11 @@
     }
   }
 
-  async function release(hold: Subject) {
-    if (!(await confirm({ title: nameOf(hold), text: t.holds.releasing, action: t.holds.release, isDanger: true }))) return;
+  async function release(hold: Subject, reason: string, others: string[]) {
+    const text = others.length > 0 ? t.holds.remaining(others.join('; ')) : t.holds.releasing;
+    if (!(await confirm({ title: `${nameOf(hold)}: ${reason}`, text, action: t.holds.release, isDanger: true }))) return;
     heading.focus();
-    await undoably(() => ask('PUT', '/v1/retention', { calendar: hold.calendar, event: hold.event, hold: null }), t.holds.released(nameOf(hold)));
+    await undoably(() => ask('PUT', '/v1/retention', { calendar: hold.calendar, event: hold.event, release: reason }), t.holds.released(nameOf(hold)));
   }
 </script>
 
@@ -73,10 +73,13 @@
 {#if held.length > 0}
   <ul class="users" aria-label={t.menu.holds}>
     {#each held as hold (`${hold.calendar} ${hold.event}`)}
-      <li>
-        <strong>{nameOf(hold)} <span class="quiet">{hold.holds.join('; ')}</span></strong>
-        {#if directory.isAdmin}<button type="button" class="small danger" aria-label="{t.holds.release}: {nameOf(hold)}" onclick={() => release(hold)}>{t.holds.release}</button>{/if}
-      </li>
+      {#each hold.holds as own}
+        {@const others = hold.holds.filter((other) => other !== own)}
+        <li>
+          <strong>{nameOf(hold)} <span class="quiet">{own}</span></strong>
+          {#if directory.isAdmin}<button type="button" class="small danger" aria-label="{t.holds.release}: {nameOf(hold)}, {own}" onclick={() => release(hold, own, others)}>{t.holds.release}</button>{/if}
+        </li>
+      {/each}
     {/each}
   </ul>
 {:else if directory.status.value}<p class="empty">{t.holds.none}</p>{/if}

@@ -922,7 +922,7 @@ const de: Texts = {
     reason: 'Grund',
     place: 'Sperre setzen',
     placed: (name) => `Für „${name}“ gilt eine Löschsperre.`,
-    replaces: (reason) => `Das ersetzt die bestehende Sperre: ${reason}`,
+    remaining: (reasons) => `Diese Sperren bleiben bestehen: ${reasons}`,
     release: 'Sperre aufheben',
     releasing: 'Daten mit abgelaufener Aufbewahrungsfrist werden in allen Ämtern endgültig gelöscht.',
     released: (name) => `Die Sperre für „${name}“ wurde aufgehoben.`,

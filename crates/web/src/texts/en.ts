@@ -933,7 +933,7 @@ const en = {
     reason: 'Reason',
     place: 'Place hold',
     placed: (name: string) => `“${name}” is on hold.`,
-    replaces: (reason: string) => `This replaces the current hold: ${reason}`,
+    remaining: (reasons: string) => `These holds remain: ${reasons}`,
     release: 'Release hold',
     releasing: 'Records past their retention period will be permanently erased at every office.',
     released: (name: string) => `The hold on “${name}” was released.`,

@@ -922,7 +922,7 @@ const es: Texts = {
     reason: 'Motivo',
     place: 'Aplicar retención',
     placed: (name) => `Se aplicó una retención a «${name}».`,
-    replaces: (reason) => `Esto sustituye la retención actual: ${reason}`,
+    remaining: (reasons) => `Estas retenciones se mantienen: ${reasons}`,
     release: 'Levantar retención',
     releasing: 'Los registros con el plazo de conservación vencido se borrarán definitivamente en todas las oficinas.',
     released: (name) => `Se levantó la retención de «${name}».`,

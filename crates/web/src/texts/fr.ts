@@ -922,7 +922,7 @@ const fr: Texts = {
     reason: 'Motif',
     place: 'Appliquer le gel',
     placed: (name) => `Un gel s’applique à « ${name} ».`,
-    replaces: (reason) => `Cela remplace le gel actuel : ${reason}`,
+    remaining: (reasons) => `Ces gels restent en vigueur : ${reasons}`,
     release: 'Lever le gel',
     releasing: 'Les données dont la durée de conservation est écoulée seront définitivement effacées dans tous les bureaux.',
     released: (name) => `Le gel de « ${name} » a été levé.`,

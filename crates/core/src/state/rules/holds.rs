@@ -6,7 +6,7 @@ use super::privacy::{self, surviving_edit};
 use super::{history, hold_aliases, policies};
 use crate::base::error::CommandError;
 use crate::events::event::{self, Flat, Leaf};
-use crate::events::place::{CALENDAR, DEFAULT_CALENDAR, is_calendar, is_name};
+use crate::events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar, is_name};
 use crate::events::privacy::Privacy;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -67,6 +67,16 @@ pub(crate) fn on_event<'a>(
     found
 }
 
+/// Refuses to delete or erase the properties of a held calendar.
+pub(crate) fn check_calendar(rules: &Rules, id: &str) -> Result<(), CommandError> {
+    match rules.holds.get(&Kept::Calendar(id.into())) {
+        Some(Hold { reason, .. }) => Err(CommandError::NotAllowed(format!(
+            "calendar {id:?} is under a legal hold ({reason})"
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Refuses to erase an event that a hold covers or may cover.
 pub(crate) fn check_erasure(
     log: &Replica,
@@ -74,6 +84,9 @@ pub(crate) fn check_erasure(
     rules: &Rules,
     uid: &str,
 ) -> Result<(), CommandError> {
+    if let Some(id) = uid.strip_prefix(CALENDAR_UIDS) {
+        check_calendar(rules, id)?;
+    }
     if let Some(Hold { reason, .. }) = on_event(log, calendars, rules, uid).first() {
         return Err(CommandError::NotAllowed(format!(
             "event {uid:?} must be kept: {reason}; an admin must release the legal hold before erasing it"

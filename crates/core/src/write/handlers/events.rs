@@ -10,7 +10,7 @@ use crate::model::command::{Respond, Save};
 use crate::policy::fields::SUSPENDED;
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
 use crate::state::rules::adoption::{Basis, Scope};
-use crate::state::rules::{history, meeting_rooms, meetings, policies};
+use crate::state::rules::{history, holds, meeting_rooms, meetings, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply};
 use crate::write::transaction::Transaction;
 
@@ -140,6 +140,9 @@ pub(crate) fn edit_calendar(
     patch: Option<Object>,
 ) -> Result<Written, CommandError> {
     Place { calendar: calendar.to_owned(), name: "_".into() }.check()?;
+    if patch.is_none() {
+        holds::check_calendar(&holds::rules(tx.log(), tx.calendars()), calendar)?;
+    }
     let sets_privacy = patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD));
     let uid = format!("{CALENDAR_UIDS}{calendar}");
     let written = write(tx, &uid, Change::Calendar(patch), &Condition::Always)?;

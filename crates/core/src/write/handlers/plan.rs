@@ -19,11 +19,13 @@ const TITLE_CHARS_MAX: usize = 80;
 pub(crate) fn retention(
     tx: &Transaction<'_>,
     edit: KeepEdit,
+    only: Option<&String>,
     after: &str,
 ) -> Result<(RetentionPreview, Option<String>), CommandError> {
     let (log, calendars, clock) = (tx.log(), tx.calendars(), tx.time().div_euclid(1000));
     let (name, changes_hold) = (edit.what.clone(), edit.hold.is_some());
-    let Resolution { statements, matched, warnings } = retention::resolve(tx, edit)?;
+    let Resolution { statements, matched, released, warnings } =
+        retention::resolve(tx, edit, only)?;
     let apply = |mut rules: Rules| {
         statements.iter().for_each(|statement| rules.apply(statement.clone()));
         rules
@@ -61,7 +63,10 @@ pub(crate) fn retention(
             Expiry::Requested => add_kept(&mut plan, tx, uid, KeepReason::Private),
         }
     }
-    Ok((RetentionPreview { plan, matched: ids.collect(), held, warnings }, uids.pop_last()))
+    Ok((
+        RetentionPreview { plan, matched: ids.collect(), held, released, warnings },
+        uids.pop_last(),
+    ))
 }
 
 pub(crate) fn erasure(

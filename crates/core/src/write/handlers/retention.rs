@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::error::{CommandError, invalid};
 use crate::events::place::CALENDAR_UIDS;
-use crate::model::KeepEdit;
+use crate::model::{KeepEdit, ReleaseHold};
 use crate::replication::statement::Role;
-use crate::state::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX, Rule, SEPARATOR};
+use crate::state::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX, Rule, SEPARATOR, reasons};
 use crate::state::rules::hold_aliases::{self, Alias};
 use crate::state::rules::names::HoldNames;
 use crate::state::rules::permissions::check_admin;
@@ -17,12 +17,18 @@ pub(super) struct Resolution {
     pub(super) statements: Vec<Keep>,
     /// The existing calendars or events that the edit applies to.
     pub(super) matched: Vec<Kept>,
+    /// The reasons of the holds that the edit ends.
+    pub(super) released: Vec<String>,
     pub(super) warnings: Vec<String>,
 }
 
-pub(crate) fn set(tx: &mut Transaction<'_>, edit: KeepEdit) -> Result<(), CommandError> {
+pub(crate) fn set(
+    tx: &mut Transaction<'_>,
+    edit: KeepEdit,
+    only: Option<&String>,
+) -> Result<(), CommandError> {
     let is_release = edit.hold == Some(None);
-    let Resolution { statements, .. } = resolve(tx, edit)?;
+    let Resolution { statements, .. } = resolve(tx, edit, only)?;
     if is_release {
         // Only a release that follows the copy ends an alias.
         let mut aliases = uncopied(tx);
@@ -32,8 +38,18 @@ pub(crate) fn set(tx: &mut Transaction<'_>, edit: KeepEdit) -> Result<(), Comman
     statements.into_iter().try_for_each(|statement| tx.append(statement).map(drop))
 }
 
+pub(crate) fn release(tx: &mut Transaction<'_>, request: ReleaseHold) -> Result<(), CommandError> {
+    let ReleaseHold { what, reason } = request;
+    set(tx, KeepEdit { what, months: None, hold: Some(None) }, Some(&reason))
+}
+
 /// A hold applies to everything that its name matches. A period erases data, so it needs an exact ID.
-pub(super) fn resolve(tx: &Transaction<'_>, edit: KeepEdit) -> Result<Resolution, CommandError> {
+/// A release ends the hold with the reason `only`, or else all holds.
+pub(super) fn resolve(
+    tx: &Transaction<'_>,
+    edit: KeepEdit,
+    only: Option<&String>,
+) -> Result<Resolution, CommandError> {
     check_admin(tx.log(), "set retention periods")?;
     let KeepEdit { what: name, months, hold } = edit;
     if !(Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() })
@@ -50,16 +66,39 @@ pub(super) fn resolve(tx: &Transaction<'_>, edit: KeepEdit) -> Result<Resolution
     matched.retain(|id| hold.is_some() || *id == name);
     let is_id = matched.contains(&name);
 
-    let mut holds = BTreeMap::new();
-    if let Some(hold) = &hold {
-        holds.extend(matched.iter().map(|id| (id.clone(), hold.clone())));
-        if matched.is_empty() || before.hold.is_some() {
-            holds.insert(name.clone(), hold.clone());
+    let (aliases, mut holds) = (aliases(tx), BTreeMap::new());
+    if hold.is_some() {
+        let own = (matched.is_empty() || before.hold.is_some()).then_some(&name);
+        holds.extend(matched.iter().chain(own).map(|id| (id.clone(), in_force(tx, &aliases, id))));
+    }
+    let earlier = holds.clone();
+    match (&hold, only) {
+        (None, _) => {}
+        (Some(Some(reason)), _) => {
+            for text in holds.values_mut() {
+                *text = join(&reasons(text.iter().chain([reason])));
+            }
+        }
+        (Some(None), Some(reason)) => release_one(tx, &names, &aliases, reason, &mut holds)?,
+        (Some(None), None) => {
+            holds.values_mut().for_each(|text| *text = None);
+            release_aliases(tx, &names, &aliases, &name, &mut holds);
         }
     }
-    if hold == Some(None) {
-        release_aliases(tx, &names, &name, &mut holds);
-    }
+    let remaining = reasons(holds.values().flatten());
+    let ended = earlier
+        .iter()
+        .filter_map(|(id, text)| without(text.as_ref(), holds.get(id).and_then(Option::as_ref)));
+    let released = reasons(&ended.collect::<Vec<_>>());
+    let several = match &hold {
+        Some(None) if released.len() > 1 => {
+            Some(format!("this releases {} legal holds: {released:?}", released.len()))
+        }
+        Some(Some(_)) if remaining.len() > 1 => Some(format!(
+            "several legal holds apply: {remaining:?}; release each by its reason, because a release without one ends them all"
+        )),
+        _ => None,
+    };
     // The name's statement comes first, so that the others count as its copies.
     let own_hold = holds.remove(&name);
     let own = (own_hold.is_some() || months.is_some() || hold.is_none()).then(|| Keep {
@@ -68,7 +107,15 @@ pub(super) fn resolve(tx: &Transaction<'_>, edit: KeepEdit) -> Result<Resolution
         hold: own_hold.unwrap_or_else(|| before.hold.clone()),
     });
     let others = holds.into_iter().map(|(id, hold)| Keep { hold, ..stored(tx, &id) });
-    let statements = own.into_iter().chain(others).collect();
+    let statements: Vec<Keep> = own.into_iter().chain(others).collect();
+    let mut texts = statements.iter().filter_map(|keep| keep.hold.as_ref());
+    if let Some(text) = texts.find(|text| text.len() > HOLD_BYTES_MAX) {
+        let problem = format!(
+            "the reasons of all holds must fit in {HOLD_BYTES_MAX} bytes, but {text:?} has {}; use a shorter reason or release a hold",
+            text.len()
+        );
+        return Err(invalid("hold", problem));
+    }
 
     // Removing a misnamed rule needs no warning.
     let misses_hold =
@@ -88,7 +135,12 @@ pub(super) fn resolve(tx: &Transaction<'_>, edit: KeepEdit) -> Result<Resolution
         )),
         _ => None,
     };
-    Ok(Resolution { statements, matched, warnings: Vec::from_iter(warning) })
+    Ok(Resolution {
+        statements,
+        matched,
+        released,
+        warnings: several.into_iter().chain(warning).collect(),
+    })
 }
 
 /// The aliases that this office should copy. A private ID stays out of the log.
@@ -109,10 +161,48 @@ pub(super) fn copy_holds(
 ) -> Result<(), CommandError> {
     for Alias { id, hold, .. } in aliases {
         let own = stored(tx, &id);
-        let hold = join(hold.reason.split(SEPARATOR).chain(reasons(&own)));
-        tx.append(Keep { hold, ..own })?;
+        let copy =
+            Keep { hold: join(&reasons([&hold.reason].into_iter().chain(&own.hold))), ..own };
+        // If the reasons do not fit, the hold still applies under its name.
+        if !copy.is_sound() {
+            continue;
+        }
+        tx.append(copy)?;
         let (Kept::Calendar(id) | Kept::Event(id)) = id;
         tx.audit("copied a legal hold from a name to its ID", &BTreeSet::from([id]));
+    }
+    Ok(())
+}
+
+/// Removes one reason from `holds`, and from each misnamed hold whose copies no longer have it.
+fn release_one(
+    tx: &Transaction<'_>,
+    names: &HoldNames<'_>,
+    aliases: &[Alias],
+    reason: &String,
+    holds: &mut BTreeMap<Kept, Option<String>>,
+) -> Result<(), CommandError> {
+    let (current, ending) = (reasons(holds.values().flatten()), reasons([reason]));
+    if !ending.iter().all(|part| current.contains(part)) {
+        let problem =
+            format!("no legal hold has the reason {reason:?}; the reasons are {current:?}");
+        return Err(invalid("release", problem));
+    }
+    for text in holds.values_mut() {
+        *text = without(text.as_ref(), Some(reason));
+    }
+    for alias in aliases {
+        let keeps_reason = |other: &Alias| {
+            other.name == alias.name
+                && !holds.contains_key(&other.id)
+                && reasons(&in_force(tx, aliases, &other.id)).iter().any(|own| ending.contains(own))
+        };
+        if holds.contains_key(&alias.id)
+            && !aliases.iter().any(keeps_reason)
+            && !names.resolve(&alias.name).contains(&alias.name)
+        {
+            holds.insert(alias.name.clone(), without(Some(&alias.hold.reason), Some(reason)));
+        }
     }
     Ok(())
 }
@@ -121,18 +211,16 @@ pub(super) fn copy_holds(
 fn release_aliases(
     tx: &Transaction<'_>,
     names: &HoldNames<'_>,
+    aliases: &[Alias],
     name: &Kept,
     holds: &mut BTreeMap<Kept, Option<String>>,
 ) {
-    let aliases = aliases(tx);
     for alias in aliases.iter().filter(|alias| alias.name == *name) {
         // The ID may also be held for another reason.
-        let is_other =
-            |reason: &&str| !alias.hold.reason.split(SEPARATOR).any(|own| own == *reason);
-        let others = join(reasons(&stored(tx, &alias.id)).filter(is_other));
+        let others = without(stored(tx, &alias.id).hold.as_ref(), Some(&alias.hold.reason));
         holds.entry(alias.id.clone()).and_modify(|hold| *hold = others);
     }
-    for alias in &aliases {
+    for alias in aliases {
         let mut siblings = aliases.iter().filter(|other| other.name == alias.name);
         if siblings.all(|other| holds.get(&other.id) == Some(&None))
             && !aliases.iter().any(|other| other.name == *name)
@@ -148,22 +236,25 @@ fn aliases(tx: &Transaction<'_>) -> Vec<Alias> {
     hold_aliases::find(tx.log(), tx.calendars(), &stored)
 }
 
-/// The statement that repeats a rule. Concurrent holds become one.
+/// The statement that repeats a rule. It is too long if concurrent holds do not fit in one.
 fn stored(tx: &Transaction<'_>, what: &Kept) -> Keep {
     let Rule { months, holds } = tx.calendars().retention().rule(tx.log().graph(), what);
-    Keep { what: what.clone(), months, hold: join(holds.iter().map(String::as_str)) }
+    Keep { what: what.clone(), months, hold: join(&holds) }
 }
 
-fn reasons(keep: &Keep) -> impl Iterator<Item = &str> {
-    keep.hold.iter().flat_map(|hold| hold.split(SEPARATOR))
+/// The holds on an ID, including those that are only stored under another name.
+fn in_force(tx: &Transaction<'_>, aliases: &[Alias], id: &Kept) -> Option<String> {
+    let own = stored(tx, id).hold;
+    let uncopied = aliases.iter().filter(|alias| alias.id == *id && !alias.is_copied);
+    join(&reasons(uncopied.map(|alias| &alias.hold.reason).chain(&own)))
 }
 
-/// Joins distinct reasons, as far as they fit in a statement.
-fn join<'a>(reasons: impl Iterator<Item = &'a str>) -> Option<String> {
-    let mut seen = BTreeSet::new();
-    let distinct: Vec<&str> =
-        reasons.filter(|reason| reason.is_empty() || seen.insert(*reason)).collect();
-    let mut text = distinct.join(SEPARATOR);
-    text.truncate(text.floor_char_boundary(HOLD_BYTES_MAX));
-    Some(text).filter(|text| !text.is_empty())
+fn without(text: Option<&String>, removed: Option<&String>) -> Option<String> {
+    let (mut left, removed) = (reasons(text), reasons(removed));
+    left.retain(|reason| !removed.contains(reason));
+    join(&left)
+}
+
+fn join(reasons: &[String]) -> Option<String> {
+    (!reasons.is_empty()).then(|| reasons.join(SEPARATOR))
 }

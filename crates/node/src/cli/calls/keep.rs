@@ -12,8 +12,11 @@ use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table, time, warnings};
 
 pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Result<String> {
-    let KeepArgs { calendar, term, event, hold, release, dry_run, yes } = args;
+    let KeepArgs { calendar, term, event, hold, release_hold, release, dry_run, yes } = args;
     if calendar.is_none() && event.is_none() {
+        if release_hold.is_some() {
+            bail!("specify a calendar or --event UID");
+        }
         return list(client, as_json);
     }
     let kind = if event.is_some() { "event" } else { "calendar" };
@@ -29,6 +32,10 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     if hold.is_some() || release {
         asked["hold"] = json!(&hold);
     }
+    if let Some(reason) = &release_hold {
+        asked["release"] = json!(reason);
+    }
+    let release = release || release_hold.is_some();
     if asked.as_object().is_some_and(|it| it.len() == 1) {
         bail!("specify a period such as 7y or forever, or use --hold REASON or --release");
     }
@@ -65,7 +72,7 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     if as_json {
         let kept = &client.get("/v1/status")?["kept"];
         return Ok(pretty(
-            &json!({ "kept": kept, "matched": plan.matched, "held": plan.held, "warnings": plan.warnings }),
+            &json!({ "kept": kept, "matched": plan.matched, "held": plan.held, "released": plan.released, "warnings": plan.warnings }),
         ));
     }
     Ok(text + &list(client, false)?)
@@ -76,7 +83,12 @@ fn coverage(kind: &str, plan: &RetentionPreview, is_release: bool) -> String {
     let matched: Vec<String> = plan.matched.iter().map(|id| format!("{kind} {id}")).collect();
     let matched = if matched.is_empty() { "nothing".into() } else { clean(&matched.join(", ")) };
     let heading = if is_release { "To release" } else { "Covered by the hold" };
-    format!("Matched: {matched}\n{heading}: {}\n", counted(plan.held, "event", "events"))
+    let holds = match &plan.released[..] {
+        [] => String::new(),
+        [one] => format!("Hold to release: {one:?}\n"),
+        all => format!("Holds to release: {all:?} (--release-hold REASON releases only one)\n"),
+    };
+    format!("Matched: {matched}\n{heading}: {}\n{holds}", counted(plan.held, "event", "events"))
 }
 
 fn list(client: &Client, as_json: bool) -> anyhow::Result<String> {
