@@ -413,6 +413,7 @@ fn imports_and_exports_call_a_change_pending_only_while_it_is() {
             xml.to_owned()
         });
     };
+    says(cluster.nodes[0].dir(), &["policy", "four-eyes", "off"]);
     warnings("Water");
     approve();
     assert!(warnings("Sewers").contains("is pending"));
