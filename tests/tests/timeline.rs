@@ -43,6 +43,7 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
     let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
     let ohio = &cluster.nodes[0];
     for command in [
+        "four-eyes off",
         "publish policy_start --policy A --start 2024-01-01",
         "publish policy_update --policy A --from 2025-01-01 --title Second",
         "publish policy_update --policy A --remove-amendment 2025-01-01",
