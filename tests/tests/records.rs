@@ -142,7 +142,9 @@ fn erasures_name_the_subscriptions_that_keep_data() {
     let (mail, feed) = (format!("smtp://{address}"), format!("webcal://{address}/a.ics"));
     let options = ["--option", "from=calendar@example.org", "--option", "to=ann@example.org"];
     cluster.nodes[1].call(&[&["system", "add", "Mail", &mail], &options[..]].concat()).unwrap();
-    core.api().send("POST", "/v1/subscriptions", &json!({ "name": "News", "url": feed })).unwrap();
+    core.api()
+        .send("POST", "/v1/subscriptions", &json!({ "name": "News", "callback_url": feed }))
+        .unwrap();
     let names_both = |text: &str| text.contains("\"News\"") && text.contains("\"Mail\" at Denver");
     let plan = ["event", "erase", "--person", "Kim Lee", "--dry-run"];
     wait_for("Denver's subscription", || Ok(names_both(&says(core.dir(), &plan)))).unwrap();
