@@ -217,6 +217,6 @@ fn a_discarded_change_awaits_no_approval() {
             );
             assert_eq!(ann.duties(), "revise P");
         }
-        office.ok("POST /v1/policies/P/approve", json!({}));
+        office.add(state, "approver").ok("POST /v1/policies/P/approve", json!({}));
     }
 }

@@ -82,7 +82,8 @@ fn undoing_a_proposal_keeps_the_approval() {
         let undone = offices.undo("omar", "ed").remove(0);
         assert_eq!((undone.withdrawn, undone.problem.is_none()), (ends, ends));
         let policy = offices.assert_first_version_in_force();
-        assert_eq!((policy.changed, policy.proposed.is_empty()), (false, ends));
+        // The undo discards the change, even if it cannot withdraw the proposal.
+        assert_eq!((policy.changed, policy.proposed.is_empty()), (false, true));
     }
 }
 

@@ -47,7 +47,7 @@ pub(super) fn plan(
         Approval::Withdraw(withdraw)
     } else {
         return Err(refusal(
-            "the proposal stays open, because withdrawing it at feature level 1 would cancel the policy",
+            "the proposal is not withdrawn, because withdrawing it at feature level 1 would cancel the policy",
         ));
     };
     Ok(Some(Reversal { statement, effect: "only the proposal ends".into() }))
