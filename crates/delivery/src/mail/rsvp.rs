@@ -101,10 +101,20 @@ impl Reply {
             } else if response.is_new(receipt, context.is_read)
                 && response.write(event, context.is_list)
             {
+                if self.has_comment() {
+                    tracing::warn!(event = self.uid, "the comment on a response is not stored");
+                }
                 receipt.replies.entry(key).or_default().insert(response.scope, response.stamp);
             }
         }
         is_from_guest
+    }
+
+    fn has_comment(&self) -> bool {
+        self.calendar.components.iter().any(|part| {
+            value(part, "COMMENT").is_some_and(|text| !unescape(text).trim().is_empty())
+                || part.lines_of("ATTENDEE").any(|line| line.param("X-RESPONSE-COMMENT").is_some())
+        })
     }
 
     /// A list's members are unknown, so anyone in its domain may respond for their own address.

@@ -79,6 +79,7 @@ fn store(
     };
     check_component(&calendar, &event)?;
     let client_uid = client_uid(&event).to_owned();
+    warn_of_comment(tx, occupant.as_ref().map_or(&client_uid, |view| &view.uid), &event);
     if is_mailed_copy(tx, &event, occupant.as_ref()) {
         // An app that answers a mailed invitation chooses its own calendar and name.
         let request = Save { uid: client_uid, event, place, condition: Condition::Always };
@@ -128,6 +129,23 @@ fn remove(tx: &mut Transaction<'_>, request: DeleteObject) -> Result<Written, Co
         tx.resend(&existing.uid);
     }
     Ok(written)
+}
+
+/// Logs that an attendee's copy has a comment that the meeting lacks, because only their response is stored.
+fn warn_of_comment(tx: &mut Transaction<'_>, uid: &str, copy: &Object) {
+    // Also matches X-RESPONSE-COMMENT and X-CALENDARSERVER-PRIVATE-COMMENT.
+    let comments = |event: &Object| {
+        event.get(ical::KEPT).map_or(0, |lines| lines.to_string().matches("COMMENT").count())
+    };
+    let uploaded = comments(copy);
+    if uploaded > 0
+        && let Some(user) = meetings::user(tx.log(), tx.actor())
+        && let Ok(stored) = tx.event(uid)
+        && uploaded > comments(stored.event.object())
+        && meetings::role(tx.calendars(), uid, stored.event.object(), &user) == Role::Attendee
+    {
+        tx.alarm(format!("event {uid:?}: the comment on a response is not stored"));
+    }
 }
 
 /// Replaces the copy that the actor has just made with the original, which keeps its UID, history and bookings.
