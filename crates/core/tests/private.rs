@@ -78,6 +78,21 @@ fn others_see_when_it_is_and_may_move_it() {
 }
 
 #[test]
+fn publishing_another_offices_private_event_warns() {
+    let (mut world, ids) = World::of(2);
+    put(&mut world, ids[0], "a", json!({ "privacy": "private" })).unwrap();
+    for (office, warns) in [(ids[1], true), (ids[0], false)] {
+        world.settle();
+        let patch = object(json!({ "privacy": null }));
+        let request = Patch { uid: "a".into(), patch, condition: Condition::Always };
+        let warnings = world.ask(office, request).unwrap().warnings;
+        assert_eq!(warnings.concat().contains("keeps its own version"), warns);
+    }
+    world.settle();
+    assert_eq!(event(&mut world, ids[1], "a").unwrap()["title"], WORD);
+}
+
+#[test]
 fn nobody_else_makes_it_public() {
     let (mut world, ids) = World::of(2);
     let (denver, boston) = (ids[0], ids[1]);

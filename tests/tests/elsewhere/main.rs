@@ -45,7 +45,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
-const OFTEN: [&str; 2] = ["--option", "look_every_s=1"];
+pub(crate) const OFTEN: [&str; 2] = ["--option", "look_every_s=1"];
 
 fn tmp() -> &'static Path {
     Path::new(env!("CARGO_TARGET_TMPDIR"))
@@ -84,7 +84,7 @@ fn becomes<T: PartialEq<U> + Debug, U: Debug>(node: &Node, look: impl Fn() -> T,
 }
 
 #[track_caller]
-fn delivers_all(node: &Node) {
+pub(crate) fn delivers_all(node: &Node) {
     let owed = || node.api().get("/v1/status").unwrap()["deliveries"].take();
     becomes(node, owed, json!({ "pending": 0, "dead": 0 }));
 }

@@ -244,6 +244,24 @@ fn slow_only_calendar_of_a_meeting_syncs_both_ways_without_an_address() {
 }
 
 #[test]
+fn a_copy_cannot_hide_its_original() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let (node, ann, bob) = (&cluster.nodes[0], with_event(""), CalendarServer::start().unwrap());
+    connect(node, "Bob", &bob, &[]);
+    connect(&cluster.nodes[1], "Ann", &ann, &[]);
+    becomes(node, || is_live(&bob), true);
+    for class in ["PRIVATE", "CONFIDENTIAL"] {
+        delivers_all(node);
+        replace(&bob, "END:VEVENT", &format!("CLASS:{class}\nDESCRIPTION:Mine\nEND:VEVENT"));
+        becomes(node, || has(&bob, class), false);
+        assert_eq!(event(node, "e")["description"], Value::Null);
+        assert!(is_live(&ann) && is_live(&bob));
+    }
+    replace(&ann, "END:VEVENT", "CLASS:PRIVATE\nEND:VEVENT");
+    becomes(node, || has(&bob, "Busy"), true);
+}
+
+#[test]
 fn a_copy_cannot_shorten_its_original() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];

@@ -197,3 +197,24 @@ fn an_operator_can_share_private_events_with_the_office() {
     denver.call(&["user", "privacy", "user"]).unwrap();
     assert_eq!(cy.get("secret"), None);
 }
+
+#[test]
+fn only_the_owner_hides_an_appointment_that_is_synced() {
+    let network = Network::start();
+    let (ann, server) = (&network.ann, fasti_tests::mocks::CalendarServer::start().unwrap());
+    server.add("theirs.ics", case("alone").replace("UID:alone", "UID:theirs"));
+    let url = server.url();
+    let add = ["system", "add", "Team", url.as_str()];
+    network.boston().call(&[&add[..], &crate::elsewhere::OFTEN].concat()).unwrap();
+    fasti_tests::wait_for("the import", || Ok(ann.get("theirs").is_some())).unwrap();
+    let hide = |text: &str| text.replace("END:VEVENT", "CLASS:PRIVATE\nEND:VEVENT");
+    assert_eq!(ann.put("theirs", &hide(&ann.text("theirs")), &[]), 403);
+
+    network.schedule("alone");
+    let has = |part: &str| server.resources().concat().contains(part);
+    fasti_tests::wait_for("the copy", || Ok(has("UID:alone"))).unwrap();
+    crate::elsewhere::delivers_all(network.boston());
+    server.edit("alone.ics", |text| Some(hide(&text.replace('\r', "")))).unwrap();
+    fasti_tests::wait_for("the restored copy", || Ok(!has("CLASS:PRIVATE"))).unwrap();
+    assert_eq!(network.edits("alone"), 1);
+}

@@ -23,6 +23,7 @@ pub(crate) use self::attendee::Reply;
 pub(crate) use self::change::Change;
 pub(crate) use self::import::{Responses, is_bystander};
 use self::layers::{Layers, Replicated};
+pub(crate) use self::ownership::STAYS_PRIVATE;
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
 pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};
@@ -297,8 +298,9 @@ fn edit_current_version(
     let mut warnings =
         Vec::from_iter(privacy::protect_occurrences(log, calendars, &target, &mut edits)?);
     if let Some(user) = writer.user {
-        ownership::check(calendars, &target, user, &edits)?;
+        ownership::check(log, calendars, &target, user, &edits)?;
     }
+    warnings.extend(ownership::warn_of_private_version(log, calendars, uid, &edits));
     let (mut after, mut stamps) = (Object::new(), None);
     if target.current().is_none() || !edits.is_empty() {
         after = target.after(&edits)?;

@@ -11,7 +11,7 @@ use crate::policy::fields::SUSPENDED;
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::{history, holds, meeting_rooms, meetings, policies};
-use crate::write::interpret::{Change, Effect, Interpretation, Reply};
+use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
 use crate::write::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -191,6 +191,9 @@ pub(super) fn apply(
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.
 pub(super) fn log_diagnostics(tx: &mut Transaction<'_>, written: &Written) {
+    if written.warnings.iter().any(|warning| warning == STAYS_PRIVATE) {
+        tx.alarm(format!("event {:?}: {STAYS_PRIVATE}", written.uid));
+    }
     let copy = (!written.warnings.is_empty()).then(|| tx.event(&written.uid).ok()).flatten();
     for diagnostic in copy.iter().flat_map(|copy| fasti_calendar::diagnose(copy.event.object())) {
         tx.alarm(format!("event {:?}: {diagnostic}; see `fasti event check`", written.uid));

@@ -37,6 +37,13 @@ pub(crate) fn import(
     }
     mark_earlier_import(tx, edit)?;
     copies::check_arrived(tx, edit)?;
+    if copies::hides_original(tx, edit) {
+        // Applying the rest of the edit would publish text that was meant to be private.
+        let uid = &edit.uid;
+        tx.alarm(format!("event {uid:?}: ignored an edit that marks a synced copy private; mark the original instead"));
+        tx.resend(uid);
+        return Ok(history::heads(tx.log(), tx.calendars(), uid));
+    }
     let Some(permitted) = copies::permitted(tx, edit)? else {
         return Ok(history::heads(tx.log(), tx.calendars(), &edit.uid));
     };

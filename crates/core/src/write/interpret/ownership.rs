@@ -17,11 +17,14 @@ use crate::state::CalendarState;
 use crate::state::rules::meetings::{self, Role};
 use crate::state::rules::{history, privacy};
 
+pub(crate) const STAYS_PRIVATE: &str = "another office made this event private and keeps its own version; ask an operator there to make it public";
+
 /// The addresses that a warning lists.
 const LISTED_MAX: usize = 10;
 
 /// Refuses a user's edit that would take an event from its owner, or put it into another user's private calendar.
 pub(super) fn check(
+    log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     user: &User,
@@ -45,13 +48,31 @@ pub(super) fn check(
     {
         return Ok(());
     }
+    let creator = history::edits(log, calendars, uid).first().and_then(|at| log.person_of(*at));
     match meetings::role(calendars, uid, event, user) {
         Role::Organizer => Ok(()),
+        Role::Colleague if creator.is_some_and(|name| name.starts_with(SYSTEM_PREFIX)) => {
+            Err(CommandError::NotAllowed(format!(
+                "event {uid:?} comes from a connected calendar; make it private there"
+            )))
+        }
         Role::Colleague if calendars.people().of(uid).author.is_none() => Ok(()),
         _ => Err(CommandError::NotAllowed(format!(
             "only the user who organizes or created event {uid:?} can make it private"
         ))),
     }
+}
+
+/// Warns if an edit makes an event public while another office keeps a private version of it.
+pub(super) fn warn_of_private_version(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    edits: &FieldEdits,
+) -> Option<String> {
+    let is_public = !Privacy::is_restricted(edits.get(Privacy::FIELD)?.as_ref());
+    (is_public && privacy::owners(log, calendars, uid).iter().any(|owner| *owner != log.origin()))
+        .then(|| STAYS_PRIVATE.to_owned())
 }
 
 /// Turns mail off for a meeting that an app saves on an outsider's behalf, and for a second copy of a meeting.

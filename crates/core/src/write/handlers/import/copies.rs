@@ -138,6 +138,22 @@ fn is_own(tx: &Transaction<'_>, at: Index) -> bool {
     log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == tx.actor().name()
 }
 
+/// Whether a copy is marked private, in whole or in part, while its public event belongs to a user or another calendar.
+pub(super) fn hides_original(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
+    let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
+    let Some(facts) = facts(edit).filter(|facts| facts.is_from_fasti) else { return false };
+    let fields = edit.event.as_ref().and_then(|copy| event::flatten(copy).ok()).unwrap_or_default();
+    Privacy::of_fields(&fields).max(Privacy::of_occurrences(&fields)) != Privacy::Public
+        && !calendars.private().contains(uid)
+        && tx.event(uid).is_ok_and(|copy| copy.event.privacy() == Privacy::Public)
+        && !history::edits(log, calendars, uid).first().is_some_and(|at| is_own(tx, *at))
+        && match scope(tx, edit) {
+            Scope::All => !facts.is_organizers && calendars.people().of(uid).author.is_some(),
+            Scope::AllButDeletion => true,
+            Scope::Responses => false,
+        }
+}
+
 /// The edit without the changes that its calendar may not make. `None` if nothing counts of a newly found item.
 pub(super) fn permitted(
     tx: &Transaction<'_>,
