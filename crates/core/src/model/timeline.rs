@@ -155,7 +155,8 @@ pub struct DatedPolicy {
     pub policy: PolicyView,
     /// Null for an event without a first day.
     pub terms: Option<TermsView>,
-    /// The version that applies while a change is pending, unless `approved` has it.
+    /// The version that applies while a change is pending, unless `approved` has it. For a revoked policy with
+    /// changes, the version that last applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ApprovalView")]
     pub adopted: Option<ApprovalView>,

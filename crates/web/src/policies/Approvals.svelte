@@ -106,7 +106,7 @@
   {#if !isReadOnly && login.mayEdit}
     <div class="buttons">
       {#if policy.may?.includes('propose') && !isSettled && policy.proposed.length === 0}<button type="button" disabled={isBusy} onclick={() => propose(policy)}>{t.policies.propose}</button>{/if}
-      {#if policy.may?.includes('reject') && (policy.changed || !approved)}
+      {#if policy.may?.includes('reject') && (policy.changed || policy.approved.length === 0)}
         <button type="button" class="danger" disabled={isBusy || read !== policy.version} onclick={() => (rejecting = policy)}>{t.rejection.reject}…</button>
       {:else if policy.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(policy)}>{t.policies.drop}</button>{/if}
       {#each withdrawalsOf(policy) as withdrawal (withdrawal)}<button type="button" class="danger" disabled={isBusy} onclick={() => withdraw(withdrawal, policy)}>{t.withdrawal[withdrawal].button}</button>{/each}

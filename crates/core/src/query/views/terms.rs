@@ -35,14 +35,19 @@ pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
     let terms = (adopted.timeline.first > Date::MIN)
         .then(|| view(scope, &policy.policy, &adopted, &scope.log.origin(), today));
     let discarded = policies::discarded(scope, &policy, &adopted.adoption);
-    let adopted =
-        adopted.adoption.content.filter(|_| policy.changed && policy.approved.is_empty()).map(
-            |content| ApprovalView {
-                version: approvals::version(&approvals::content(&content)),
-                content,
-                by: Vec::new(),
-            },
-        );
+    let is_revoked = adopted.adoption.is_revoked;
+    let is_edited = |content: &Object| {
+        policy.changed || is_revoked && !display::differences(content, &policy.content).is_empty()
+    };
+    let adopted = adopted
+        .adoption
+        .content
+        .filter(|content| policy.approved.is_empty() && is_edited(content))
+        .map(|content| ApprovalView {
+            version: approvals::version(&approvals::content(&content)),
+            content,
+            by: Vec::new(),
+        });
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
     let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);

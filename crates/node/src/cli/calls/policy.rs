@@ -263,7 +263,7 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
 
 /// One line for each term that a pending change alters.
 pub(super) fn pending_changes(policy: &PolicyView, adopted: Option<&ApprovalView>) -> Vec<String> {
-    let Some(base) = policy.approved.first().or(adopted).filter(|_| policy.changed) else {
+    let Some(base) = policy.approved.first().filter(|_| policy.changed).or(adopted) else {
         return Vec::new();
     };
     let verb = if policy.approved.is_empty() { "adopted" } else { "approved" };
