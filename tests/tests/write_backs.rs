@@ -50,11 +50,33 @@ fn a_delivery_in_either_format_can_be_posted_back() {
             assert_eq!(terms()["start"], day);
             assert_eq!(terms()["payload"], json!({"budget": 2, "state": "Colorado"}));
         }
+        let event = if format == "plain" { "/event" } else { "/data/event" };
+        delivery.pointer_mut(event).unwrap()["title"] = json!("Edited");
+        assert!(post(&delivery)["warnings"].to_string().contains("read-only"));
         delivery["base"] = json!("unknown");
         let headers = [("content-type", "application/json")];
         let refused =
             node.api().ask("POST", "/v1/publish", &headers, &delivery.to_string()).unwrap();
         assert_eq!((refused.status, &refused.body["path"]), (422, &json!("fasti:base")));
+    }
+}
+
+#[test]
+fn policy_show_lists_the_changes_to_a_revoked_policy() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let publish = |budget: u8| {
+        let body =
+            publication("policy_start", json!({"start_date": "2090-04-01", "budget": budget}));
+        node.api().send("POST", "/v1/publish", &body).unwrap();
+    };
+    let run = |command: &str| node.call(&["policy", command, "A"]).unwrap();
+    publish(1);
+    run("approve");
+    assert!(!run("revoke").contains("changed"));
+    publish(8);
+    for shown in ["show", "propose"].map(run) {
+        assert!(shown.contains("budget: adopted 1, now 8"), "{shown}");
     }
 }
 

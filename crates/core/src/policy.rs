@@ -135,6 +135,9 @@ impl PolicyEvent {
         {
             return Err(invalid("base", "differs from the payload's fasti:base; send only one"));
         }
+        if payload.get(BASE).is_some_and(Value::is_string) {
+            write_back::Copies::carry(envelope, &mut payload);
+        }
         Self::new(kind, payload).map_err(|error| match error {
             CommandError::Invalid { path, problem } => {
                 invalid(&format!("{payload_key}/{path}"), problem)

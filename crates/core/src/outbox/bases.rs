@@ -16,7 +16,7 @@ use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
 use crate::model::systems::{Delivery, Subscription, SubscriptionId};
 use crate::policy::BASE;
-use crate::policy::write_back::{Base, Salt};
+use crate::policy::write_back::{Base, Copies, Salt};
 use crate::replication::replica::Replica;
 use crate::replication::replica::erasures::is_erased;
 use crate::state::CalendarState;
@@ -52,7 +52,7 @@ pub(super) fn issue(
     let row = history::heads(log, calendars, uid).first().and_then(|entry| {
         let salt = Salt(log.graph().body(log.graph().index(entry)?)?.salt);
         let base = Base::new(salt, current.delivered(subscription.into(), &delivery.kind));
-        postcard::to_stdvec(&(entry, base)).ok()
+        postcard::to_stdvec(&(entry, base, Copies::of(salt, &delivery.event))).ok()
     });
     let hash = Sha256::digest(row.as_deref().unwrap_or_default());
     let token = Token {
@@ -102,8 +102,9 @@ impl Token {
     ) -> Result<(Salt, [Base; 2]), CommandError> {
         let (graph, about) = (log.graph(), calendars.documents().about(uid));
         let read = || {
-            let (entry, delivered): (EntryHash, Base) =
-                pages.read_as(Table::Meta, &[ROWS, &self.row].concat())?;
+            let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
+            // The digests of the read-only copies may follow.
+            let (entry, delivered): (EntryHash, Base) = postcard::from_bytes(&row).ok()?;
             let at =
                 graph.index(&entry).filter(|at| !is_erased(graph, calendars, &about, &[*at]))?;
             let held = pages.read_as(Table::Meta, &self.key()).unwrap_or_else(|| delivered.clone());
@@ -116,6 +117,13 @@ impl Token {
             };
             invalid(BASE, format!("{problem}. Nothing was changed; repeat the edit on a newer delivery"))
         })
+    }
+
+    /// `None` if the row ends after the record.
+    pub(super) fn copies(self, pages: &Pages) -> Option<Copies> {
+        let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
+        let (_, _, copies): (EntryHash, Base, Copies) = postcard::from_bytes(&row).ok()?;
+        Some(copies)
     }
 
     pub(super) fn store_held(self, pages: &mut Pages, held: &Base) {

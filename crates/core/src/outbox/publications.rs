@@ -18,6 +18,7 @@ use crate::write::transaction::Transaction;
 
 const LOOP: &str = "probable sync loop: this policy keeps being published with values that it recently had. A system that publishes what it receives must return the delivery's base; see the subscription option two_way";
 const WRITE_BACK_LOOP: &str = "probable sync loop: this system keeps writing back changes that do not take effect. The delivery that corrects its record waits for an hour, or until the policy changes";
+const NOT_REINSTATED: &str = "this policy_start did not reinstate the policy for this system; see its standing with `fasti policy show`";
 
 impl Outbox {
     pub(crate) fn publish(
@@ -87,13 +88,24 @@ impl Outbox {
                 && self.pages.read(Table::Confirmed, &key(token.subscription, &uid)).is_none();
         let loaded = token.load(tx.log(), tx.calendars(), &self.pages, &uid);
         let mut result = loaded.and_then(|(salt, bases)| {
-            let (written, held) = write_back::write_back(tx, request, salt, bases.each_ref())?;
+            let (mut written, held) = write_back::write_back(tx, request, salt, bases.each_ref())?;
             held.iter().for_each(|held| token.store_held(&mut self.pages, held));
+            let [delivered, before] = &bases;
+            let mut ignored = before.ignored(salt, delivered, request);
+            if let Some(copies) = token.copies(&self.pages) {
+                ignored.extend(copies.edited(salt, request));
+            }
             differs = held.zip(self.lines.get(&token.subscription)).is_some_and(|(held, line)| {
                 let current = Current::of(tx.log(), tx.calendars(), &uid, DeliveryState::Settled);
                 let subscribed = current.delivered(line.subscription.as_ref().into(), "");
-                !held.matches(&Base::new(salt, subscribed))
+                let subscribed = Base::new(salt, subscribed);
+                if !written.pending && held.failed_to_reinstate(before, &subscribed) {
+                    ignored.push(NOT_REINSTATED.into());
+                }
+                !held.matches(&subscribed)
             });
+            differs |= !ignored.is_empty();
+            written.warnings.extend(ignored);
             Ok(written)
         });
         if differs && self.lines.contains_key(&token.subscription) {

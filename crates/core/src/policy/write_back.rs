@@ -1,5 +1,6 @@
 //! Three-way write-backs: what a system changed in a record that it was delivered, and what changed in Fasti meanwhile.
 
+mod copies;
 mod fingerprint;
 
 use std::collections::BTreeMap;
@@ -8,6 +9,7 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+pub(crate) use self::copies::Copies;
 pub(crate) use self::fingerprint::Salt;
 use self::fingerprint::{Digest, Fingerprint};
 use super::fields::{AMENDMENTS, END, FROM, ID, REVIEW, START, Scope, Term};
@@ -135,6 +137,40 @@ impl Base {
         }))
     }
 
+    /// Whether the system reinstated the record `before`, although its `subscribed` version is still canceled.
+    pub(crate) fn failed_to_reinstate(&self, before: &Self, subscribed: &Self) -> bool {
+        before.is_ended && !self.is_ended && subscribed.is_ended
+    }
+
+    /// A warning for each difference from this base that a write-back cannot apply.
+    pub(crate) fn ignored(
+        &self,
+        salt: Salt,
+        delivered: &Self,
+        request: &PolicyEvent,
+    ) -> Vec<String> {
+        let Ok(record) = delivered.record(salt, request) else { return Vec::new() };
+        let (changes, mut warnings) = (self.fields.changes(salt, &record), Vec::new());
+        for (name, value) in &record {
+            let problem = match changes.get(name) {
+                Some(Value::Null) if name == START.name || name == "title" => "cannot be cleared",
+                Some(_) if name == END.name && self.own_end.is_some() => {
+                    "was set by a successor; a write-back cannot extend the policy past that day"
+                }
+                _ if self.fields.omits_key(salt, name, value) => {
+                    "keeps the keys that this write-back omits; to remove a key, set it to null"
+                }
+                _ => continue,
+            };
+            warnings.push(format!("{name:?} {problem}"));
+        }
+        let has_end = self.fields.has(salt, END.name) || changes.contains_key(END.name);
+        if request.kind == PolicyKind::End && request.kind.as_str() != self.kind && !has_end {
+            warnings.push("this policy_end has no end_date, so it does not end the policy".into());
+        }
+        warnings
+    }
+
     /// A warning for the fields of a dated write-back that were not written, although the policy has other values on that day.
     /// A stale record looks the same as one that means to return to its base.
     pub(crate) fn unamended(
@@ -173,7 +209,8 @@ impl Base {
                 }
             }
         }
-        record.retain(|name, _| ![ID.name, BASE, STATUS].contains(&name.as_str()));
+        record
+            .retain(|name, _| ![ID.name, BASE, STATUS, copies::ENVELOPE].contains(&name.as_str()));
         // Without a base, null keeps the last day. With one, it shows that the system cleared it.
         if let Some(end) = record.get_mut(END.name).filter(|end| end.is_null()) {
             *end = json!("");
@@ -187,7 +224,7 @@ impl Base {
             _ if sent.as_str() == self.kind => false,
             PolicyKind::Cancel => !self.is_ended,
             PolicyKind::Start if Status::has_cancellation(working_copy) => self.is_ended,
-            PolicyKind::Start => changes.contains_key(START.name),
+            PolicyKind::Start => self.is_ended || changes.contains_key(START.name),
             PolicyKind::End => changes.contains_key(END.name),
             PolicyKind::Update => true,
         };

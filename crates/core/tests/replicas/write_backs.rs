@@ -169,6 +169,61 @@ fn only_a_changed_type_cancels_or_reinstates() {
 }
 
 #[test]
+fn reinstating_a_revoked_policy_is_pending_and_redelivers_the_cancellation() {
+    let (mut network, _) = delivered(json!({}));
+    network.run([approve()]);
+    let revoked = network.run([withdraw()]).remove(0);
+    assert!(network.send("policy_start", &revoked, json!({})).unwrap().pending);
+    assert_eq!(network.run([]).remove(0).kind, "policy_cancel");
+}
+
+#[test]
+fn a_difference_that_is_not_written_gets_a_warning_and_a_delivery() {
+    for (kind, changes, expected) in [
+        ("policy_update", json!({"start_date": null}), "cannot be cleared"),
+        ("policy_update", json!({"title": null}), "cannot be cleared"),
+        ("policy_update", json!({"limits": {}}), "omits"),
+        ("policy_update", json!({"limits": {"meals": {"lunch": 1}}}), "omits"),
+        ("policy_end", json!({}), "no end_date"),
+    ] {
+        let (mut network, base) =
+            delivered(json!({"title": "Travel", "limits": {"meals": {"lunch": 1, "dinner": 2}}}));
+        let before = network.stored();
+        let warning = network.send(kind, &base, changes).unwrap().warnings.concat();
+        assert!(warning.contains(expected), "{expected}: {warning}");
+        assert_eq!(network.run([]).len(), 1, "{expected}");
+        assert_eq!(network.stored(), before);
+    }
+}
+
+#[test]
+fn clearing_a_successors_end_gets_a_warning() {
+    let (mut network, _) = delivered(json!({}));
+    network.run([approve()]);
+    let all = network.run(supersede("2090-07-01"));
+    let base = all.iter().rfind(|delivery| delivery.uid == "policy-A").unwrap();
+    let warning = network.write_back(base, json!({"end_date": null})).warnings.concat();
+    assert!(warning.contains("successor"), "{warning}");
+    assert_eq!(network.run([]).len(), 1);
+}
+
+#[test]
+fn edited_amendments_beside_the_payload_get_a_warning_and_a_delivery() {
+    let (mut network, _) = delivered(json!({"rate": 1}));
+    let all = network.run([update(json!({"rate": 50, "fasti:from": "2090-01-01"}))]);
+    let base = all.iter().find(|delivery| delivery.uid == "policy-A").unwrap();
+    for (rate, expected) in [(50, 0), (60, 1)] {
+        let body = json!({
+            "type": base.kind, "payload": base.payload, "event": base.event,
+            "amendments": {"2090-01-01": {"rate": rate}},
+        });
+        let request = PolicyEvent::from_json(body).unwrap();
+        let written = network.world.ask(network.branch, request).unwrap();
+        assert_eq!([written.warnings.len(), network.run([]).len()], [expected; 2]);
+    }
+}
+
+#[test]
 fn a_pending_change_gets_the_approved_version_back_without_looping() {
     let (mut network, _) = delivered(json!({"budget": 1}));
     let mut base = network.run([approve()]).remove(0);

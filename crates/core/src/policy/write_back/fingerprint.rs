@@ -22,6 +22,10 @@ impl Salt {
         let hash = Sha256::new().chain_update(self.0).chain_update(bytes).finalize();
         std::array::from_fn(|at| hash[at])
     }
+
+    pub(super) fn digest_value(self, value: &Value) -> Digest {
+        self.digest(event::canonical(&with_integers(value)))
+    }
 }
 
 /// An object's members by the digests of their names. A null member is absent.
@@ -43,6 +47,17 @@ impl Fingerprint {
 
     pub(super) fn has(&self, salt: Salt, name: &str) -> bool {
         self.0.contains_key(&salt.digest(name))
+    }
+
+    /// Whether `value` is an object that omits a key of the member `name`, at any depth.
+    pub(super) fn omits_key(&self, salt: Salt, name: &str, value: &Value) -> bool {
+        let (Some(Member::Object(known)), Value::Object(given)) =
+            (self.0.get(&salt.digest(name)), value)
+        else {
+            return false;
+        };
+        given.keys().filter(|key| known.has(salt, key)).count() < known.0.len()
+            || given.iter().any(|(key, inner)| known.omits_key(salt, key, inner))
     }
 
     /// Applies a merge patch for a payload.
@@ -96,7 +111,7 @@ impl Fingerprint {
                     inner.merge(salt, patch);
                     (!inner.0.is_empty()).then_some(Member::Object(inner))
                 }
-                _ => Some(Member::Value(salt.digest(event::canonical(&with_integers(value))))),
+                _ => Some(Member::Value(salt.digest_value(value))),
             };
             self.0.extend(member.map(|member| (key, member)));
         }
