@@ -102,6 +102,12 @@ fn an_integration_lists_its_attempts() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn carried_changes_agree_with_git() {
+    run(&mut tests("diff3"));
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_of_policy_authors() {
     tell("chromium", "authoring", &["Core", "Denver", "Boston"]);
 }

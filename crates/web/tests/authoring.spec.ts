@@ -213,7 +213,7 @@ test('the review predicts each office’s due date, and the table shows what is 
 
 test('each rejected amendment is revised by itself, and so is a discarded one', async () => {
   const { page } = author;
-  const text = (rate: string, rule: string) => `The rate is ${rate}.\n\nAsk ${rule}.`;
+  const text = (rate: string, rule: string) => `The rate is ${rate}.\n\nKeep receipts.\n\nAsk ${rule}.`;
   await publish('BOTH', { description: text('0.10', 'first') });
   for (const [from, description] of [['2080-04-01', text('0.20', 'first')], ['2080-06-01', text('0.20', 'twice')]]) {
     await denver.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'BOTH', 'fasti:from': from, description, 'fasti:review': 'proposal' } });
@@ -231,6 +231,7 @@ test('each rejected amendment is revised by itself, and so is a discarded one', 
   await denver.logIn();
   await denver.go('policies/BOTH');
   await denver.button('Discard change').click();
+  await denver.choose('Discard change');
   await expect(denver.page.getByRole('region', { name: 'Approvals' }).locator('.badge')).toHaveText(['In effect', 'Published']);
   await expect(denver.page.getByText('Waiting for an approver')).toBeHidden();
   await denver.go('policies');
@@ -267,4 +268,57 @@ test('an earlier amendment carries its text and documents into a later one, and 
   await expect(page.locator('section.changes')).toBeVisible();
   await approve('CARRY');
   await expect.poll(inMarch).toMatchObject(march);
+});
+
+test('a later amendment keeps its own text through edits of a pending one, with a warning', async () => {
+  const { page } = author;
+  const text = (how: string, meals: string, end = '') => `Book ${how}.\n\nFly coach.\n\n${meals}\n\nKeep receipts.${end}`;
+  const march = (how: string) => text(how, 'Meals: $80.', '\n\nPrefer rail.');
+  await publish('KEEP', { description: text('early', 'Meals: $50.'), 'fasti:amendments': { '2080-03-01': { description: march('early') } } });
+  await amend('2080-02-01', {});
+  await page.getByLabel('Text', { exact: true }).fill(text('late', 'Meals: $80.', '\n\nNo alcohol.'));
+  await submit();
+  await expect(author.notice('was not carried')).toContainText(/Mar 1, 2080.*“No alcohol.”/);
+  await author.button('Edit pending change').click();
+  await page.getByLabel('Text', { exact: true }).fill(text('online', 'No alcohol.\n\nMeals: $60.'));
+  await submit();
+  await expect(author.notice('was not carried')).toContainText('“No alcohol.”, “Meals: $60.”');
+  await approve('KEEP');
+  expect((await termsOn('KEEP', '2080-03-01')).payload.description).toBe(march('online'));
+
+  await page.getByLabel('Terms on').fill('2080-02-01');
+  await author.button('Remove amendment').click();
+  await author.choose('Remove amendment');
+  await expect(page.locator('section.changes')).toBeVisible();
+  await openReview('KEEP');
+  await core.post('/v1/policies/KEEP/reject', { reason: 'Not yet' });
+  await author.button('Revise').click();
+  await expect(page.getByRole('dialog')).toContainText(/Feb 1, 2080.*Remove amendment/s);
+});
+
+test('an amendment keeps its due date when its day changes', async () => {
+  await publish('DUE', { 'fasti:implement_by': '2079-01-01', 'fasti:amendments': { '2080-03-01': { description: withLimits({ 2: 70 }), 'fasti:implement_by': '2080-03-15' } } });
+  await amend('2080-04-01', { 1: 60 });
+  await author.page.getByLabel('Sign-off due').fill('2080-04-15');
+  await author.page.getByLabel('Changes apply from').fill('2080-02-01');
+  await expect(author.page.getByText('Only your edits')).toBeVisible();
+  await submit();
+  await approve('DUE');
+  expect((await termsOn('DUE', '2080-02-01')).payload).toMatchObject({ description: withLimits({ 1: 60 }), 'fasti:implement_by': '2080-04-15' });
+});
+
+test('a new policy’s input outlasts a reload until it is saved', async () => {
+  const { page } = author;
+  await author.go('policies');
+  await author.button('New policy').click();
+  for (const [label, value] of Object.entries({ Number: 'TYPED', Title: 'Typed', 'Effective date': '2080-01-01' })) await page.getByRole('dialog').getByLabel(label).fill(value);
+  await page.reload();
+  await expect(page.getByText('unsaved policy')).toBeVisible();
+  await author.button('New policy').click();
+  await author.button('Save draft').click();
+  await author.button('Discard draft').waitFor();
+  await page.reload();
+  await author.go('policies');
+  await author.button('New policy').click();
+  await expect(page.getByLabel('Number')).toHaveValue('');
 });

@@ -48,7 +48,7 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await dana.button('Sign off').click();
   await dana.choose('Sign off');
   await dana.button('Retract sign-off').waitFor();
-  await expect(dana.page.getByText('The wording has changed')).toBeHidden();
+  await expect(dana.page.getByText('has a newer version')).toBeHidden();
   await dana.go('today');
   await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();
   await dana.go('policies/MEALS');

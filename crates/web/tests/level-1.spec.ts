@@ -24,6 +24,7 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await expect(drop).toBeVisible();
   await expect(page.getByRole('button', { name: /Reject|Sign off/ })).toHaveCount(0);
   await drop.click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Discard change' }).click();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('SECOND');
 
   await page.getByRole('button', { name: 'Propose a change' }).click();

@@ -506,6 +506,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect(page.locator('.changes')).toContainText('Nothing');
   await expect(page.locator('.document .text')).toHaveText('Two thirds of the equipment is paid.');
   await page.getByRole('button', { name: 'Discard change' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Discard change' }).click();
   await expect(changes).toBeHidden();
   await expect(kim.page.getByText('Approved', { exact: true })).toBeVisible();
   await kim.close();

@@ -31,7 +31,8 @@ export const isTyped = () => [...all.values()].some((it) => !isSame(it.now, it.e
 export function typed<T>(name: string, empty: T): { now: T } {
   if (!all.has(name)) {
     const it = $state({ now: recall<T>(name) ?? structuredClone(empty), empty });
-    store(name, () => it.now);
+    // An effect that starts inside a component misses a change made while that component is destroyed.
+    queueMicrotask(() => store(name, () => it.now));
     all.set(name, it);
   }
   return all.get(name) as { now: T };

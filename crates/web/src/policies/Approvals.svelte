@@ -74,8 +74,9 @@
     if (await decide(() => send(`${path}/reject`, { reason: reason.now }, ifMatch(seen)), t.rejection.rejected(seen.title))) reason.now = '';
   }
 
-  function dropChange({ uid, etag, content }: Policy) {
+  async function dropChange({ uid, etag, content, title }: Policy) {
     const patch = replacing(content, approved!.content) as JsonObject;
+    if (!(await confirm({ title, text: t.authoring.drops, action: t.policies.drop, isDanger: true }))) return;
     heading?.focus();
     inTurn(async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch)).undo)).catch(notices.fail);
   }

@@ -1,11 +1,9 @@
 <!-- The ways in which an author can change a policy. -->
 <script lang="ts">
-  import { confirm } from '../lib/confirm.svelte';
   import { t } from '../lib/texts';
-  import { atWall } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { adoptedOf, amendedDay, amendmentsOf } from './amendments';
-  import { removal } from './carry';
+  import { removeAmendment } from './carry';
   import { datesOf } from './dates';
   import NewPolicy from './NewPolicy.svelte';
   import { canAmend, draftOf, isUnadopted, type Draft } from './proposal';
@@ -30,11 +28,6 @@
     edit({ ...draftOf(policy, from), isAmendment: false });
   }
 
-  async function remove(seen: Policy, from: string) {
-    if (!(await confirm({ title: t.timeline.amendment(atWall(from, true)), text: t.authoring.removes, action: t.authoring.remove, isDanger: true }))) return;
-    await attempt(() => update(seen, { 'fasti:amendments': removal(seen.content, from), 'fasti:review': 'proposal' }), t.policies.proposed(seen.title));
-  }
-
   async function discardOrRestore(seen: Policy) {
     if (isDiscarded) await attempt(() => update(seen, { start_date: datesOf(seen.content).start }, 'policy_start'), t.authoring.saved(seen.title));
     else await attempt(() => update(seen, {}, 'policy_cancel'), t.authoring.discarded);
@@ -54,7 +47,7 @@
     {#if lastStay}<button type="button" onclick={() => (dialog = 'resume')}>{t.authoring.resume}…</button>{/if}
     <button type="button" onclick={() => (dialog = 'suspend')}>{t.authoring.suspend}…</button>
     <button type="button" onclick={() => (dialog = 'replace')}>{t.authoring.replace}…</button>
-    {#if picked}<button type="button" class="danger" onclick={() => remove(policy, picked)}>{t.authoring.remove}</button>{/if}
+    {#if picked}<button type="button" class="danger" onclick={() => removeAmendment(policy, picked)}>{t.authoring.remove}</button>{/if}
   {/if}
 </div>
 {#if dialog === 'replace'}<NewPolicy predecessor={policy} {close} />{:else if dialog}<StayDialog {policy} suspends={dialog === 'suspend'} {close} />{/if}

@@ -17,6 +17,7 @@
   const id = $props.id();
 
   const isDated = $derived(canAmend(policy) && !isUnadopted(policy));
+  const hasOtherTerms = $derived(!isSame(formOf(draft.seen.event), draftOf(policy, draft.amendment ?? draft.from).form));
   let clashes = $state.raw<Clash[]>([]);
   const choices = $state<Record<string, Side>>({});
   let problem = $state<string | null>(null);
@@ -54,6 +55,7 @@
   {#if isDated}
     <label>{t.timeline.appliesFrom} <input type="date" required={draft.isAmendment} aria-describedby="{id}-from" bind:value={() => firstDayOf(draft, policy), setDay} /></label>
     <p id="{id}-from" class="quiet">{draft.isAmendment ? t.authoring.amends : t.authoring.corrects} {t.authoring.undated}</p>
+    {#if hasOtherTerms && !isBusy}<p class="note">{t.authoring.otherTerms}</p>{/if}
   {/if}
   <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
   {#if !isBusy && (problem || clashes.length > 0)}<p class="problem" role="alert" tabindex="-1" {@attach (alert) => alert.focus()}>{problem ?? t.authoring.clash}</p>{/if}

@@ -34,7 +34,7 @@
               <th scope="row">
                 <a href={asOf ? href('report', asOf, row.policy) : href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), row.implement_by && t.signOff.due(atWall(row.implement_by, true))].filter(Boolean).join(' · ')}</span>
-                <span class="worst" data-stage={worst.stage}>{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</span>
+                <span class="worst" data-stage={worst.stage}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</span>
               </th>
               {#each offices as { office, name } (office)}
                 {@const [stage] = stagesOf(row.progress[office])}

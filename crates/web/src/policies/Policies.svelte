@@ -3,6 +3,8 @@
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
+  import { typed } from '../lib/typed.svelte';
+  import { formOf } from './form';
   import NewPolicy from './NewPolicy.svelte';
   import Overview from './Overview.svelte';
   import PolicyPage from './PolicyPage.svelte';
@@ -11,6 +13,7 @@
   const TABS = { policies: t.overview.byOffice, timeline: t.policies.timeline, report: t.report.title };
   const tab = $derived(route.view === 'compliance' ? 'policies' : route.view);
   const isList = $derived(route.view === 'compliance' || route.view === 'timeline' || route.parts.join() === 'policies');
+  const unsaved = typed('policy', { number: '', form: formOf({}) });
   let isAdding = $state(false);
   /** The last list, with its filters. */
   let list = $state.raw(['policies']);
@@ -33,6 +36,7 @@
     </nav>
     {#if login.mayEdit}<button type="button" class="primary screen end" onclick={() => (isAdding = true)}>{t.policies.publish}</button>{/if}
   </header>
+  {#if login.mayEdit && !isAdding && (unsaved.now.number || unsaved.now.form.title || unsaved.now.form.text)}<p class="note screen">{t.authoring.unsaved(t.policies.publish)}</p>{/if}
   {#if tab === 'report'}<Report />{:else}<Overview isTimeline={tab === 'timeline'} />{/if}
   {#if isAdding}<NewPolicy close={() => (isAdding = false)} />{/if}
 {/if}

@@ -16,6 +16,7 @@
   import { adoptedOf, contentOn } from './amendments';
   import Approvals from './Approvals.svelte';
   import AuthorActions from './AuthorActions.svelte';
+  import { removeAmendment } from './carry';
   import { differences } from './differences';
   import Differences from './Differences.svelte';
   import Editor from './Editor.svelte';
@@ -70,7 +71,7 @@
     <div class="buttons screen">
       {#each revisions as revision (revision.day)}
         {@const name = revision.day ? t.timeline.amendment(atWall(revision.day, true)) : t.timeline.original}
-        <button type="button" class="small" onclick={() => (draft.now = revision.draft)}>{t.authoring.revise}{revisions.length > 1 || policy.changed ? `: ${name}` : ''}</button>
+        <button type="button" class="small" onclick={() => (revision.draft ? (draft.now = revision.draft) : removeAmendment(policy, revision.day))}>{t.authoring.revise}{revisions.length > 1 || policy.changed ? `: ${name}` : ''}</button>
       {/each}
     </div>
   {/snippet}

@@ -92,7 +92,9 @@
         <p>✓ {t.signOff.signedBy(signer(latest.by), atMoment(latest.by.time))}</p>
         {#if latest.note}<blockquote>{latest.note}</blockquote>{/if}
         {#if latest.version !== wording}<p class="quiet">{t.timeline.earlierWording}</p>{/if}
-        {#if directory.hasLevel3 && login.mayEdit}<button type="button" class="small" disabled={isBusy} onclick={retract}>{t.timeline.retract}</button>{/if}
+        {#if directory.hasLevel3 && login.mayEdit}
+          <p><button type="button" class="small" disabled={isBusy} onclick={retract}>{t.timeline.retract}</button> <span class="quiet">{latest.requests.map(nameOf).join(', ')}</span></p>
+        {/if}
       {/if}
       {#if (next || !latest) && policy.may?.includes('sign-off')}
         <form class="policy-form" onsubmit={signOff}>

@@ -1,46 +1,54 @@
 // An amendment stores its whole text and document list, so a change must be carried into later ones.
 
+import { confirm } from '../lib/confirm.svelte';
 import { isSame } from '../lib/patch';
-import type { CalendarEvent, JsonObject } from '../lib/types';
-import { amendmentsOf, withFields } from './amendments';
-import { datesOf } from './dates';
-import type { StoredFile } from './documents';
+import { t } from '../lib/texts';
+import { atWall } from '../lib/time';
+import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
+import { adoptedOf, amendmentsOf, contentOn, withFields } from './amendments';
+import { FILES, TEXT, carry, type Merger } from './diff3';
 import { formOf, type Form } from './form';
-import { mergeText } from './merge';
+import { attempt, update, warn } from './requests';
 
-/** The value of `fasti:amendments` that carries a change to a day's terms forward, if any is needed. */
-export function carriedForward(content: CalendarEvent, day: string, before: Form, after: Form): JsonObject | undefined {
-  const { start } = datesOf(content);
-  const later = carriedAfter(content, day > start ? day : start, before, after);
-  return Object.keys(later).length > 0 ? later : undefined;
-}
+const QUOTES_MAX = 5;
+const QUOTE_LENGTH_MAX = 60;
 
-/** The value of `fasti:amendments` that removes one, and takes its changes out of later ones. */
-export function removal(content: CalendarEvent, day: string): JsonObject {
-  const formWith = (includes: (from: string) => boolean) => formOf(amendmentsOf(content).reduce((result, [from, fields]) => (includes(from) ? withFields(result, fields) : result), content));
-  return { ...carriedAfter(content, day, formWith((from) => from <= day), formWith((from) => from < day)), [day]: null };
-}
-
-/** Later amendments keep the paragraphs and documents that they changed. */
-function carriedAfter(content: CalendarEvent, day: string, before: Form, after: Form): JsonObject {
+/** Publishes `fields` and `amendments`, which turn the terms of `day` into `form`. Warns of each later amendment that lacks part of the change. */
+export async function updateAndCarry(policy: Policy, day: string, form: Form, fields: JsonObject, amendments: JsonObject = {}) {
+  const adopted = ((policy.changed && adoptedOf(policy)) || policy).content;
+  const adoptedFields = new Map(amendmentsOf(adopted));
   const later: Record<string, JsonObject> = {};
-  function carry<T>(name: string, read: (form: Form) => T, merge: (base: T, changed: T, own: T) => T) {
-    let [base, changed] = [read(before), read(after)];
-    for (const [from, fields] of amendmentsOf(content)) {
-      if (from <= day || fields[name] === undefined) continue;
-      const own = read(formOf(withFields(content, fields)));
-      [base, changed] = [own, merge(base, changed, own)];
-      if (!isSame(changed, own)) later[from] = { ...later[from], [name]: changed };
+  const warnings: string[] = [];
+  function carryField<T>(name: string, read: (form: Form) => T, merger: Merger<T>) {
+    let changed = read(form);
+    for (const [from, stored] of amendmentsOf(policy.content)) {
+      if (from <= day || stored[name] === undefined) continue;
+      const stepOf = (content: CalendarEvent) => ({ previous: read(formBefore(content, from)), own: read(formOf(contentOn(content, from))) });
+      const working = stepOf(policy.content);
+      const { value, skipped } = carry(merger, stepOf(adopted), working, changed, adoptedFields.get(from)?.[name] === undefined);
+      if (!isSame(value, working.own)) later[from] = { ...later[from], [name]: value };
+      if (skipped.length > 0) warnings.push(t.authoring.notCarried(atWall(from, true), quote(skipped)));
+      changed = value;
     }
   }
-  carry('description', ({ text }) => text, (base, changed, own) => own && mergeText(base, changed, own, (_, amended) => amended));
-  carry('fasti:documents', ({ files }) => files, mergeFiles);
-  return later;
+  carryField('description', ({ text }) => text, TEXT);
+  carryField('fasti:documents', ({ files }) => files, FILES);
+  const all = { ...later, ...amendments };
+  const result = await update(policy, { ...fields, 'fasti:amendments': Object.keys(all).length > 0 ? all : undefined });
+  // Several notices would push each other out.
+  if (warnings.length > 0) warn(warnings.join(' '));
+  return result;
 }
 
-function mergeFiles(base: StoredFile[], changed: StoredFile[], own: StoredFile[]): StoredFile[] {
-  return [...new Set([...own, ...changed].map(({ name }) => name))].flatMap((name) => {
-    const [old, carried, amended] = [base, changed, own].map((files) => files.find((file) => file.name === name));
-    return (old?.sha256 === amended?.sha256 ? carried : amended) ?? [];
-  });
+/** After a confirmation, proposes to remove an amendment and to take its changes out of later ones. */
+export async function removeAmendment(policy: Policy, day: string) {
+  if (!(await confirm({ title: t.timeline.amendment(atWall(day, true)), text: t.authoring.removes, action: t.authoring.remove, isDanger: true }))) return;
+  await attempt(() => updateAndCarry(policy, day, formBefore(policy.content, day), { 'fasti:review': 'proposal' }, { [day]: null }), t.policies.proposed(policy.title));
+}
+
+const formBefore = (content: CalendarEvent, day: string) => formOf(amendmentsOf(content).reduce((result, [from, fields]) => (from < day ? withFields(result, fields) : result), content));
+
+function quote(passages: string[]): string {
+  const quotes = [...new Set(passages)].map((text) => `“${text.slice(0, QUOTE_LENGTH_MAX)}${text.length > QUOTE_LENGTH_MAX ? '…' : ''}”`);
+  return quotes.slice(0, QUOTES_MAX).join(', ') + (quotes.length > QUOTES_MAX ? ` (+${quotes.length - QUOTES_MAX})` : '');
 }

@@ -1,8 +1,9 @@
 // Merges an author's form with the changes that others saved meanwhile.
 
-import { diff3Merge } from 'node-diff3';
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
+import { atWall } from '../lib/time';
+import { mergeLines } from './diff3';
 import { attachmentOf, describeFile } from './documents';
 import type { Form } from './form';
 import { describeMeeting, storedMeeting } from './meeting';
@@ -16,13 +17,15 @@ export interface Clash extends Record<Side, string> {
   name: string;
 }
 
-/** Line breaks are items of their own, so that changes to neighboring lines do not touch. */
-export function mergeText(base: string, mine: string, theirs: string, choose: (mine: string, theirs: string) => string): string {
-  if (base === theirs || base === mine) return base === theirs ? mine : theirs;
-  const split = (text: string) => text.split(/(\n+)/);
-  const regions = diff3Merge(split(mine), split(base), split(theirs));
-  return regions.map(({ ok, conflict }) => (conflict ? choose(conflict.a.join(''), conflict.b.join('')) : ok.join(''))).join('');
+/** Lines that only one side rewrote need no choice, even next to the other side's. */
+function mergeText(base: string, mine: string, theirs: string, choose: (mine: string, theirs: string) => string): string {
+  return mergeLines(base, mine, theirs, (old, own, other) => {
+    const isDisjoint = own.length === old.length && other.length === old.length && old.every((line, at) => line === own[at] || line === other[at] || own[at] === other[at]);
+    return isDisjoint ? own.map((line, at) => (line === old[at] ? other[at]! : line)) : [choose(own.join(''), other.join(''))];
+  });
 }
+
+const describeDay = (day: string) => day && atWall(day, true);
 
 /** The form is valid only if `choices` has every clash's key. */
 export function mergeForms(base: Form, mine: Form, theirs: Form, choices: Record<string, Side>): { form: Form; clashes: Clash[] } {
@@ -43,16 +46,16 @@ export function mergeForms(base: Form, mine: Form, theirs: Form, choices: Record
   }
   const form: Form = {
     title: field(t.policies.name, ({ title }) => title),
-    first: field(t.policies.first, ({ first }) => first),
-    last: field(t.policies.last, ({ last }) => last),
+    first: field(t.policies.first, ({ first }) => first, describeDay),
+    last: field(t.policies.last, ({ last }) => last, describeDay),
     text: mergeText(base.text, mine.text, theirs.text, (own, other) => choose(t.policies.text, own, other, (text) => text.trim())),
     documents: Object.fromEntries(list(t.documents.one, ({ documents }) => Object.entries(documents), ([id]) => id, ([, file]) => describeFile(file))),
     files: list(t.documents.one, ({ files }) => files, ({ name }) => name, (file) => describeFile(attachmentOf(file))),
     replaces: field(t.authoring.replaces, ({ replaces }) => replaces),
     offices: field(t.terms.audience, ({ offices }) => offices, (offices) => offices?.map(({ name }) => name).join(', ') ?? t.terms.allOffices),
     meeting: field(t.terms.meeting, ({ meeting }) => meeting, (meeting) => (meeting ? `${meeting.title} ${describeMeeting(storedMeeting(meeting, mine.first), mine.first)}` : '')),
-    deadlines: list(t.terms.deadlines, ({ deadlines }) => deadlines, ({ name }) => name.trim(), ({ name, day }) => `${name}: ${day}`),
-    due: field(t.terms.due, ({ due }) => due),
+    deadlines: list(t.terms.deadlines, ({ deadlines }) => deadlines, ({ name }) => name.trim(), ({ name, day }) => `${name}: ${describeDay(day)}`),
+    due: field(t.terms.due, ({ due }) => due, describeDay),
   };
   return { form, clashes };
 }

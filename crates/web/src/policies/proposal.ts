@@ -7,10 +7,10 @@ import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { amendmentsOf, contentOn } from './amendments';
-import { carriedForward } from './carry';
+import { updateAndCarry } from './carry';
 import { changedFields, changes, formOf, type Form } from './form';
 import { mergeForms, type Clash, type Side } from './merge';
-import { ifMatch, pathOf, send, update } from './requests';
+import { ifMatch, pathOf, send } from './requests';
 
 export interface Draft {
   /** The terms that the form started from. */
@@ -48,7 +48,11 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (isUnadopted(policy) !== isUnadopted(latest)) throw new Error(t.policies.stale);
   const from = canAmend(latest) ? firstDayOf(draft, latest) : '';
   const { seen: { event }, form: theirs } = draftOf(latest, draft.amendment ?? from);
-  const { form, clashes } = mergeForms(formOf(draft.seen.event), draft.form, theirs, choices);
+  const base = formOf(draft.seen.event);
+  // A new amendment's due date opens its own request, so it cannot clash with another period's.
+  const isNew = draft.isAmendment && !draft.amendment && !amendmentsOf(latest.content).some(([day]) => day === from);
+  if (isNew && draft.form.due !== base.due) base.due = theirs.due;
+  const { form, clashes } = mergeForms(base, draft.form, theirs, choices);
   if (clashes.some(({ key }) => !choices[key])) return clashes;
 
   const moved = draft.amendment && draft.amendment !== from ? move(latest.content, draft.amendment, from) : undefined;
@@ -58,8 +62,8 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (canAmend(latest)) {
     const review = { 'fasti:review': submits ? 'proposal' : undefined };
     if (moved || Object.keys(fields).length > 0) {
-      const later = carriedForward(latest.content, draft.amendment ?? (from || latest.terms!.on), theirs, form);
-      ({ etag } = await update(latest, { ...fields, ...review, 'fasti:from': from || undefined, 'fasti:amendments': moved ? { ...later, ...moved } : later }));
+      const day = draft.amendment ?? (from || latest.terms!.on);
+      ({ etag } = await updateAndCarry(latest, day > theirs.first ? day : theirs.first, form, { ...fields, ...review, 'fasti:from': from || undefined }, moved));
       if (!patch.links) return [];
     }
     // A payload has no inline documents.

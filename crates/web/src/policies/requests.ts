@@ -11,15 +11,20 @@ export const isStale = (error: unknown): boolean => error instanceof Problem && 
 
 const warnings: Notice[] = [];
 
-/** Posts a request, and shows the node's warnings until they are dismissed or the next publication succeeds. */
+/** Shows a warning until it is dismissed or the next publication succeeds. */
+export function warn(text: string) {
+  const warning = { text, isReminder: true };
+  warnings.push(warning);
+  notices.show(warning);
+}
+
+/** Posts a request, and shows the node's warnings. */
 export async function send(path: string, request: object = {}, headers: Record<string, string> = {}) {
   const { body } = await ask<{ uid: string; etag: string; warnings?: string[] }>('POST', path, request, headers);
   if (path === '/v1/publish') for (const warning of warnings.splice(0)) notices.dismiss(warning);
   // The page already says that a change is pending, and advice about payload fields is for programs.
   for (const text of (body.warnings ?? []).filter((text) => !/fasti:|^this change to .* is pending/.test(text))) {
-    const warning = { text: text.charAt(0).toUpperCase() + text.slice(1), isReminder: true };
-    warnings.push(warning);
-    notices.show(warning);
+    warn(text.charAt(0).toUpperCase() + text.slice(1));
   }
   return body;
 }

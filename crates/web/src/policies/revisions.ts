@@ -4,6 +4,7 @@ import { isSame } from '../lib/patch';
 import type { CalendarEvent, Policy } from '../lib/types';
 import { adoptedOf, amendmentsOf, contentOn } from './amendments';
 import { datesOf } from './dates';
+import { TEXT } from './diff3';
 import { formOf } from './form';
 import { mergeForms } from './merge';
 import { draftOf, type Draft } from './proposal';
@@ -11,7 +12,8 @@ import { draftOf, type Draft } from './proposal';
 export interface Revision {
   /** The amendment's day. Empty for the original terms. */
   day: string;
-  draft: Draft;
+  /** Absent if the change removed the amendment. */
+  draft?: Draft;
 }
 
 /** One draft for each period with changes of its own that the working copy lacks. */
@@ -19,13 +21,14 @@ export function revisionsOf(policy: Policy, declined: CalendarEvent): Revision[]
   const adopted = (adoptedOf(policy) ?? policy).content;
   const { start } = datesOf(adopted);
   const daysOf = (content: CalendarEvent) => amendmentsOf(content).map(([day]) => day).filter((day) => day > start);
-  const days = ['', ...daysOf(declined)];
+  const days = ['', ...new Set([...daysOf(adopted), ...daysOf(declined)])].sort();
   const today = daysOf(policy.content).filter((day) => day <= (policy.terms?.on ?? '')).at(-1) ?? '';
   const forms = days.map((day) => ({ old: formOf(contentOn(adopted, day)), wanted: formOf(contentOn(declined, day)) }));
-  return days.flatMap((day, index) => {
+  return days.flatMap((day, index): Revision | [] => {
+    if (day && !daysOf(declined).includes(day)) return daysOf(policy.content).includes(day) ? { day } : [];
     const [{ old, wanted }, previous] = [forms[index]!, forms[index - 1]];
     // The period inherited the changes to earlier ones.
-    const base = previous ? mergeForms(previous.old, old, previous.wanted, {}).form : old;
+    const base = previous ? { ...mergeForms(previous.old, old, previous.wanted, {}).form, text: TEXT.merge(previous.old.text, previous.wanted.text, old.text).value } : old;
     if (isSame(base, wanted)) return [];
     const draft = draftOf(policy, day === today ? undefined : day || start);
     const { form } = mergeForms(base, wanted, draft.form, {});

@@ -129,7 +129,7 @@ export function needOfDuty(duty: UserDuty): Need {
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
-      return { id, title, text: (duty.reason ? t.needs.rejected : t.needs.discarded)(by, title), quote: duty.reason, choices: [open(t.needs.revise), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
+      return { id, title, text: (duty.reason ? t.needs.rejected : t.needs.discarded)(by, title), quote: duty.reason, choices: [open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
     }
     case 'repair': {
       // Resuming retries pending deliveries at once. It does not help with other failures.
