@@ -71,6 +71,7 @@ fn policy_show_lists_the_changes_to_a_revoked_policy() {
         node.api().send("POST", "/v1/publish", &body).unwrap();
     };
     let run = |command: &str| node.call(&["policy", command, "A"]).unwrap();
+    node.call(&["policy", "four-eyes", "off"]).unwrap();
     publish(1);
     run("approve");
     assert!(!run("revoke").contains("changed"));

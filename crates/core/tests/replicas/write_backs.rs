@@ -215,7 +215,7 @@ fn edited_amendments_beside_the_payload_get_a_warning_and_a_delivery() {
     for (rate, expected) in [(50, 0), (60, 1)] {
         let body = json!({
             "type": base.kind, "payload": base.payload, "event": base.event,
-            "amendments": {"2090-01-01": {"rate": rate}},
+            "amendments": {"2090-01-01": {"title": "Travel", "rate": rate}},
         });
         let request = PolicyEvent::from_json(body).unwrap();
         let written = network.world.ask(network.branch, request).unwrap();
