@@ -11,6 +11,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"lose_answers": n`: the next n writes that succeed are applied, and then the connection is dropped.
 - `"delay_creates": n`: the next n POSTs give 504, and take effect only with `"commit": true`.
 - `"delay_writes": true`: so do all writes, until it is set to false.
+- `"swallow_writes": status`: writes get this status and have no effect, until it is set to 0.
 - `"throttle_after_create": n`: after each of the next n POSTs, one API request gives 429.
 - `"edit_after_create": n`: the person's next n PATCHes get 202, and take effect right after the next POST.
 - `"item_ms": n`: a list takes n milliseconds for each event that it gives in full.
@@ -92,6 +93,7 @@ class Service:
         self.troubles = dict.fromkeys(
             ["throttle", "lose_answers", "delay_creates", "throttle_after_create", "edit_after_create", "item_ms"], 0
         )
+        self.troubles["swallow_writes"] = 0
         self.racing: list[Request] = []
         self.delayed: list[Request] = []
         self.switches = dict.fromkeys(
@@ -172,6 +174,8 @@ class Service:
         if self.switches["ignore_if_match"]:
             del request.headers["If-Match"]
         self.permit(request, scopes)
+        if request.method != "GET" and (status := self.troubles["swallow_writes"]):
+            return Answer(status, None if status == 204 else {"message": "Maintenance"})
         is_delayed = request.method != "GET" and self.switches["delay_writes"]
         if is_delayed or (request.method == "POST" and self.spend("delay_creates")):
             self.delayed.append(request)

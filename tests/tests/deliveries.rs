@@ -7,7 +7,8 @@ use fasti_tests::{Cluster, Node, System, fasti, wait_for};
 use serde_json::{Value, json};
 
 fn subscribe(node: &Node, name: &str, system: &System) {
-    let args = ["system", "add", name, &system.url, "--secret", system.secret()];
+    let args =
+        ["system", "add", name, &system.url, "--kind", "webhook", "--secret", system.secret()];
     fasti().prints(node.dir(), &args);
 }
 

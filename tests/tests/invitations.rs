@@ -439,3 +439,30 @@ fn an_unacknowledged_invitation_is_canceled() {
     office.node().call(&["event", "cancel", "meeting"]).unwrap();
     wait_for("the cancellation", || Ok(office.last(GUEST).contains("METHOD:CANCEL"))).unwrap();
 }
+
+#[test]
+fn a_replaced_subscription_warns_of_a_cancellation_that_it_cannot_mail() {
+    let office = Office::new(&[]);
+    office.send("PUT", &event(&[GUEST]));
+    office.node().call(&["system", "remove", "Mail"]).unwrap();
+    let _sink = add_mail(office.node(), &[]);
+    office.send("DELETE", &Value::Null);
+    let shown = office.node().api().text("/v1/subscriptions/Mail").unwrap();
+    assert!(shown.contains("meeting was canceled without mail"), "{shown}");
+}
+
+#[test]
+fn a_restart_warns_of_a_partly_sent_message() {
+    let mut office = Office::new(&[]);
+    office.sink.refuse(BOB, Some(450));
+    let node = &mut office.cluster.nodes[0];
+    node.api().send("PUT", "/v1/events/meeting", &event(&[GUEST, BOB])).unwrap();
+    wait_for("the deferral", || Ok(node.call(&["system", "deliveries", "--json"])?.contains(BOB)))
+        .unwrap();
+    node.stop().unwrap();
+    node.start().unwrap();
+    wait_for("the warning", || {
+        Ok(std::fs::read_to_string(node.log())?.contains("its message twice"))
+    })
+    .unwrap();
+}

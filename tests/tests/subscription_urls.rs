@@ -35,6 +35,8 @@ fn server() -> (String, Arc<Mutex<Vec<String>>>) {
                 None if path == "/events/late" && log.lock().unwrap().len() == 1 => {
                     ("503 Service Unavailable".into(), "")
                 }
+                None if path == "/locked" => ("401 Unauthorized".into(), ""),
+                None if path == "/page" => ("200 OK".into(), "<!DOCTYPE html><p>Sign in"),
                 None if path.starts_with("/events") => ("200 OK".into(), CALENDAR),
                 None => ("404 Not Found".into(), request.as_str()),
             };
@@ -42,6 +44,11 @@ fn server() -> (String, Arc<Mutex<Vec<String>>>) {
         }
     });
     (address, requests)
+}
+
+fn warns_of_feed(dir: &std::path::Path, args: &[&str]) {
+    let said = fasti().says(dir, args).unwrap();
+    assert!(said.status == 0 && said.err.contains("--kind feed"), "{said:?}");
 }
 
 #[test]
@@ -116,11 +123,14 @@ fn declared_webhooks_and_refused_addresses_are_not_probed() {
     says(node.dir(), &["system", "add", "B", &url, "--format", "plain", "--kind", "webhook"]);
     // This server never answers.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    says(node.dir(), &["system", "add", "C", &format!("http://{}/", silent.local_addr().unwrap())]);
+    warns_of_feed(
+        node.dir(),
+        &["system", "add", "C", &format!("http://{}/", silent.local_addr().unwrap())],
+    );
     node.stop().unwrap();
     node.run_with(&["--http", "127.0.0.1:0", "--public-targets-only"]);
     node.start().unwrap();
-    says(node.dir(), &["system", "add", "D", &url]);
+    warns_of_feed(node.dir(), &["system", "add", "D", &url]);
     for name in ["A", "B", "C", "D"] {
         assert_eq!(
             node.api().get(&format!("/v1/subscriptions/{name}")).unwrap()["kind"],
@@ -172,7 +182,7 @@ fn a_feed_that_was_down_when_it_was_added_gets_no_events() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (dir, api) = (cluster.nodes[0].dir(), cluster.nodes[0].api());
     let has_posted = || requests.lock().unwrap().iter().any(|head| head.starts_with("POST"));
-    says(dir, &["system", "add", "Town", &format!("http://{address}/events/late")]);
+    warns_of_feed(dir, &["system", "add", "Town", &format!("http://{address}/events/late")]);
     says(dir, &["system", "edit", "Town", "--option", "timeout_s=5"]);
     api.publish("A", "2090-04-01", "Internal").unwrap();
     wait_for("the error", || Ok(api.text("/v1/subscriptions/Town")?.contains("--kind feed")))
@@ -180,4 +190,21 @@ fn a_feed_that_was_down_when_it_was_added_gets_no_events() {
     assert!(!has_posted());
     says(dir, &["system", "edit", "Town", "--kind", "webhook"]);
     wait_for("the delivery", || Ok(has_posted())).unwrap();
+}
+
+#[test]
+fn a_url_that_may_not_be_a_webhook_gets_a_warning() {
+    let (address, _) = server();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (dir, api) = (cluster.nodes[0].dir(), cluster.nodes[0].api());
+    let body =
+        serde_json::json!({ "name": "Town", "callback_url": format!("http://{address}/locked") });
+    let added = api.send("POST", "/v1/subscriptions", &body).unwrap();
+    assert!(added["warnings"].to_string().contains("--kind feed"), "{added}");
+    says(dir, &["system", "add", "Page", &format!("http://{address}/page")]);
+    api.publish("A", "2090-04-01", "Internal").unwrap();
+    wait_for("the flag", || {
+        Ok(api.text("/v1/subscriptions/Page/attempts")?.contains("a web page"))
+    })
+    .unwrap();
 }

@@ -533,6 +533,7 @@ impl Outbox {
                 let queued = (&*subscription, &slot.owed);
                 match mailers.map(|all| all.turn(&current, gossip, now, queued, &delivery)) {
                     None | Some(Turn::Send) => {}
+                    Some(Turn::Cancel) => mailer::expect_cancellation(&mut delivery),
                     Some(turn @ (Turn::Skip | Turn::Unmailed)) => {
                         mailer::silence(&mut delivery, turn);
                     }

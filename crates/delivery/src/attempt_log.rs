@@ -86,6 +86,8 @@ fn assess(confirmation: &Confirmation, version: u64) -> (AttemptStatus, Option<&
         (AttemptStatus::Failed, Some("the system reports an older version"))
     } else if confirmation.reports_error {
         (AttemptStatus::Flagged, Some("the response body reports an error"))
+    } else if confirmation.is_document {
+        (AttemptStatus::Flagged, Some("the response body is a web page or a feed"))
     } else {
         (AttemptStatus::Confirmed, None)
     }

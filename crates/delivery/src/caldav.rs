@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 
 use fasti_core::address;
 use fasti_core::command::CopyOwner;
+use fasti_core::domain::Status;
 use hyper::header::ETAG;
 use hyper::{Request, Response, StatusCode, Uri};
 use libdav::caldav::{GetCalendarResources, GetSupportedComponents};
@@ -166,7 +167,13 @@ impl Remote for CalDav {
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
         Box::pin(async move {
             let answer = self.ask(&Delete::new(href).force(), SHORT_ANSWER_BYTES_MAX).await?;
-            if answer.status.is_success() { Ok(()) } else { Err(refusal(&answer)) }
+            if !answer.status.is_success() {
+                return Err(refusal(&answer));
+            }
+            if answer.status != StatusCode::NO_CONTENT && self.fetch_one(href).await?.is_some() {
+                return Err(CalendarError::NotStored.into());
+            }
+            Ok(())
         })
     }
 }
@@ -290,11 +297,7 @@ impl CalDav {
             }
         };
         if answer.status.is_success() {
-            let mut written = match answer.etag() {
-                Some(etag) => Resource::new(etag, text.to_owned()),
-                // It is another text there than what was sent (RFC 4791, 5.3.4).
-                None => self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?,
-            };
+            let mut written = self.stored(href, etag, text, &answer).await?;
             written.identity.is_new = etag.is_none();
             return Ok(written);
         }
@@ -306,6 +309,32 @@ impl CalDav {
             return Err(refusal(&answer));
         }
         ours(self.fetch_one(href).await?, answer.status)
+    }
+
+    /// The result of a PUT that reported success, which a proxy's maintenance page also does.
+    async fn stored(
+        &self,
+        href: &str,
+        old_etag: Option<&str>,
+        text: &str,
+        answer: &Answer,
+    ) -> Result<Resource, DeliveryError> {
+        let is_regular = matches!(answer.status, StatusCode::CREATED | StatusCode::NO_CONTENT)
+            || answer.status == StatusCode::OK && answer.body.is_empty();
+        if let Some(etag) =
+            answer.etag().filter(|etag| is_regular && Some(etag.as_str()) != old_etag)
+        {
+            return Ok(Resource::new(etag, text.to_owned()));
+        }
+        // The server may have rewritten the text (RFC 4791, section 5.3.4), even dropping the only changed property.
+        let found = self.fetch_one(href).await?.ok_or(CalendarError::MissingAfterWrite)?;
+        let has_changed = Some(found.etag.as_str()) != old_etag;
+        let is_stored = match (is_regular, has_changed) {
+            (true, true) => true,
+            (false, false) => is_same(&found.text, text),
+            _ => has_same_essentials(&found.text, text),
+        };
+        if is_stored { Ok(found) } else { Err(CalendarError::NotStored.into()) }
     }
 
     /// Where an event goes that is not there yet.
@@ -374,6 +403,16 @@ fn resource(etag: String, text: &str) -> Resource {
     let mut resource = Resource::new(etag, text);
     resource.identity.mark = mark;
     resource
+}
+
+/// Compares the properties that every server stores.
+fn has_same_essentials(one: &str, other: &str) -> bool {
+    let (Ok(one), Ok(other)) = (event_in(one), event_in(other)) else { return false };
+    let is_equal = |name: &str| one.get(name) == other.get(name);
+    Status::has_cancellation(&one) == Status::has_cancellation(&other)
+        && is_equal("title")
+        // A server may convert times to another zone.
+        && (is_equal("start") || !is_equal("timeZone"))
 }
 
 fn as_collection(path: &str) -> Result<String, DeliveryError> {

@@ -41,6 +41,7 @@ mod published;
 mod reach;
 mod remote;
 mod report;
+mod resumed;
 mod system;
 mod target;
 mod tls;

@@ -51,6 +51,7 @@ use crate::import::Obstacle;
 use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::outcome::Confirmation;
 use crate::reach::Reach;
+use crate::resumed::Resumed;
 use crate::target::{TargetError, Timeout, parse_options};
 use crate::tls;
 
@@ -133,6 +134,7 @@ pub(crate) struct Mail {
     disk: Arc<dyn Disk>,
     /// Why answers can't be read.
     obstacle: Obstacle,
+    resumed: Resumed,
     unmailed: Unmailed,
     unsent_notices: UnsentNotices,
     connections: Semaphore,
@@ -222,6 +224,7 @@ impl Mail {
             timeout,
             disk,
             obstacle: Obstacle::default(),
+            resumed: Resumed::new(),
             unmailed: Unmailed::default(),
             unsent_notices: UnsentNotices::default(),
         })
@@ -309,6 +312,7 @@ impl Mail {
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        self.resumed.warn(attempt, "some guests may get its message twice");
         let uid = &attempt.delivery.uid;
         let mut receipt = self.receipt(attempt.subscription.id, uid)?.0;
         if let Some(mut later) = self.interrupted().remove(uid) {
@@ -319,6 +323,7 @@ impl Mail {
         let mut is_skipped = true;
         if let Some(mut plan) = self.plan(&attempt.delivery) {
             plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
+            self.unmailed.note_cancellation(attempt, &plan, &receipt, !self.to.is_empty());
             let sent = self.send_due(attempt, &plan, &mut receipt).await;
             let mut interrupted = self.interrupted();
             if sent.is_err() && !receipt.is_unused() && interrupted.len() < INTERRUPTED_MAX {

@@ -9,6 +9,7 @@ mod import;
 mod loops;
 mod originals;
 mod preview;
+mod replay;
 mod roles;
 mod room;
 mod unconfirmed;
@@ -37,6 +38,7 @@ use crate::outcome::Confirmation;
 use crate::remote::{
     CreationId, Options, Remote, Resource, Write, Written, event_in, hashed, is_same,
 };
+use crate::resumed::Resumed;
 
 pub(crate) struct Mirror {
     remote: Box<dyn Remote>,
@@ -62,6 +64,7 @@ pub(crate) struct Mirror {
     occurrences: Mutex<BTreeSet<(String, String)>>,
     /// Why it can't be read, or what of it.
     obstacle: Obstacle,
+    resumed: Resumed,
 }
 
 /// What we know of a resource on the server.
@@ -173,6 +176,7 @@ impl Mirror {
             unwritten: Mutex::default(),
             occurrences: Mutex::default(),
             obstacle: Obstacle::default(),
+            resumed: Resumed::new(),
         }
     }
 
@@ -197,6 +201,7 @@ impl Mirror {
     }
 
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+        self.resumed.warn(attempt, "a late write may be taken for an edit; check the event");
         let result = self.put(attempt).await;
         if let Err(DeliveryError::Conflict(_)) = result {
             self.conflict.notify_one();
@@ -265,6 +270,8 @@ impl Mirror {
             self.check_no_late_write(uid)?;
             if has_new_edits {
                 self.check_unchanged(&before).await?;
+            } else if let Some(outdated) = self.outdated_at_replay(attempt, &before, &text).await? {
+                return self.write(attempt, &text, Some(outdated)).await;
             }
             if before.etag.is_none() {
                 // Neither side has it: whatever became of it there, that is as it should be.

@@ -17,6 +17,8 @@ pub(crate) struct Confirmation {
     pub(crate) http_status: Option<u16>,
     /// Whether the body of that response contradicts its status.
     pub(crate) reports_error: bool,
+    /// Whether that body is a web page or a feed.
+    pub(crate) is_document: bool,
 }
 
 pub(crate) fn outcome(result: Result<Confirmation, DeliveryError>) -> Outcome {

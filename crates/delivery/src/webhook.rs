@@ -136,11 +136,13 @@ impl Webhook {
         confirmation(&answer).map(|_| answer.summary().to_string())
     }
 
-    /// Whether a GET returns iCalendar, possibly after redirects. `None` if the server is down.
+    /// Whether a GET returns iCalendar, possibly after redirects. `None` if the server is down or denies access.
     pub(crate) async fn serves_calendar(&self) -> Option<bool> {
         let response = tokio::time::timeout(PROBE_TIMEOUT, self.get_following_redirects());
-        let answer =
-            response.await.ok()?.filter(|answer| !matches!(answer.status.as_u16(), 502..=504))?;
+        let answer = response
+            .await
+            .ok()?
+            .filter(|answer| !matches!(answer.status.as_u16(), 401 | 403 | 429 | 502..=504))?;
         let is_labeled = answer.headers.get(CONTENT_TYPE).is_some_and(|value| {
             value.as_bytes().to_ascii_lowercase().starts_with(b"text/calendar")
         });
@@ -208,6 +210,7 @@ fn confirmation(answer: &Answer) -> Result<Confirmation, DeliveryError> {
                 applied: applied(&body),
                 http_status: Some(status.as_u16()),
                 reports_error,
+                is_document: is_document(&answer.body),
                 ..Confirmation::default()
             })
         }
@@ -221,6 +224,14 @@ fn confirmation(answer: &Answer) -> Result<Confirmation, DeliveryError> {
         }
         _ => Err(answer.error()),
     }
+}
+
+/// Whether a body is a web page or a feed, which suggests that no receiver saw the delivery.
+fn is_document(body: &[u8]) -> bool {
+    let body = body.trim_ascii_start();
+    ["<!doctype html", "<html", "begin:vcalendar"].iter().any(|start| {
+        body.get(..start.len()).is_some_and(|found| found.eq_ignore_ascii_case(start.as_bytes()))
+    })
 }
 
 /// The version that a receiver says it applied: `{"status": "ok", "applied": "…"}`.

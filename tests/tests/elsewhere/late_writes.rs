@@ -9,6 +9,8 @@ use super::sides::{Edit, Side, body};
 use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp, write};
 
 for_both_services! {
+    an_unstored_change_is_retried
+    a_replay_repairs_an_unstored_deletion
     a_late_write_does_not_reverse_an_undo
     another_office_does_not_import_a_late_write
     a_move_before_the_first_sync_keeps_the_duration
@@ -169,4 +171,39 @@ fn an_edit_on_top_of_a_late_write_counts_alone(service: Service) {
     there.control(&json!({ "over_quota": false })).unwrap();
     becomes(node, || there.see(&id).starts.contains(&hour(0, 9)), true);
     assert_eq!(node.see("e").title, "Renamed");
+}
+
+fn an_unstored_change_is_retried(service: Service) {
+    let (cluster, there) = connected(service, &[]);
+    let node = &cluster.nodes[0];
+    add(node, "public");
+    delivers_all(node);
+    for (change, exists) in
+        [(json!({ "title": "New" }), true), (json!({ "status": "cancelled" }), false)]
+    {
+        there.control(&json!({ "swallow_writes": 200 })).unwrap();
+        write(node, "PATCH", "e", change);
+        becomes(
+            node,
+            || node.call(&["system", "deliveries", "--json"]).unwrap().contains("not stored"),
+            true,
+        );
+        there.control(&json!({ "swallow_writes": 0 })).unwrap();
+        delivers_all(node);
+        assert_eq!(there.find("New").is_some(), exists);
+    }
+}
+
+fn a_replay_repairs_an_unstored_deletion(service: Service) {
+    let (cluster, there) = connected(service, &["--direction", "send"]);
+    let node = &cluster.nodes[0];
+    add(node, "public");
+    delivers_all(node);
+    there.control(&json!({ "swallow_writes": 204 })).unwrap();
+    node.call(&["event", "cancel", "e"]).unwrap();
+    delivers_all(node);
+    assert!(there.find("Right").is_some());
+    there.control(&json!({ "swallow_writes": 0 })).unwrap();
+    node.call(&["system", "replay", &format!("{service:?}"), "--since", "beginning"]).unwrap();
+    becomes(node, || there.titles().len(), 0);
 }

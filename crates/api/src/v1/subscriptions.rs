@@ -242,7 +242,8 @@ pub(crate) async fn add(
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
     let new = parse(&app, wanted).await?;
     let done = audit::did(format!("added system {:?} {}", new.name, destination(&new.target)));
-    let warnings = FilterNames::load(&app).await?.warnings(&new.filter);
+    let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter);
+    warnings.extend(kind::warning(&new.target));
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
@@ -470,6 +471,9 @@ pub(crate) async fn edit(
     ];
     let changes: String = changes.into_iter().flatten().collect();
     let done = audit::did(format!("edited system {:?}{changes}", before.name));
+    let mut warnings = names.warnings(&filter);
+    let moved = target.as_ref().filter(|target| target.url != before.target.url);
+    warnings.extend(moved.and_then(kind::warning));
     let edit = SubscriptionEdit {
         name: asked.name,
         target,
@@ -478,7 +482,7 @@ pub(crate) async fn edit(
         secret: None,
     };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
-    Ok((done, Json(Subscription { warnings: names.warnings(&view.filter), ..shown(&app, view) })))
+    Ok((done, Json(Subscription { warnings, ..shown(&app, view) })))
 }
 
 pub(crate) const REMOVE: Doc =

@@ -43,6 +43,8 @@ pub(super) enum Turn {
     Skip,
     /// It is the private meeting of an office that cannot mail it.
     Unmailed,
+    /// Like `Send`, for a cancellation that no other subscription is expected to mail.
+    Cancel,
     /// A notice that changes the result may still be on its way.
     Wait,
 }
@@ -128,7 +130,8 @@ impl Mailers {
     ) -> Turn {
         let Current { log, calendars, uid, .. } = current;
         // A subscription cancels only the invitations that it sent.
-        if delivery.state == DeliveryState::Cancelled {
+        let is_canceled = delivery.state == DeliveryState::Cancelled;
+        if is_canceled && !has_participants(&delivery.event) {
             return Turn::Send;
         }
         let has_details = calendars.private().contains(uid);
@@ -156,6 +159,16 @@ impl Mailers {
                 && candidate.created.saturating_add(ANNOUNCE_MILLIS) <= created;
             (!is_preferred, candidate.created, candidate.office, candidate.name.as_str())
         });
+        if is_canceled {
+            // If the delivery has been queued since the meeting was created, it replaces the invitation.
+            let may_be_invited = created < subscription.created
+                || created.saturating_add(ANNOUNCE_MILLIS) < owed.since;
+            return if may_be_invited && winner.is_some_and(is_this) {
+                Turn::Cancel
+            } else {
+                Turn::Send
+            };
+        }
         if !winner.is_some_and(is_this) {
             return Turn::Skip;
         }
@@ -184,6 +197,11 @@ impl Mailers {
         });
         if has_mailer { Turn::Skip } else { Turn::Unmailed }
     }
+}
+
+/// Makes the mail code warn if it has no invitation to cancel.
+pub(super) fn expect_cancellation(delivery: &mut Delivery) {
+    delivery.event.insert(UNMAILED.into(), json!(true));
 }
 
 /// Makes the mail code confirm a delivery without sending anything.

@@ -129,7 +129,10 @@ impl Api {
         etag: Option<&str>,
         body: Object,
     ) -> Result<Value, DeliveryError> {
-        read(&self.send(method, url, etag, self.prefer, Value::Object(body).to_string()).await?)
+        let item = read(
+            &self.send(method, url, etag, self.prefer, Value::Object(body).to_string()).await?,
+        )?;
+        if item["id"].is_string() { Ok(item) } else { Err(CalendarError::NotStored.into()) }
     }
 
     pub(super) async fn delete(&self, id: &str, etag: Option<&str>) -> Result<(), DeliveryError> {
@@ -144,6 +147,8 @@ impl Api {
             .await?;
         match answer.status {
             StatusCode::NO_CONTENT | StatusCode::NOT_FOUND | StatusCode::GONE => Ok(()),
+            // Both services confirm with 204. The retry finds out whether the event is gone.
+            status if status.is_success() => Err(CalendarError::NotStored.into()),
             _ => read(&answer).map(drop),
         }
     }

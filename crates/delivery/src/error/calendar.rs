@@ -64,6 +64,10 @@ pub enum CalendarError {
         "an earlier write failed but may still take effect, so Fasti checks the calendar for two minutes"
     )]
     UnconfirmedWrite,
+    #[error(
+        "the response reported success, but the change was not stored; check the server and any proxy"
+    )]
+    NotStored,
 }
 
 /// A followed iCalendar feed cannot be imported.

@@ -1,40 +1,77 @@
-//! Warns of invited guests who get no more updates, because another office made their meeting private.
+//! Warns of invited guests who get no mail: another office made their meeting private, or the record of their invitation is gone.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use fasti_calendar::Object;
-use fasti_core::outbox::Attempt;
+use fasti_core::outbox::{Attempt, DeliveryState};
 use fasti_core::scheduling::UNMAILED;
 use jiff::Timestamp;
 
-use super::plan::is_over;
+use super::plan::{Plan, is_over};
 use super::receipt::Receipt;
 
 /// Further meetings are only logged.
 const MEETINGS_MAX: usize = 100;
-const WARNING: &str = "became private at an office that sends no invitations, so its guests get no updates: add a mail subscription there, or tell them of changes";
+const UNCANCELED: &str = "was canceled without mail, because this subscription has no record of inviting its guests: tell them if they were invited";
+const PRIVATE: &str = "became private at an office that sends no invitations, so its guests get no updates: add a mail subscription there, or tell them of changes";
 
-/// The meetings' placeholders, by UID.
+/// The members that tell when a meeting is over.
+const SCHEDULE: [&str; 5] = ["@type", "start", "duration", "timeZone", "recurrenceRules"];
+
+/// The meetings, without details, and their warnings, by UID.
 #[derive(Default)]
-pub(super) struct Unmailed(Mutex<BTreeMap<String, Object>>);
+pub(super) struct Unmailed(Mutex<BTreeMap<String, (Object, &'static str)>>);
 
 impl Unmailed {
-    pub(super) fn note(&self, Attempt { subscription, delivery, .. }: &Attempt, receipt: &Receipt) {
-        let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        meetings.remove(&delivery.uid);
-        if delivery.event.contains_key(UNMAILED) && receipt.has_recipients() {
-            let (system, event) = (&subscription.name, &delivery.uid);
-            tracing::warn!(system, event, "a meeting {WARNING}");
-            if meetings.len() < MEETINGS_MAX {
-                meetings.insert(delivery.uid.clone(), delivery.event.clone());
-            }
+    pub(super) fn note(&self, attempt: &Attempt, receipt: &Receipt) {
+        let event = &attempt.delivery.event;
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&attempt.delivery.uid);
+        if event.contains_key(UNMAILED)
+            && attempt.delivery.state != DeliveryState::Cancelled
+            && receipt.has_recipients()
+        {
+            self.warn(attempt, event.clone(), PRIVATE);
+        }
+    }
+
+    pub(super) fn note_cancellation(
+        &self,
+        attempt: &Attempt,
+        plan: &Plan<'_>,
+        receipt: &Receipt,
+        has_list: bool,
+    ) {
+        if !plan.is_canceled() || !receipt.is_unused() || plan.audience.recipients.is_empty() {
+            return;
+        }
+        let event = &attempt.delivery.event;
+        let is_old = |name: &str| {
+            let time = event.get(name).and_then(|time| time.as_str()?.parse::<Timestamp>().ok());
+            time.zip(plan.receipts_since)
+                .is_some_and(|(time, since)| time.as_second() < since / 1000)
+        };
+        let is_responsible = event.contains_key(UNMAILED) || has_list && is_old("created");
+        // An earlier subscription has mailed an old cancellation.
+        if is_responsible && !is_old("updated") {
+            let mut schedule = event.clone();
+            schedule.retain(|name, _| SCHEDULE.contains(&name.as_str()));
+            self.warn(attempt, schedule, UNCANCELED);
         }
     }
 
     pub(super) fn warning(&self) -> Option<String> {
         let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        meetings.retain(|_, event| !is_over(event, Timestamp::now()));
-        meetings.keys().next().map(|uid| format!("{uid} {WARNING}"))
+        meetings.retain(|_, (event, _)| !is_over(event, Timestamp::now()));
+        meetings.first_key_value().map(|(uid, (_, warning))| format!("{uid} {warning}"))
+    }
+
+    fn warn(&self, attempt: &Attempt, meeting: Object, warning: &'static str) {
+        let (system, event) = (&attempt.subscription.name, &attempt.delivery.uid);
+        tracing::warn!(system, event, "a meeting {warning}");
+        let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if meetings.len() < MEETINGS_MAX {
+            meetings.insert(event.clone(), (meeting, warning));
+        }
     }
 }

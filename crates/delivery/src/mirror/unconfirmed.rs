@@ -6,7 +6,7 @@ use std::time::Duration;
 use fasti_core::EntryHash;
 use tokio::time::Instant;
 
-use crate::error::DeliveryError;
+use crate::error::{CalendarError, DeliveryError};
 
 /// How long a service is expected to take, at most, to apply a failed write.
 const COMMIT_DELAY_MAX: Duration = Duration::from_secs(120);
@@ -113,6 +113,11 @@ pub(super) fn is_ambiguous(error: &DeliveryError) -> bool {
         DeliveryError::Timeout(_)
         | DeliveryError::Transport(_)
         | DeliveryError::Response(_)
+        | DeliveryError::Calendar(
+            CalendarError::NotStored
+            | CalendarError::MissingAfterWrite
+            | CalendarError::IncompleteJson,
+        )
         | DeliveryError::Unreachable { .. } => true,
         _ => false,
     }

@@ -457,3 +457,40 @@ fn targets_are_checked_before_anything_is_sent() {
     assert_eq!(pause, "look_every_s: expected 1 to 3600 seconds");
     assert!(refused("caldavs://a/b", json!({"no": 1})).contains("unknown field `no`"));
 }
+
+#[tokio::test]
+async fn an_unstored_update_is_not_confirmed() {
+    let page = "<html>Maintenance</html>";
+    for response in
+        [(200, None, page), (200, Some("\"page\""), page), (202, None, ""), (204, None, "")]
+    {
+        let server = Server::start(Whims { swallows: Some(response), ..Whims::default() }).await;
+        let mut node = Node::new(&server);
+        node.confirmed(delivery("a", 1)).await;
+        let canceled = Delivery { state: DeliveryState::Cancelled, ..delivery("a", 1) };
+        for update in [delivery("a", 2), canceled.clone()] {
+            assert!(node.failure(update).await.contains("not stored"), "{response:?}");
+        }
+        server.behave();
+        node.confirmed(canceled).await;
+        assert!(server.text("a.ics").contains("STATUS:CANCELLED"));
+    }
+}
+
+#[tokio::test]
+async fn a_replay_repairs_an_unstored_update() {
+    let server = Server::start(Whims { swallows: Some((204, None, "")), ..Whims::default() }).await;
+    let mut node = Node::new(&server);
+    let mut event = delivery("a", 1);
+    node.confirmed(event.clone()).await;
+    // This looks like a server that drops the property.
+    event.event.insert("description".into(), json!("Agenda"));
+    node.confirmed(event.clone()).await;
+    // The core's `Confirmed` row, in postcard: version, kind, state, time, attempts, applied.
+    let value = Some(vec![1, 0, event.state as u8, 0, 1, 0]);
+    let key = [&ID.0.to_be_bytes()[..], b"a"].concat();
+    node.disk.commit(&[Write { table: Table::Confirmed, key, value }]);
+    server.behave();
+    node.confirmed(event).await;
+    assert!(server.text("a.ics").contains("DESCRIPTION:Agenda"));
+}

@@ -31,6 +31,8 @@ pub(crate) struct Whims {
     pub(crate) forbids: Option<String>,
     /// It wants tokens, each good for one write, and gives another refresh token with each.
     pub(crate) wants_tokens: bool,
+    /// A proxy answers updates with this status, ETag and body, and does not forward them.
+    pub(crate) swallows: Option<(u16, Option<&'static str>, &'static str)>,
     /// It answers this to everything.
     pub(crate) refuses: Option<(u16, String)>,
 }
@@ -167,6 +169,9 @@ async fn answer(State(calendar): State<Arc<Mutex<Calendar>>>, request: Request) 
         "PUT" => {
             it.puts += 1;
             let etag = it.etag(&name);
+            if let Some((status, tag, body)) = it.whims.swallows.filter(|_| etag.is_some()) {
+                return response(status, tag.map(str::to_owned), body.into());
+            }
             let holds = header("if-match").is_none_or(|wanted| etag.as_deref() == Some(wanted))
                 && (header("if-none-match").is_none() || etag.is_none());
             if !holds {

@@ -74,3 +74,10 @@ pub(super) fn mark_unchecked(target: &mut Target) {
     options.insert("kind".into(), json!(Target::UNCHECKED));
     target.options = Value::Object(options).to_string();
 }
+
+/// The warning for a URL whose probe was inconclusive.
+pub(super) fn warning(target: &Target) -> Option<String> {
+    let warning = "the URL is down or denied access, so it is treated as a webhook and will be sent events. \
+                   If it is a feed, edit the subscription with --kind feed";
+    target.is_unchecked().then(|| warning.to_owned())
+}

@@ -20,7 +20,7 @@ use crate::cli::ask;
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{
     BOLD, Cell, DIM, GREEN, PLAIN, RED, YELLOW, ago, card, cell, clean, plain, pretty, styled,
-    table, time, warnings, word,
+    table, time, warning, warnings, word,
 };
 
 fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> {
@@ -200,7 +200,15 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
             edited(&name, Map::from_iter([("paused".into(), json!(false))]))
         }
         SystemCall::Remove { name } => {
+            let is_mail = client
+                .get(&path(&name))
+                .is_ok_and(|found| plain(&found["url"]).starts_with("smtp"));
             client.ask("DELETE", &path(&name), None, None)?;
+            if is_mail {
+                warning(
+                    "no other subscription can cancel the invitations that this one sent; tell those guests if you remove them or cancel a meeting",
+                );
+            }
             let text = format!("removed subscription {}\n", clean(&name));
             Ok(if json { pretty(&json!({ "name": name })) } else { text })
         }

@@ -1,0 +1,35 @@
+//! Warns of deliveries whose failed attempts precede a restart, which forgets their possible effects.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use fasti_core::outbox::Attempt;
+use jiff::Timestamp;
+
+/// Further events get no warning.
+const EVENTS_MAX: usize = 1000;
+
+pub(crate) struct Resumed {
+    /// Unix time in milliseconds.
+    started: i64,
+    /// The UIDs of older deliveries that were attempted since then.
+    seen: Mutex<BTreeSet<String>>,
+}
+
+impl Resumed {
+    pub(crate) fn new() -> Self {
+        Self { started: Timestamp::now().as_millisecond(), seen: Mutex::default() }
+    }
+
+    pub(crate) fn warn(&self, Attempt { subscription, delivery, .. }: &Attempt, risk: &str) {
+        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        if delivery.made < self.started
+            && seen.len() < EVENTS_MAX
+            && seen.insert(delivery.uid.clone())
+            && delivery.attempt > 1
+        {
+            let (system, event) = (&subscription.name, &delivery.uid);
+            tracing::warn!(system, event, "a delivery failed before a restart, so {risk}");
+        }
+    }
+}
