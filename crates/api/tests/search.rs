@@ -113,3 +113,13 @@ fn results_follow_a_policys_effective_version() {
     write(&node, "POST /v1/policies/P1/approve", &json!({}));
     assert_eq!(counts(), [0, 1, 0, 1]);
 }
+
+#[test]
+fn composed_and_decomposed_letters_match_each_other() {
+    let node = TestNode::start();
+    let events = json!([event("a", "M\u{fc}ller", 2100), event("b", "Mu\u{308}ller", 2101)]);
+    write(&node, "POST /v1/events", &events);
+    for query in ["M%C3%BCller", "Mu%CC%88ller"] {
+        assert_eq!(uids(&node, query), ["a", "b"]);
+    }
+}

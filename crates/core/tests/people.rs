@@ -54,6 +54,14 @@ fn only_whole_names_and_addresses_match() {
         ("Émile", json!({"title": "avec éMILE"}), true),
         ("İlker Aksoy", json!({"title": "Lunch with İlker Aksoy"}), true),
         ("Rene", json!({"title": "Lunch with Rene\u{301}e"}), false),
+        ("Dana M\u{fc}ller", json!({"title": "Dana MU\u{308}LLER"}), true),
+        ("Jose\u{301} Ruiz", json!({"title": "Jos\u{e9} Ruiz"}), true),
+        ("Jos\u{e9}", json!({"description": "Guests:\\nJose\u{301}"}), true),
+        ("Jose", json!({"title": "Jose\u{301}"}), false),
+        ("O'Neil", json!({"title": "O’Neil’s review"}), true),
+        ("O’Neil", json!({"title": "O'Neil"}), true),
+        ("か\u{305a}", json!({"title": "かす\u{3099}さん"}), true),
+        ("\u{ae40}", json!({"title": "\u{1100}\u{1175}\u{11b7}"}), true),
         ("Κώστας", json!({"title": "ΚΏΣΤΑΣ, 9:00"}), true),
         ("Kim Lee", json!({"description": "Guests:\\nKim Lee"}), true),
         ("山田太郎", json!({"title": "山田太郎さんと面談"}), true),
@@ -295,4 +303,29 @@ fn the_request_is_refused_by_name_before_activation() {
             .to_string()
             .contains("\"erasing a person at other offices\" requires feature level 2")
     );
+}
+
+#[test]
+fn a_name_is_redacted_and_erased_in_every_unicode_form() {
+    let forms = ["Jos\u{e9} O'Neil", "Jose\u{301} O\u{2019}Neil"];
+    for typed in forms {
+        let (mut world, ids @ [admin, _, boston]) = network();
+        for (number, name) in forms.into_iter().enumerate() {
+            for (at, privacy) in [(admin, "public"), (boston, "private")] {
+                let mut event = old("Talk", "default", privacy);
+                event["participants"] = json!({"1": {"name": name}});
+                world.put(at, &format!("{privacy}-{number}"), event);
+            }
+        }
+        world.settle();
+        assert_eq!(erase_person(&mut world, admin, typed, &[], false).erased.count, 2);
+        heal(&mut world);
+        assert!(ids.into_iter().all(|at| !stores(&world, at, "Neil")), "{typed}");
+    }
+    let (mut world, at) = World::new();
+    let mut event = old(&format!("Sam meets {}", forms[1]), "default", "public");
+    event["participants"] = json!({"1": {"name": forms[0]}});
+    world.put(at, "a", event);
+    let report = report(&world, at, "Sam");
+    assert!(report.contains("Sam meets") && !report.contains("Neil"), "{report}");
 }

@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+use unicode_normalization::UnicodeNormalization as _;
+use unicode_normalization::char::is_combining_mark;
 
 use crate::base::person::Tag;
 
@@ -24,9 +26,16 @@ impl HashedNames {
     #[must_use]
     pub fn new(salt: [u8; 16], names: &BTreeSet<String>) -> Self {
         let entry = |name: &String| {
-            (u8::try_from(tokens(name).len()).unwrap_or(u8::MAX), hash(&salt, &normalize(name)))
+            (u8::try_from(tokens(name).len()).unwrap_or(u8::MAX), hash(&salt, name))
         };
-        let sorted: BTreeSet<_> = names.iter().map(entry).collect();
+        let names: Vec<String> = names.iter().map(|name| normalize(name)).collect();
+        let mut sorted: BTreeSet<_> = names.iter().map(entry).collect();
+        // Release 0.2 hashes text in the form that it finds.
+        for form in names.iter().flat_map(|name| other_forms(name)) {
+            if sorted.len() < NAMES_MAX && tokens(&form).len() <= TOKENS_MAX {
+                sorted.insert(entry(&form));
+            }
+        }
         Self { salt, hashes: sorted.into_iter().collect() }
     }
 
@@ -61,17 +70,24 @@ impl Names {
         let count = tokens(name).len();
         if (1..=TOKENS_MAX).contains(&count) {
             self.token_counts.insert(count);
-            self.plain.insert(normalize(name));
+            let name = normalize(name);
+            self.token_counts
+                .extend(other_forms(&name).iter().chain([&name]).map(|form| tokens(form).len()));
+            self.plain.insert(name);
         }
     }
 
     /// Whether the entire text is one of the names.
     pub(crate) fn contains(&self, text: &str) -> bool {
-        let text = normalize(text);
-        self.plain.contains(&text)
+        let name = normalize(text);
+        self.plain.contains(&name)
             || self.hashed.as_ref().is_some_and(|HashedNames { salt, hashes }| {
-                let wanted = hash(salt, &text);
-                hashes.iter().any(|(_, known)| *known == wanted)
+                // Release 0.2 hashes a name in the form that was typed.
+                let mut forms = other_forms(&name);
+                forms.extend((!text.is_ascii()).then(|| simplify(text)));
+                forms.insert(name);
+                let mut wanted = forms.iter().map(|form| hash(salt, form));
+                wanted.any(|wanted| hashes.iter().any(|(_, known)| *known == wanted))
             })
     }
 
@@ -93,7 +109,15 @@ impl Names {
 
     fn matches(&self, text: &str, tokens: &[Range<usize>]) -> Vec<Range<usize>> {
         let windows = self.token_counts.iter().flat_map(|count| tokens.windows((*count).max(1)));
-        windows.filter_map(span).filter(|range| self.contains(&text[range.clone()])).collect()
+        // A token can end before a mark that belongs to its last letter, as in decomposed kana.
+        let with_marks = |range: Range<usize>| {
+            range.start..text.len() - text[range.end..].trim_start_matches(is_combining_mark).len()
+        };
+        windows
+            .filter_map(span)
+            .map(with_marks)
+            .filter(|range| self.contains(&text[range.clone()]))
+            .collect()
     }
 }
 
@@ -102,8 +126,31 @@ pub(crate) fn account_term(address: Tag) -> String {
     format!("fasti-account-{}", hex::encode(address.0))
 }
 
-/// Lowercase, from the first token to the last, with single spaces and no backslashes.
+/// The form in which names are compared.
 pub(crate) fn normalize(name: &str) -> String {
+    // Some letters have a composed form only in lowercase.
+    if name.is_ascii() { simplify(name) } else { compose(&simplify(&compose(name))) }
+}
+
+/// Unicode Normalization Form C, with straight apostrophes.
+pub(crate) fn compose(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_owned();
+    }
+    text.nfc().map(|character| if character == '’' { '\'' } else { character }).collect()
+}
+
+/// A normalized name with decomposed letters, typographic apostrophes, or both.
+fn other_forms(name: &str) -> BTreeSet<String> {
+    if name.is_ascii() && !name.contains('\'') {
+        return BTreeSet::new();
+    }
+    let decomposed: String = name.nfd().collect();
+    [name.replace('\'', "’"), decomposed.replace('\'', "’"), decomposed].into()
+}
+
+/// Lowercase, from the first token to the last, with single spaces and no backslashes.
+fn simplify(name: &str) -> String {
     let name = name[span(&tokens(name)).unwrap_or_default()].replace('\\', "").to_lowercase();
     name.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -164,4 +211,34 @@ fn hash(salt: &[u8; 16], name: &str) -> [u8; 32] {
         .chain_update(name)
         .finalize()
         .into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Release 0.2 hashes each of these as it is.
+    const FORMS: [&str; 4] =
+        ["zo\u{eb} o'neil", "zoe\u{308} o'neil", "zo\u{eb} o’neil", "zoe\u{308} o’neil"];
+    const SALT: [u8; 16] = [9; 16];
+
+    #[test]
+    fn requests_from_and_to_release_0_2_match_every_form() {
+        for typed in FORMS {
+            let old = HashedNames { salt: SALT, hashes: vec![(3, hash(&SALT, typed))] };
+            let new = HashedNames::new(SALT, &[typed.to_owned()].into());
+            for text in FORMS {
+                assert_eq!(Names::from_hashes(&old).find(text, &Names::default()).len(), 1);
+                assert!(new.hashes.contains(&(3, hash(&SALT, text))));
+            }
+        }
+    }
+
+    #[test]
+    fn other_forms_never_displace_a_name() {
+        let names: BTreeSet<_> = (0..NAMES_MAX).map(|number| format!("Zoë {number}")).collect();
+        let hashed = HashedNames::new(SALT, &names);
+        assert!(hashed.is_sound());
+        assert!(names.iter().all(|name| Names::from_hashes(&hashed).contains(name)));
+    }
 }

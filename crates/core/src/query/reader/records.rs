@@ -18,7 +18,7 @@ use crate::base::actor::is_user_name;
 use crate::base::disk::{DiskError, Table, read};
 use crate::base::ids::OfficeId;
 use crate::base::person::{Tag, User};
-use crate::events::names::{Names, normalize, tokens};
+use crate::events::names::{Names, compose, normalize, tokens};
 use crate::events::people::Search;
 use crate::events::place::is_calendar;
 use crate::events::{address, event};
@@ -77,7 +77,11 @@ impl Subject {
     fn search_terms(&self, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
         let found = self.names.iter().flat_map(|name| aliases(name, people));
         let all = found.chain(self.addresses.iter().map(|address| normalize(address)));
-        all.filter(|term| !self.excluded.contains(term)).collect()
+        all.filter(|term| !self.excludes(term)).collect()
+    }
+
+    fn excludes(&self, normalized: &str) -> bool {
+        self.excluded.iter().any(|address| compose(address) == normalized)
     }
 
     fn wrote(&self, office: &OfficeId, author: &str) -> bool {
@@ -113,7 +117,7 @@ impl Reader<'_> {
             .filter(|address| !subject.names.is_empty() && !subject.excluded.contains(*address));
         for given in subject.names.iter().chain(addresses).map(|name| normalize(name)) {
             let used = people.iter().copied().filter(|names| names.contains(&given)).flatten();
-            own.extend(used.filter(|name| !subject.excluded.contains(*name)).cloned());
+            own.extend(used.filter(|name| !subject.excludes(name)).cloned());
         }
         // The person's user names are not redacted, even if the search does not use them.
         let wrote = index.authors().iter().filter(|(office, name)| subject.wrote(office, name));
@@ -250,7 +254,8 @@ impl Reader<'_> {
             let Ok(body) = &link.body else { continue };
             let is_author = names.contains(&body.person) || subject.wrote(&office, &body.person);
             let text = String::from_utf8_lossy(&body.statement).to_lowercase();
-            if !is_author && !first_words.iter().any(|word| text.contains(word)) {
+            let has_word = |text: &str| first_words.iter().any(|word| text.contains(word));
+            if !is_author && !has_word(&text) && !has_word(&compose(&text)) {
                 continue;
             }
             let said = said(link);

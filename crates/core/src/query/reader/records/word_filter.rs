@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde_json::Value;
 
-use crate::events::names::{normalize, tokens};
+use crate::events::names::{compose, normalize, tokens};
 
 /// With these, an absent word passes for about 0.1% of filters.
 const BYTES_PER_WORD: usize = 2;
@@ -27,6 +27,9 @@ impl Words {
 
     pub(super) fn add_text(&mut self, text: &str) {
         self.add_tokens(text);
+        if !text.is_ascii() {
+            self.add_tokens(&compose(&text.to_lowercase()));
+        }
         // Names are compared without backslashes, which can join two words.
         if text.contains('\\') {
             self.add_tokens(&normalize(text));

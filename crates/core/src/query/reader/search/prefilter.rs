@@ -1,5 +1,7 @@
 //! Rules out events that cannot match a search, from their JSON text and without parsing it.
 
+use crate::events::names::compose;
+
 /// Maps ASCII letters to lowercase, keeps digits, and maps other bytes to zero.
 const FOLDED: [u8; 256] = {
     let (mut table, mut byte) = ([0; 256], 0_u8);
@@ -42,6 +44,7 @@ impl<'a> Prefilter<'a> {
 
     fn push(&mut self, text: &str) {
         if !text.is_ascii() {
+            let text = compose(text);
             let letters = text.chars().filter(|letter| letter.is_alphanumeric());
             for letter in letters.flat_map(char::to_lowercase) {
                 self.buffer.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());

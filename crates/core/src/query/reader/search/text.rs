@@ -6,6 +6,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use crate::events::names::compose;
 use crate::events::people::identifiers;
 
 #[derive(Default, Deserialize)]
@@ -73,6 +74,7 @@ impl Searchable {
 
 /// Without case and punctuation, so that "standup" finds "Stand-up".
 pub(super) fn plain(text: &str) -> String {
+    let text = compose(text);
     let letters = text.chars().filter(|letter| letter.is_alphanumeric() || letter.is_whitespace());
     letters.flat_map(char::to_lowercase).collect()
 }
