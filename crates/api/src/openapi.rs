@@ -23,7 +23,8 @@ Repeated wrong credentials get 429; valid credentials bypass that limit.
 address, `localhost` or a configured name. Any write from a web page of another origin gets 403.
 
 **Requests.** A body needs a `Content-Type` and must arrive within a minute. Null is equivalent to an absent field, except in \
-a merge patch and where noted. A write is durable before its response is sent.
+a merge patch and where noted. A write is durable before its response is sent. A write gets 400 if it has `dry_run` or \
+`preview` in a place where its operation does not list that flag.
 
 **Errors** are problem documents (RFC 9457). `detail` names the problem and `hint` the remedy.";
 

@@ -13,10 +13,10 @@ use fasti_core::command::{Object, PersonRole};
 
 use crate::access::scopes;
 use crate::guard::{audit_log, auth, browser, private_access};
-use crate::http::attachments;
 use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input as _, Operation, Output, Success, describer};
 use crate::http::problem::Problem;
+use crate::http::{attachments, dry_run};
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
 use crate::v1::{attempts, automerge, documents, duties, people, policy_spans, tokens};
@@ -224,7 +224,14 @@ fn routes() -> Vec<Route> {
     for route in routes.iter_mut().filter(|route| returns_secret(&route.endpoint)) {
         route.endpoint.describers.push(idempotency::KeyHeader::describe);
     }
+    for route in routes.iter_mut().filter(|route| is_write(&route.endpoint)) {
+        route.endpoint.describers.push(dry_run::describe);
+    }
     routes
+}
+
+fn is_write(endpoint: &Endpoint) -> bool {
+    !["GET", "OPTIONS"].contains(&endpoint.method.as_str())
 }
 
 fn returns_secret(endpoint: &Endpoint) -> bool {
@@ -269,7 +276,11 @@ pub(crate) fn router(app: ServerState) -> Router {
     let of_apps = |to: fn() -> MethodRouter<ServerState>, paths: &[&str]| {
         let add = |router: Router<ServerState>, path: &&str| router.route(path, to());
         let router = paths.iter().fold(Router::new(), add);
-        router.route_layer(apps.clone()).route_layer(from_fn(caldav::introduce))
+        let dry_runs = from_fn_with_state(dry_run::Rule::undescribed(), dry_run::guard);
+        router
+            .route_layer(dry_runs)
+            .route_layer(apps.clone())
+            .route_layer(from_fn(caldav::introduce))
     };
     let api = routes().into_iter().fold(Router::new(), |router, Route { endpoint, mut to }| {
         let Endpoint { path, role, .. } = endpoint;
@@ -278,6 +289,10 @@ pub(crate) fn router(app: ServerState) -> Router {
         }
         if path.starts_with("/v1/events/{uid}") || path == "/v1/bookings/{uid}" {
             to = to.route_layer(from_fn_with_state(app.clone(), private_access::of_event));
+        }
+        if is_write(&endpoint) {
+            let rule = dry_run::Rule::new(endpoint.describers);
+            to = to.route_layer(from_fn_with_state(rule, dry_run::guard));
         }
         let scopes = scopes::of_route(&endpoint.method, path);
         let guard = |role| from_fn_with_state((app.clone(), role, scopes), auth::require);

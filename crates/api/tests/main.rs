@@ -10,6 +10,7 @@ mod cloud_events;
 mod dav;
 mod description;
 mod documents;
+mod dry_runs;
 mod duties;
 mod guard;
 mod import;

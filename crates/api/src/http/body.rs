@@ -50,7 +50,11 @@ pub(crate) trait Doorkeeper: Send + Sync {
     fn still(&self) -> Result<(), Problem>;
 }
 
+/// A condition that a route puts on every body that [`read`] returns.
+pub(super) type Check = Box<dyn Fn(&[u8]) -> Result<(), Problem> + Send + Sync>;
+
 tokio::task_local! {
+    pub(super) static CHECK: Check;
     pub(crate) static DOORKEEPER: Arc<dyn Doorkeeper>;
 }
 
@@ -119,6 +123,7 @@ pub(crate) async fn read(body: Body, max: usize) -> Result<Bytes, Problem> {
         let is_archive = bytes.starts_with(b"PK");
         doorkeeper.reserve(if is_archive { usize::MAX } else { bytes.len() * EXPANSION }).await?;
     }
+    CHECK.try_with(|check| check(&bytes)).unwrap_or(Ok(()))?;
     // That took as long as the client wanted: they may have been shown the door meanwhile.
     doorkeeper.map_or(Ok(()), |it| it.still()).map(|()| bytes.into())
 }
