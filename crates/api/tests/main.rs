@@ -13,6 +13,7 @@ mod documents;
 mod dry_runs;
 mod duties;
 mod guard;
+mod holds;
 mod import;
 mod long_lists;
 mod overview;

@@ -9,7 +9,7 @@ use fasti_core::CommandError;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
 use fasti_core::command::{
-    Condition, Discard, EditCalendar, Object, PersonRole, StatusWithoutConflicts,
+    CheckCalendarHold, Condition, Discard, EditCalendar, Object, PersonRole,
 };
 use fasti_core::policy::POLICIES;
 use fasti_core::query::Reader;
@@ -346,9 +346,9 @@ pub(crate) async fn remove_calendar(
         return refuse("this calendar cannot be deleted");
     }
     // The core refuses too, but only after the events are gone.
-    let rules = app.handle.ask(StatusWithoutConflicts).await?.kept;
-    if rules.iter().any(|rule| rule.calendar.as_deref() == Some(id) && !rule.holds.is_empty()) {
-        return refuse("this calendar is under a legal hold");
+    match app.handle.ask(CheckCalendarHold { calendar: id.to_owned() }).await {
+        Err(CommandError::NotAllowed(_)) => return refuse("this calendar is under a legal hold"),
+        result => result?,
     }
     while let Some(last) = events.last().map(|it| it.name.clone()) {
         for uid in events.into_iter().map(|it| it.uid) {

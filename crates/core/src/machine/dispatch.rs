@@ -102,6 +102,9 @@ impl Dispatcher<'_> {
                     .map(|address| calendars.directory().addresses_of(address).to_vec())
                     .collect())
             }),
+            Command::CheckCalendarHold(query) => query.reply(|query| {
+                rules::holds::check_calendar(&rules::holds::rules(log, calendars), &query.calendar)
+            }),
             Command::OwnKeys(query) => query.reply(|_| Ok(log.roster().keys(&log.origin()))),
             Command::AddressNames(query) => query.reply(|_| {
                 let keys = log.roster().members().keys().chain(log.roster().removed().keys());

@@ -58,8 +58,8 @@ pub use crate::model::{
     WinnerView, Withdraw, WrittenView,
 };
 pub use crate::model::{
-    AddressNames, AwaitedOffice, CancelUnknown, DescribeErasures, ErasureBacklog, ErasureDetails,
-    ReleaseHold, UserErasurePlan,
+    AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
+    ErasureBacklog, ErasureDetails, ReleaseHold, UserErasurePlan,
 };
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
@@ -167,7 +167,7 @@ commands! {
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
-        Unsubscribe;
+        Unsubscribe, CheckCalendarHold;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.

@@ -16,6 +16,11 @@ use crate::replication::bodies::retention::Kept;
 requests! {
     /// Set a retention period or a legal hold.
     Keep(KeepEdit) for Admin;
+    /// Fail if a legal hold, under any name, forbids deleting a calendar.
+    CheckCalendarHold {
+        /// The calendar's ID.
+        calendar: String,
+    } for Anyone, query = true;
     /// Release one legal hold and keep the others.
     ReleaseHold {
         /// The calendar or event.
