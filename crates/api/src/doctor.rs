@@ -168,7 +168,7 @@ fn unmatched_names(unmatched: &[String]) -> Check {
         ID,
         format!("These match nothing at this office: {}.", list(unmatched)),
         "Correct them with `fasti subscription edit` or `fasti retention`; `fasti calendar list` shows the IDs. A future calendar or \
-         another office's private calendar needs no change.",
+         another office's private calendar or confidential event needs no change.",
     )
 }
 

@@ -124,7 +124,8 @@ impl PrivateScan {
         let mut uids = tx.calendars().private().uids_after(&self.after, PERSON_EVENTS_AT_ONCE);
         let rules = holds::rules(tx.log(), tx.calendars());
         let by = history::signature(tx.log(), self.request);
-        let [mut destroyed, mut changed, mut remaining]: [BTreeSet<String>; 3] = Default::default();
+        let [mut destroyed, mut changed, mut remaining, mut in_log]: [BTreeSet<String>; 4] =
+            Default::default();
         for uid in &uids {
             let mut fields = tx.calendars().local_fields(tx.log().graph(), uid);
             let search = Search::new(&self.names, &json(&fields));
@@ -144,7 +145,7 @@ impl PrivateScan {
                 self.to_cancel.extend(tx.calendars().private().contains(uid).then(|| uid.clone()));
                 // Only an admin can erase the entries that name the user as their author.
                 if is_in_log(tx, uid, &self.names, Some(account), &search) {
-                    remaining.insert(label(tx, uid, &search));
+                    in_log.insert(label(tx, uid, &search));
                 }
                 continue;
             }
@@ -168,7 +169,11 @@ impl PrivateScan {
         tx.audit(&format!("destroyed the private appointments of {person}"), &destroyed);
         tx.audit(&format!("erased {person} from private events"), &changed);
         tx.audit(&format!("kept private events that mention {person}"), &remaining);
-        self.remaining += remaining.len() as u64;
+        tx.audit(
+            &format!("left an admin to erase the shared history that names {person}"),
+            &in_log,
+        );
+        self.remaining += (remaining.len() + in_log.len()) as u64;
         uids.pop().map(|last| self.after = last).is_some()
     }
 
