@@ -62,15 +62,11 @@ fn canceled_mark(
     reader: &Reader<'_>,
     view: &EventView,
 ) -> Result<Option<&'static str>, CommandError> {
-    let is_canceled =
-        |event: &Object| event.get("status").is_some_and(|status| status == "cancelled");
-    if !is_canceled(&view.event) {
+    if view.event.get("status").is_none_or(|status| status != "cancelled") {
         return Ok(None);
     }
     let is_pending = view.approval.is_some_and(|approval| approval.changed)
-        && reader
-            .event_in(&view.uid, Version::Effective)?
-            .is_none_or(|shown| !is_canceled(&shown.event));
+        && !reader.is_canceled_in_effect(&view.uid)?;
     Ok(Some(if is_pending { "Pending" } else { "Yes" }))
 }
 

@@ -155,6 +155,13 @@ impl Reader<'_> {
         Ok(self.text_view(uid, version)?.map(EventView::read))
     }
 
+    /// Whether a policy's effective version is canceled, even if it applies only to other offices.
+    pub fn is_canceled_in_effect(&self, uid: &str) -> Result<bool, DiskError> {
+        let Some(stored) = self.stored(uid)? else { return Ok(false) };
+        let event = self.effective_row(uid)?.object(&stored);
+        Ok(event.get("status").is_some_and(|status| status == "cancelled"))
+    }
+
     /// A page of an import source, from the row key `from` on. `user` is the importing user's name.
     pub fn import_source(
         &self,

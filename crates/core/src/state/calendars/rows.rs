@@ -114,7 +114,7 @@ impl EffectiveRow {
     }
 
     /// The effective version of a stored event.
-    fn object(&self, stored: &Stored) -> Object {
+    pub(crate) fn object(&self, stored: &Stored) -> Object {
         serde_json::from_str(self.event.as_ref().map_or(&stored.event, |(_, text)| text))
             .unwrap_or_default()
     }
