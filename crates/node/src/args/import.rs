@@ -47,7 +47,7 @@ pub struct SourceArgs {
 /// `fasti policy export`
 #[derive(Debug, Args)]
 pub struct PolicyExportArgs {
-    /// The xlsx file to write
+    /// The xlsx file to write, or - for standard output
     #[arg(long, short, value_name = "FILE")]
     pub output: PathBuf,
 }

@@ -3,7 +3,7 @@
 mod reading;
 
 use std::fmt::Write as _;
-use std::io::{IsTerminal as _, Read as _};
+use std::io::{IsTerminal as _, Read as _, Write as _};
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
@@ -82,6 +82,17 @@ pub(crate) fn export_policies(client: &Client, file: &Path, json: bool) -> anyho
         .stream("/v1/export/policies")?
         .context("no node is running; start it with `fasti run`")?
         .read_to_end(&mut bytes)?;
+    if file == Path::new("-") {
+        let mut output = std::io::stdout().lock();
+        if output.is_terminal() {
+            bail!(
+                "a workbook is binary; redirect standard output, or choose a file with --output FILE"
+            );
+        }
+        output.write_all(&bytes)?;
+        output.flush()?;
+        return Ok(String::new());
+    }
     let name = file.display().to_string();
     std::fs::write(file, bytes).with_context(|| format!("cannot write {name}"))?;
     Ok(if json {
