@@ -425,3 +425,112 @@ fn imports_and_exports_call_a_change_pending_only_while_it_is() {
     assert!(warnings("Water").contains("is canceled"));
     assert_marked(">Yes<");
 }
+
+#[test]
+fn text_fields_from_release_0_2_follow_their_columns() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let api = cluster.nodes[0].api();
+    let payload = json!({
+        "policy_id": "OLD", "start_date": "2031-01-01", "name": "Custom",
+        "offices": "Denver", "expiry": "1/31/2032", "implement_by": "2031-02-01",
+    });
+    api.send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
+        .unwrap();
+    let fields = |uid: &str| {
+        let event = api.event(uid).unwrap().unwrap();
+        ["name", "offices", "expiry", "implement_by"]
+            .map(|name| {
+                event["fasti:policy"]["payload"][name].as_str().unwrap_or_default().to_owned()
+            })
+            .join(",")
+    };
+    for cells in [
+        "Denver,1/31/2032,2031-02-01",
+        "All,1/31/2033,2031-09-01",
+        ",,",
+        "Denver,1/31/2034,2031-10-01",
+    ] {
+        let list = format!(
+            "ID,Start,Name,Offices,Expiry,Implement by\nOLD,2031-01-01,Old,{cells}\nNEW,2031-01-01,New,{cells}"
+        );
+        let report = revise(&cluster, 0, "policy", &list, &[]);
+        assert!(!report.to_string().contains("keeps its text"), "{report}");
+        assert_eq!(fields("policy-OLD"), format!("Custom,{cells}"));
+        assert_eq!(fields("policy-NEW"), ",,,");
+        assert_eq!(revise(&cluster, 0, "policy", &list, &[])["changed"], 0);
+    }
+    let report = revise(&cluster, 0, "policy", "ID,Last day\nOLD,2035-01-31\nNEW,2035-01-31", &[]);
+    assert_eq!(report["warnings"].to_string().matches("expiry keeps its text").count(), 1);
+}
+
+#[test]
+fn a_canceled_policy_for_another_office_stays_canceled_with_a_pending_edit() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let dir = cluster.nodes[0].dir();
+    let import = |row: &str| {
+        revise(
+            &cluster,
+            0,
+            "policy",
+            &format!("ID,Start,Title,Offices\nT,2031-01-01,Travel,\n{row}"),
+            &[],
+        )
+    };
+    let assert_marked = |mark: &str| {
+        for office in 0..2 {
+            let mut archive = zip::ZipArchive::new(Cursor::new(export(&cluster, office))).unwrap();
+            let xml = std::io::read_to_string(archive.by_name("xl/worksheets/sheet1.xml").unwrap())
+                .unwrap();
+            assert!(xml.contains(mark), "office {office}: {xml}");
+        }
+    };
+    says(dir, &["policy", "four-eyes", "off"]);
+    import("W,2031-01-01,Water,Boston");
+    says(dir, &["policy", "approve", "W"]);
+    import("");
+    assert_marked(">Pending<");
+    says(dir, &["policy", "approve", "W"]);
+    assert!(import("W,2031-01-01,Sewers,Boston").to_string().contains("change is pending"));
+    assert_marked(">Yes<");
+}
+
+#[test]
+fn a_dash_exports_the_workbook_to_standard_output() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let output =
+        fasti().command(cluster.nodes[0].dir(), &["policy", "export", "-o", "-"]).output().unwrap();
+    assert!(output.status.success());
+    zip::ZipArchive::new(Cursor::new(output.stdout)).unwrap().by_name("xl/workbook.xml").unwrap();
+}
+
+/// Excel's format 43 has no symbol, and this workbook defines its own format 5.
+#[test]
+fn a_built_in_currency_format_warns_once_per_column() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let mut template = zip::ZipArchive::new(Cursor::new(export(&cluster, 0))).unwrap();
+    let names = Vec::from_iter(template.file_names().map(|name| name.unwrap().to_string()));
+    let mut writer = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let styles =
+        r#"<xf numFmtId="7"/><xf numFmtId="44"/><xf numFmtId="43"/><xf numFmtId="5"/></cellXfs>"#;
+    let named = r#"<numFmt numFmtId="5" formatCode="\$0"/></numFmts>"#;
+    for name in names {
+        let xml = std::io::read_to_string(template.by_name(&name).unwrap()).unwrap();
+        writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        writer
+            .write_all(xml.replace("</cellXfs>", styles).replace("</numFmts>", named).as_bytes())
+            .unwrap();
+    }
+    let text = |text: &str| format!(r#"<c t="inlineStr"><is><t>{text}</t></is></c>"#);
+    let header = ["ID", "Start", "Fee", "Fine", "Count", "Named"].map(text).concat();
+    let amounts = [4, 5, 6, 7].map(|style| format!(r#"<c s="{style}"><v>50</v></c>"#)).concat();
+    let rows = ["A", "B"]
+        .map(|id| format!("<row>{}{}{amounts}</row>", text(id), text("2031-01-01")))
+        .concat();
+    let report = import_edited(&cluster, 0, &writer.finish().unwrap().into_inner(), |_| {
+        format!("<worksheet><sheetData><row>{header}</row>{rows}</sheetData></worksheet>")
+    });
+    let warnings = report["warnings"].to_string();
+    assert_eq!(report["created"], 2);
+    assert_eq!(warnings.matches("no currency symbol").count(), 2, "{report}");
+    assert!(warnings.contains("(Fee)") && warnings.contains("(Fine)"), "{report}");
+}

@@ -1,5 +1,7 @@
 //! One event or policy from a file.
 
+use std::collections::BTreeMap;
+
 use fasti_calendar::Object;
 use fasti_calendar::ical::{NO_UID, fingerprint};
 use schemars::JsonSchema;
@@ -50,6 +52,9 @@ pub struct Item {
     /// The policy fields that would hold the links of cells that have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unlinked: Vec<String>,
+    /// The text of cells that set a term, by the custom field in which release 0.2 stored it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub former_fields: BTreeMap<String, String>,
     /// Whether the row comes from a status export, and so cannot create a policy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub update_only: bool,

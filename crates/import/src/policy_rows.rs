@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::item::{FROM, Item};
 use crate::mapping::{SKIP, TEXT};
 use crate::options::Options;
-use crate::table::columns::{Column, Layout, field_name};
+use crate::table::columns::{Column, Layout, field_name, key};
 use crate::table::sheet::Sheet;
 use crate::table::{Cell, Row, RowError};
 
@@ -27,6 +27,11 @@ const EMPTY_MAX: usize = 256;
 
 const NO_END: &str = "ongoing|indefinite|indefinitely|permanent|open|open-ended|never|no end|no end date|no expiration|present|\
                       until further notice|until repealed|until rescinded|unbefristet|indéterminée|en cours|indefinido|indefinida";
+
+/// The column names that already set a date or the title in release 0.2.
+const COLUMNS_OF_0_2: &str = "startdate start effectivedate effectivefrom effective validfrom firstday from \
+                              enddate end expirationdate expirydate expires validuntil validto lastday until to \
+                              title policytitle policyname name subject";
 
 /// The names of the terms that are days.
 const DAYS: &[&str] = {
@@ -164,10 +169,36 @@ impl Reader {
             content: payload,
             empty,
             unlinked: unlinked.into_iter().collect(),
+            former_fields: former_fields(row),
             update_only: columns.is_export,
             ..Item::default()
         }))
     }
+}
+
+/// See [`Item::former_fields`].
+fn former_fields(row: &Row<'_>) -> BTreeMap<String, String> {
+    let columns = &row.table.columns;
+    let terms = columns.list.iter().filter(|column| match column.meaning {
+        SKIP | TEXT | FROM | "policy_id" => false,
+        "start_date" | "end_date" => row.get(FROM).is_none(),
+        _ => true,
+    });
+    let fields = terms.filter_map(|column| {
+        let (field, header) = (field_name(&column.name), key(&column.name));
+        let is_taken = field == "description"
+            || TERMS.iter().any(|term| term.name == field)
+            || COLUMNS_OF_0_2.split(' ').any(|known| known == header)
+            || columns.list.iter().any(|other| {
+                other.name.strip_prefix("payload[").and_then(|rest| rest.strip_suffix(']'))
+                    == Some(field.as_str())
+            });
+        let text = row
+            .get(column.meaning)
+            .map_or("", |cell| cell.raw().filter(|raw| !raw.is_empty()).unwrap_or(cell.text));
+        (!is_taken && text != OMITTED).then(|| (field, text.to_owned()))
+    });
+    fields.collect()
 }
 
 /// The payload field of a column. A text column never takes the name of a field that Fasti interprets.

@@ -161,6 +161,7 @@ pub(crate) fn read(
         let source = has_several.then(|| reading.name.clone());
         let mut findings = table.omissions();
         findings.extend(table.doubtful_year(layout));
+        findings.extend(table.lost_currencies());
         if options.subject == Subject::Events {
             reading.time_zone = Some(events.zone_of(table).name().to_owned());
         }

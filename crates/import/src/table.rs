@@ -99,6 +99,18 @@ impl Table {
         })
     }
 
+    /// One warning for each imported column whose amounts lose their currency symbol.
+    pub(crate) fn lost_currencies(&self) -> Vec<Finding> {
+        let mut seen = BTreeSet::new();
+        let cells = self.rows().filter(|row| !row.is_hidden()).flat_map(Row::cells);
+        let first = cells.filter(|cell| {
+            cell.content.details.as_ref().is_some_and(|details| details.lacks_currency)
+                && seen.insert(cell.index)
+        });
+        let problem = "has no currency symbol, because the workbook does not name one; choose a symbol in this column's number format";
+        first.map(|cell| Finding::warning(cell.row, cell.error(problem).to_string())).collect()
+    }
+
     pub(crate) fn column(&self, field: &str) -> Option<&Column> {
         self.columns.at(*self.fields.get(field)?)
     }

@@ -373,6 +373,7 @@ fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message
         former_id,
         empty,
         unlinked,
+        former_fields,
         update_only,
         exported,
     } = item;
@@ -382,6 +383,7 @@ fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message
         sheet,
         empty,
         unlinked,
+        former_fields,
         traits,
         exported,
         update_only,

@@ -48,6 +48,8 @@ pub struct ImportContext {
     pub empty: Vec<String>,
     /// The policy fields that would hold the links of cells that have none.
     pub unlinked: Vec<String>,
+    /// The text of cells that set a term, by the custom field in which release 0.2 stored it.
+    pub former_fields: BTreeMap<String, String>,
     /// Hashes by which the next import recognizes an event without a UID, or an amendment's policy.
     pub traits: String,
     /// For a row of an exported workbook: the export's ID, and hashes of the values that it had.

@@ -250,7 +250,7 @@ pub(crate) fn field_name(name: &str) -> String {
 }
 
 /// A column name without case, punctuation or a hint in parentheses.
-fn key(name: &str) -> String {
+pub(crate) fn key(name: &str) -> String {
     let name = name.split('(').next().unwrap_or_default();
     name.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "")
 }

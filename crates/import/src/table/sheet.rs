@@ -47,6 +47,8 @@ pub(super) struct Details {
     pub(super) link: Option<String>,
     /// Whether it is a formula without a saved value.
     pub(super) is_unsaved: bool,
+    /// Whether Excel shows a currency symbol that the file does not name.
+    pub(super) lacks_currency: bool,
 }
 
 /// The size of a file's sheets so far.

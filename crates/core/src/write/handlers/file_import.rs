@@ -200,6 +200,9 @@ fn import_policy(
     }
     policy_cells::adopt_export(source.context, &cells, &mut row.baseline);
     let mut empty = policy_cells::empty(source.context, &row.baseline);
+    if let Some(original) = published(&row.uid) {
+        policy_cells::add_former(source.context, &original, &row.baseline, &mut cells, &mut empty);
+    }
     let baseline = policy_cells::baseline(&cells, &empty);
     for name in empty.extract_if(.., |name| !period.can_clear(name)) {
         let tag = Tag::of(&name);
@@ -243,6 +246,7 @@ fn import_policy(
             }
             notes.kept_edits = selection.keeps_edits();
             notes.warnings.extend(selection.warnings());
+            notes.warnings.extend(policy_cells::check_former(source.context, &cells, &original));
             policy_cells::restore_types(&mut cells, &current, event);
             cleared = period.date(&mut cells, &original)?;
             cells.extend(original.get("policy_id").map(|id| ("policy_id".to_owned(), id.clone())));

@@ -36,11 +36,15 @@ struct Format {
     parsed: NumberFormat,
     /// Whether nothing is shown for positive numbers, negative numbers, zero and text.
     is_blank: [bool; 4],
+    lacks_currency: bool,
 }
 
 impl Formats {
     pub(super) fn read(archive: &mut Archive<'_>, is_1904: bool) -> Result<Self, Error> {
-        let built_in = (1..49).filter_map(|id| Some((id, Format::new(built_in(id)?)?)));
+        let built_in = (1..49).filter_map(|id| {
+            let lacks_currency = matches!(id, 5..=8 | 42 | 44);
+            Some((id, Format { lacks_currency, ..Format::new(built_in(id)?)? }))
+        });
         let (mut by_id, mut styles) = (BTreeMap::from_iter(built_in), Vec::new());
         let mut list = String::new();
         xml::walk(archive, "xl/styles.xml", |node| match node {
@@ -99,9 +103,10 @@ impl Formats {
             .filter(|_| !is_date || moment.is_some())
             .and_then(|format| format.number(number, &self.options));
         let moment = if shows_time { moment } else { short };
+        let lacks_currency = format.is_some_and(|format| format.lacks_currency);
         Content::new(
             text.as_ref().unwrap_or(&raw),
-            Details { moment, raw: Some(raw.clone()), ..Details::default() },
+            Details { moment, raw: Some(raw.clone()), lacks_currency, ..Details::default() },
         )
     }
 
@@ -144,7 +149,7 @@ impl Format {
         // The library does not promise to handle every code without a panic.
         let parsed =
             catch_unwind(|| NumberFormat::parse(code).or_else(|_| NumberFormat::parse("General")));
-        Some(Self { parsed: parsed.ok()?.ok()?, is_blank })
+        Some(Self { parsed: parsed.ok()?.ok()?, is_blank, lacks_currency: false })
     }
 
     /// `None` for a whole date. It stays in ISO 8601, because its display depends on the computer's region.

@@ -12,6 +12,7 @@ use crate::events::event;
 use crate::model::ImportContext;
 use crate::policy::amendments;
 use crate::policy::cells::{REMOVED, exported_tag, is_unset, tag};
+use crate::policy::fields::{DUE, END, OFFICES, START};
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
@@ -159,6 +160,53 @@ pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> V
     let had_link =
         |name: &&String| baseline.get(&Tag::of(name)).is_some_and(|link| *link != Tag::of(""));
     context.empty.iter().chain(context.unlinked.iter().filter(had_link)).cloned().collect()
+}
+
+/// Keeps the text fields that release 0.2 made from a term's column current, because receivers may read them.
+pub(super) fn add_former(
+    context: &ImportContext,
+    original: &Object,
+    baseline: &BTreeMap<Tag, Tag>,
+    cells: &mut Object,
+    empty: &mut Vec<String>,
+) {
+    if context.update_only || context.exported.is_some() {
+        return;
+    }
+    for (name, text) in &context.former_fields {
+        let was_emptied = baseline.get(&Tag::of(name)) == Some(&Tag::of(""));
+        let is_used = original.get(name).map_or(was_emptied, Value::is_string);
+        if !is_used || cells.contains_key(name) || empty.contains(name) {
+            continue;
+        }
+        if text.is_empty() {
+            empty.push(name.clone());
+        } else {
+            cells.insert(name.clone(), json!(text));
+        }
+    }
+}
+
+/// Warnings about text fields that are named like a changed term, and that the row does not update.
+pub(super) fn check_former(
+    context: &ImportContext,
+    cells: &Object,
+    original: &Object,
+) -> Vec<String> {
+    let is_export = context.update_only || context.exported.is_some();
+    let unchanged = original.iter().filter(|(name, value)| {
+        value.is_string()
+            && !cells.contains_key(*name)
+            && (is_export || !context.former_fields.contains_key(*name))
+    });
+    let warnings = unchanged.filter_map(|(name, _)| {
+        let header = name.replace('_', "");
+        let term = [START, END, OFFICES, DUE].into_iter().find(|term| {
+            cells.contains_key(term.name) && term.columns.split(' ').any(|column| column == header)
+        })?;
+        Some(format!("{} changes, but the custom field {name} keeps its text", term.label))
+    });
+    warnings.collect()
 }
 
 pub(super) fn baseline(cells: &Object, empty: &[String]) -> BTreeMap<Tag, Tag> {
