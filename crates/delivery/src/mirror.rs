@@ -242,7 +242,7 @@ impl Mirror {
         {
             return Ok(skipped(self.withhold(before, delivery)));
         }
-        if self.defers_deletion(&before, delivery) || Self::would_erase_details(&before, delivery) {
+        if self.defers_deletion(&before, delivery) || self.would_erase_details(&before, delivery) {
             return Ok(skipped(None));
         }
         // Where those who wrote it don't count any more, its contents are not known.

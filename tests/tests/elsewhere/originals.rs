@@ -262,6 +262,40 @@ fn a_copy_cannot_hide_its_original() {
 }
 
 #[test]
+fn an_unmarked_copy_cannot_hide_or_cancel_its_original() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, [cy, bob, ann]) = (&cluster.nodes[0], [""; 3].map(with_event));
+    connect(node, "Cy", &cy, &[]);
+    connect(node, "Bob", &bob, &[]);
+    connect(node, "Ann", &ann, &ANN);
+    replace(&bob, "END:VEVENT", "CLASS:PRIVATE\nEND:VEVENT");
+    warns(node, "Bob", "only a copy", true);
+    assert!(is_live(&cy) && event(node, "e")["privacy"].is_null());
+    replace(&ann, "END:VEVENT", &format!("{PEOPLE}END:VEVENT"));
+    becomes(node, || has(&cy, "ATTENDEE"), true);
+    delivers_all(node);
+    delete(&ann);
+    becomes(node, || (is_live(&cy), has(&cy, "ORGANIZER")), (true, false));
+}
+
+#[test]
+fn slow_original_that_two_offices_sync_can_become_private() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let shared = with_event("");
+    connect(denver, "Shared", &shared, &[]);
+    cluster.wait_until_equal().unwrap();
+    connect(boston, "Shared", &shared, &[]);
+    denver.call(&["system", "pause", "Shared"]).unwrap();
+    replace(&shared, "END:VEVENT", "CLASS:PRIVATE\nEND:VEVENT");
+    warns(boston, "Shared", "only a copy", true);
+    denver.call(&["system", "resume", "Shared"]).unwrap();
+    becomes(boston, || event(boston, "e")["privacy"].take(), json!("private"));
+    delivers_all(boston);
+    assert!(is_live(&shared) && has(&shared, "CLASS:PRIVATE"));
+}
+
+#[test]
 fn a_copy_cannot_shorten_its_original() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];

@@ -26,14 +26,17 @@ impl Mirror {
         facts.is_from_fasti = receipt.origin == Some(Origin::Copy);
         facts.is_organizers = receipt.owner == CopyOwner::Organizer
             || organizer.is_some_and(|organizer| Some(&*organizer) == self.remote.address());
+        // The core decides from the event's history, which is complete only for a public event.
+        let is_undecided = receipt.origin.is_none() && Privacy::of(here) == Privacy::Public;
         if !matches!(receipt.owner, CopyOwner::Shared | CopyOwner::Organizer)
-            || facts.is_organizers && !facts.is_from_fasti
+            || facts.is_organizers && !facts.is_from_fasti && !is_undecided
         {
             return Ok(None);
         }
         facts.has_rival = self.has_rival(id, uid)?;
         facts.may_be_original = match receipt.origin {
             Some(Origin::Copy) => false,
+            _ if facts.is_organizers => true,
             _ if is_meeting && !is_invited_elsewhere(here) => false,
             // These services report the owner's role in a meeting.
             _ if is_meeting && !self.remote.takes_invitations() => return Ok(None),

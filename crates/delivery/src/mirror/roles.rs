@@ -7,6 +7,7 @@ use fasti_core::address;
 use fasti_core::command::CopyOwner;
 use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
+use fasti_core::query::Reader;
 use fasti_core::scheduling::keep_personal;
 use serde_json::Value;
 
@@ -17,7 +18,7 @@ use crate::remote::event_in;
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
-pub(super) const MAY_BE_A_COPY: &str = "was deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay`. A meeting's organizer needs the `address` option";
+pub(super) const MAY_BE_A_COPY: &str = "was made private, deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay`. A meeting's organizer needs the `address` option";
 
 impl Mirror {
     pub(super) fn may_write(&self, owner: &CopyOwner, event: &Object) -> bool {
@@ -94,9 +95,16 @@ impl Mirror {
 
     /// Whether the delivery would replace a private original's details with "Busy".
     /// A new organizer's subscription may not be entitled to the details.
-    pub(super) fn would_erase_details(receipt: &Receipt, delivery: &Delivery) -> bool {
-        (receipt.owner == CopyOwner::Organizer || receipt.origin == Some(Origin::Moved))
-            && is_placeholder(&delivery.event)
+    pub(super) fn would_erase_details(&self, receipt: &Receipt, delivery: &Delivery) -> bool {
+        // An item of unknown origin may be the original that another office imports.
+        let knows_details = || {
+            let found = Reader::office(&*self.disk).event(&delivery.uid);
+            found.is_ok_and(|found| found.is_none_or(|here| !is_placeholder(&here.event)))
+        };
+        is_placeholder(&delivery.event)
+            && (receipt.owner == CopyOwner::Organizer
+                || receipt.origin == Some(Origin::Moved)
+                || receipt.origin.is_none() && !knows_details())
             && event_in(&receipt.text)
                 .is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public && !is_placeholder(&copy))
     }

@@ -41,7 +41,9 @@ pub(crate) fn import(
         // Applying the rest of the edit would publish text that was meant to be private.
         let uid = &edit.uid;
         tx.alarm(format!("event {uid:?}: ignored an edit that marks a synced copy private; mark the original instead"));
-        tx.resend(uid);
+        if !copies::may_be_original(edit) {
+            tx.resend(uid);
+        }
         return Ok(history::heads(tx.log(), tx.calendars(), uid));
     }
     let Some(permitted) = copies::permitted(tx, edit)? else {

@@ -3,7 +3,7 @@
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, ImportEdit};
-use fasti_core::domain::{Status, is_invited_elsewhere};
+use fasti_core::domain::{Privacy, Status, is_invited_elsewhere};
 use fasti_core::query::Reader;
 use fasti_core::scheduling::{
     CopyFacts, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
@@ -81,8 +81,10 @@ impl Importer {
                     unwritten.as_ref().map(|heads| (UNWRITTEN_SINCE.to_owned(), json!(heads))),
                 );
             }
-            unchanged =
-                (may_be_original && (is_moved || is_deleted || has_new_rules)).then_some(here);
+            let is_hidden = Privacy::of(&here) == Privacy::Public
+                && event.as_ref().is_some_and(|event| Privacy::of(event) != Privacy::Public);
+            unchanged = (may_be_original && (is_moved || is_deleted || has_new_rules || is_hidden))
+                .then_some(here);
         }
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
         let owner = match receipt.owner.clone() {
@@ -97,6 +99,7 @@ impl Importer {
             }
             owner => owner,
         };
+        let is_gone = event.is_none() && owner == CopyOwner::Organizer;
         let said = ImportEdit {
             owner,
             subscription,
@@ -111,7 +114,11 @@ impl Importer {
             self.mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
             self.mirror.note_change(uid, receipt.etag.is_some());
             lock(&self.mirror.unsent).remove(uid);
-            if unchanged.is_some() && unchanged == here()? {
+            // Deleting a copy that gained guests removes only the guests.
+            if let Some(old) = unchanged
+                && here()?
+                    .is_some_and(|new| new == old || is_gone && !Status::has_cancellation(&new))
+            {
                 lock(&self.mirror.unsent).insert(uid.to_owned(), roles::MAY_BE_A_COPY);
             }
         }

@@ -42,12 +42,14 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let first = history::edits(log, calendars, uid).first().copied();
     let is_meeting = current.event.kind() == fasti_calendar::Kind::Event
         && Meeting::of(current.event.object()).attendees().next().is_some();
+    let may_be_elsewhere =
+        matches!(source(tx, first, &facts), Source::AnotherItem | Source::Unknown);
     if facts.is_organizers {
         // Inviting guests to another calendar's event does not transfer its ownership.
         let began_as_meeting = first
             .and_then(|at| edit_of(log.graph(), at))
             .is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == "replyTo/imip"));
-        let is_owner = began_as_meeting || !may_have_original_elsewhere(tx, first, &facts);
+        let is_owner = began_as_meeting || !may_be_elsewhere;
         if is_owner { Scope::All } else { Scope::AllButDeletion }
     } else if is_meeting && current.event.object().contains_key(ORGANIZER_CONNECTED) {
         Scope::Responses
@@ -58,31 +60,41 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
             && facts.may_be_original
             && first.is_some_and(|at| level_of(tx, at) < Level(3));
         if is_undecided { Scope::All } else { Scope::Responses }
-    } else if may_have_original_elsewhere(tx, first, &facts) {
+    } else if may_be_elsewhere {
         Scope::AllButDeletion
     } else {
         Scope::All
     }
 }
 
-/// False only if the event was created in Fasti, or came from this very item. `first` is its first edit.
-fn may_have_original_elsewhere(
-    tx: &Transaction<'_>,
-    first: Option<Index>,
-    facts: &CopyFacts,
-) -> bool {
+/// Where an event began, as seen from the item that is being imported.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    ThisItem,
+    Fasti,
+    AnotherItem,
+    /// This item or one in another of this office's calendars.
+    Unknown,
+}
+
+/// Tells a copy from an original. The event's first edit decides for an item without a mark.
+fn source(tx: &Transaction<'_>, first: Option<Index>, facts: &CopyFacts) -> Source {
+    let unrecorded = match (facts.has_rival, facts.is_from_fasti) {
+        (true, true) => Source::AnotherItem,
+        (true, false) => Source::Unknown,
+        (false, true) => Source::Fasti,
+        (false, false) => Source::ThisItem,
+    };
     // A confidential event has no history, and only this office's calendars have it.
-    let Some(first) = first else { return facts.has_rival };
+    let Some(first) = first else { return unrecorded };
     let log = tx.log();
     match log.person_of(first) {
-        Some(name) => {
-            name.starts_with(SYSTEM_PREFIX) && (facts.is_from_fasti || !is_own(tx, first))
-        }
+        Some(name) if !name.starts_with(SYSTEM_PREFIX) => Source::Fasti,
+        Some(_) if !facts.is_from_fasti && is_own(tx, first) => Source::ThisItem,
+        None if level_of(tx, first) != Level::BASE => Source::Fasti,
         // Fasti 0.1 recorded no author for an import.
-        None => {
-            level_of(tx, first) == Level::BASE
-                && (facts.has_rival || log.origin_of(first) != log.origin())
-        }
+        None if log.origin_of(first) == log.origin() => unrecorded,
+        _ => Source::AnotherItem,
     }
 }
 
@@ -141,12 +153,14 @@ fn is_own(tx: &Transaction<'_>, at: Index) -> bool {
 /// Whether a copy is marked private, in whole or in part, while its public event belongs to a user or another calendar.
 pub(super) fn hides_original(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
-    let Some(facts) = facts(edit).filter(|facts| facts.is_from_fasti) else { return false };
+    let Some(facts) = facts(edit) else { return false };
+    let first = history::edits(log, calendars, uid).first().copied();
     let fields = edit.event.as_ref().and_then(|copy| event::flatten(copy).ok()).unwrap_or_default();
     Privacy::of_fields(&fields).max(Privacy::of_occurrences(&fields)) != Privacy::Public
         && !calendars.private().contains(uid)
         && tx.event(uid).is_ok_and(|copy| copy.event.privacy() == Privacy::Public)
-        && !history::edits(log, calendars, uid).first().is_some_and(|at| is_own(tx, *at))
+        && !first.is_some_and(|at| is_own(tx, at))
+        && matches!(source(tx, first, &facts), Source::Fasti | Source::AnotherItem)
         && match scope(tx, edit) {
             Scope::All => !facts.is_organizers && calendars.people().of(uid).author.is_some(),
             Scope::AllButDeletion => true,
