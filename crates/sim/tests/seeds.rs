@@ -25,6 +25,11 @@ fn holds(name: &str, from: u64, seeds: u64) {
     assert!(told.is_empty(), "{}", told.join("\n"));
 }
 
+#[test]
+fn a_proposal_during_a_slow_cancellation() {
+    holds("replicas.toml", 20139, 1);
+}
+
 /// A test for each scenario file, so that they run side by side and none is forgotten.
 macro_rules! scenarios {
     ($($name:ident: $seeds:literal,)*) => {

@@ -177,6 +177,17 @@ impl Oracles {
             {
                 Ok(())
             }
+            // A proposal is no news to a system that takes approved versions and just accepted the cancellation.
+            None if world.scenario.systems.plain
+                && before.subscriptions[id].filter.approved
+                && was.kind == "policy_cancel"
+                && self.deliveries.last.get(key).is_some_and(|last| {
+                    let sent = &last.attempt.delivery;
+                    sent.kind == was.kind && world.systems.confirmed(key, sent.version).is_some()
+                }) =>
+            {
+                Ok(())
+            }
             None if after.subscriptions.contains_key(id)
                 && world.systems.confirmed(key, was.version).is_none() =>
             {
