@@ -41,6 +41,10 @@ fn is_refused(node: &TestNode, method: &str, path: &str, place: &str, flag: &str
     let body = if place == "body" { json!({ flag: true }) } else { json!({}) };
     let mut response = agent().run(request.body(body.to_string()).unwrap()).unwrap();
     let text = response.body_mut().read_to_string().unwrap();
+    // This route refuses the token before it reads the body.
+    if path == "/v1/passwords" && place == "body" {
+        return response.status() == 403 && text.contains("sign-on-only");
+    }
     response.status() == 400 && text.contains("so nothing was changed")
 }
 
