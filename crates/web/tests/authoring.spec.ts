@@ -322,3 +322,37 @@ test('a new policy’s input outlasts a reload until it is saved', async () => {
   await author.button('New policy').click();
   await expect(page.getByLabel('Number')).toHaveValue('');
 });
+
+test('a correction of the original terms adds no amendment, and follows an earlier first day', async () => {
+  const { page } = author;
+  await publish('FIRST', { 'fasti:amendments': { '2021-01-01': { description: withLimits({ 2: 70 }) } } });
+  await page.getByLabel('Terms on').fill('2020-06-01');
+  await author.button('Correct').click();
+  await setLimits(author, { 1: 51 });
+  await Promise.all([page.waitForResponse(/v1\/documents/), page.getByLabel('Attach file').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('Form') })]);
+  await submit();
+  await expect(author.notice('overrides')).toBeHidden();
+  expect((await termsOn('FIRST', '2020-06-01')).payload.description, 'the correction awaits approval').toBe(TEXT);
+  await approve('FIRST');
+
+  await page.getByLabel('Terms on').fill('2020-06-01');
+  await author.button('Correct').click();
+  await page.getByLabel('Effective date').fill('2019-01-01');
+  await submit();
+  await approve('FIRST');
+  const { payload, timeline } = await termsOn('FIRST', '2019-06-01');
+  expect(payload).toMatchObject({ description: withLimits({ 1: 51 }), 'fasti:documents': [{ name: 'form.txt' }] });
+  expect(timeline).toMatchObject([{ from: '2019-01-01' }, { from: '2021-01-01' }]);
+  expect((await termsOn('FIRST', '2021-01-01')).payload.description).toBe(withLimits({ 1: 51, 2: 70 }));
+});
+
+test('an amendment cannot remove an inline document from earlier days', async () => {
+  await publish('INLINE');
+  await denver.patch('policy-INLINE', { links: { old: { title: 'old.txt', href: 'data:text/plain;base64,T2xk' } } });
+  await author.button('old.txt (1 kB)').first().waitFor();
+  await amend('2080-01-01', { 1: 60 });
+  await author.button('Remove: old.txt').click();
+  await author.button('Save and request approval').click();
+  await expect(author.page.getByRole('alert')).toContainText('“old.txt” belongs to all periods');
+  expect(await denver.get('/v1/policies/INLINE')).toMatchObject({ changed: false, content: { links: { old: { title: 'old.txt' } } } });
+});

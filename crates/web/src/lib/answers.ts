@@ -189,7 +189,10 @@ export interface components {
             may?: components["schemas"]["Action"][];
             /** @description Null for an event without a first day. */
             terms: components["schemas"]["PolicyTerms"] | null;
-            /** @description The version that applies while a change is pending, unless `approved` has it. */
+            /**
+             * @description The version that applies while a change is pending, unless `approved` has it. For a revoked policy with
+             *     changes, the version that last applied.
+             */
             adopted?: components["schemas"]["Approval"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
@@ -541,6 +544,8 @@ export interface components {
             };
             /** @description The approvals that were given while the four-eyes rule was off, oldest first. Absent in an overview, and if there are none. */
             without_four_eyes?: components["schemas"]["UncheckedApproval"][];
+            /** @description All withdrawals and rejections by approvers, oldest first. Absent in an overview, and if there are none. */
+            refusals?: components["schemas"]["PolicyRefusal"][];
         };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
@@ -1239,8 +1244,8 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
-        /** @description The events that an operation affects, and those that it spares. */
-        ErasurePlan: {
+        /** @description An erasure or its plan. */
+        ErasurePlanWithWarnings: {
             /** @description Events that lose data. */
             erased: components["schemas"]["EventSample"];
             /** @description The UID of every such event that has a proposal, an approval or a sign-off, which is erased too. */
@@ -1252,6 +1257,8 @@ export interface components {
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
             };
+            /** @description Names the subscriptions that can keep erased data. */
+            warnings?: string[];
         };
         /**
          * @description The progress of an erasure.
@@ -1262,6 +1269,46 @@ export interface components {
          * @enum {string}
          */
         ErasureState: "pending" | "done" | "void";
+        /** @description An erasure or its plan. */
+        ErasureWithWarnings: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /**
+             * Format: int64
+             * @description The number of events.
+             */
+            events: number;
+            /** @description The progress. */
+            state: components["schemas"]["ErasureState"];
+            /** @description The offices that have not acknowledged the erasure. Until they do, the data is hidden but not destroyed. */
+            waits_for: string[];
+            /**
+             * Format: int64
+             * @description The number of its events that this node does not destroy because of a legal hold.
+             * @default 0
+             */
+            held: number;
+            /** @description Names the subscriptions that can keep erased data. */
+            warnings?: string[];
+        };
         /** @description An event or task in JSCalendar (RFC 8984). Only common properties are listed. Custom properties need a prefix, as in `example.org:budget`. */
         Event: {
             /** @enum {string} */
@@ -1665,6 +1712,10 @@ export interface components {
             empty?: string[];
             /** @description The policy fields that would hold the links of cells that have none. */
             unlinked?: string[];
+            /** @description The text of cells that set a term, by the custom field in which release 0.2 stored it. */
+            former_fields?: {
+                [key: string]: string;
+            };
             /** @description Whether the row comes from a status export, and so cannot create a policy. */
             update_only?: boolean;
             /** @description For a row of an exported workbook: the export's ID, and hashes of the values that it had. */
@@ -1854,8 +1905,10 @@ export interface components {
              * @description The retention period after the end of each event. Null means unlimited, which is the initial setting.
              */
             months?: number | null;
-            /** @description The reason for a legal hold. Null releases the hold. */
+            /** @description The reason of a legal hold to add. Null releases all holds. */
             hold?: string | null;
+            /** @description The reason of the one legal hold to release. Excludes `months` and `hold`. */
+            release?: string | null;
             /**
              * @description Return the plan and change nothing.
              * @default false
@@ -2606,7 +2659,10 @@ export interface components {
             may?: components["schemas"]["Action"][];
             /** @description Null for an event without a first day. */
             terms: components["schemas"]["PolicyTerms"] | null;
-            /** @description The version that applies while a change is pending, unless `approved` has it. */
+            /**
+             * @description The version that applies while a change is pending, unless `approved` has it. For a revoked policy with
+             *     changes, the version that last applied.
+             */
             adopted?: components["schemas"]["Approval"];
             /** @description `content` with the amendments that apply today. Absent if there are none. */
             content_today?: components["schemas"]["Event"];
@@ -2726,6 +2782,15 @@ export interface components {
             } | null;
             /** @description Makes the publication await approval, as a new draft or as a proposal. */
             "fasti:review"?: string | null;
+        };
+        /** @description An approver's withdrawal of a policy, or rejection of a version. */
+        PolicyRefusal: {
+            /** @description The approver, and the time. */
+            by: components["schemas"]["Signature"];
+            /** @description The digest of the rejected version. Null for a withdrawal. */
+            version: string | null;
+            /** @description The reason for a rejection. Empty for a withdrawal. */
+            reason: string;
         };
         /** @description A policy as of a report. */
         PolicyReport: {
@@ -3146,7 +3211,9 @@ export interface components {
              * @default 0
              */
             held: number;
-            /** @description Explains a name that matched nothing. */
+            /** @description The reasons of the legal holds that the change ends. */
+            released: string[];
+            /** @description Explains a name that matched nothing, or that has several holds. */
             warnings: string[];
         };
         RetractSignOffBody: {
@@ -4040,8 +4107,9 @@ export type ErasePersonBody = components['schemas']['ErasePersonBody'];
 export type Erased = components['schemas']['Erased'];
 export type Erasure = components['schemas']['Erasure'];
 export type ErasureList = components['schemas']['ErasureList'];
-export type ErasurePlan = components['schemas']['ErasurePlan'];
+export type ErasurePlanWithWarnings = components['schemas']['ErasurePlanWithWarnings'];
 export type ErasureState = components['schemas']['ErasureState'];
+export type ErasureWithWarnings = components['schemas']['ErasureWithWarnings'];
 export type Event = components['schemas']['Event'];
 export type EventHistory = components['schemas']['EventHistory'];
 export type EventMessage = components['schemas']['EventMessage'];
@@ -4133,6 +4201,7 @@ export type PolicyList = components['schemas']['PolicyList'];
 export type PolicyMeeting = components['schemas']['PolicyMeeting'];
 export type PolicyOffice = components['schemas']['PolicyOffice'];
 export type PolicyPayload = components['schemas']['PolicyPayload'];
+export type PolicyRefusal = components['schemas']['PolicyRefusal'];
 export type PolicyReport = components['schemas']['PolicyReport'];
 export type PolicyReview = components['schemas']['PolicyReview'];
 export type PolicySettings = components['schemas']['PolicySettings'];

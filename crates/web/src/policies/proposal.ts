@@ -1,16 +1,17 @@
 // Saves the policy form as a draft, or as a change that awaits approval.
 
 import { change } from '../calendar/writes';
-import { get } from '../lib/api';
+import { ask, get, segment } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { amendmentsOf, contentOn } from './amendments';
 import { updateAndCarry } from './carry';
+import { nameOf } from './documents';
 import { changedFields, changes, formOf, type Form } from './form';
 import { mergeForms, type Clash, type Side } from './merge';
-import { ifMatch, pathOf, send } from './requests';
+import { ifMatch, pathOf, send, showWarnings, type Written } from './requests';
 
 export interface Draft {
   /** The terms that the form started from. */
@@ -61,6 +62,17 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (Object.keys({ ...fields, ...patch, ...moved }).length === 0 && (!latest.changed || latest.proposed.length > 0) && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
   if (canAmend(latest)) {
     const review = { 'fasti:review': submits ? 'proposal' : undefined };
+    const removed = Object.entries(theirs.documents).find(([id]) => !(id in form.documents));
+    if (removed && draft.isAmendment) throw new Error(t.authoring.undatedDocument(nameOf(removed[1])));
+    if (!draft.isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
+      // A publication from the first day would be an amendment. Only a patch reaches the original terms.
+      const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
+      const { body } = await ask<Written>('PATCH', `/v1/events/${segment(latest.uid)}`, { ...patch, 'fasti:policy': terms }, ifMatch(latest));
+      await updateAndCarry({ ...latest, etag: body.etag }, from, form, review);
+      // The carry reports on the text and the documents.
+      showWarnings(body.warnings?.filter((text) => !/overrides this change to "(Text|Documents)"/.test(text)));
+      return [];
+    }
     if (moved || Object.keys(fields).length > 0) {
       const day = draft.amendment ?? (from || latest.terms!.on);
       ({ etag } = await updateAndCarry(latest, day > theirs.first ? day : theirs.first, form, { ...fields, ...review, 'fasti:from': from || undefined }, moved));

@@ -9,6 +9,12 @@ export const pathOf = ({ uid }: { uid: string }): string => `/v1/policies/${segm
 export const ifMatch = ({ etag }: { etag: string }) => ({ 'if-match': `"${etag}"` });
 export const isStale = (error: unknown): boolean => error instanceof Problem && error.isStale;
 
+export interface Written {
+  uid: string;
+  etag: string;
+  warnings?: string[];
+}
+
 const warnings: Notice[] = [];
 
 /** Shows a warning until it is dismissed or the next publication succeeds. */
@@ -20,13 +26,17 @@ export function warn(text: string) {
 
 /** Posts a request, and shows the node's warnings. */
 export async function send(path: string, request: object = {}, headers: Record<string, string> = {}) {
-  const { body } = await ask<{ uid: string; etag: string; warnings?: string[] }>('POST', path, request, headers);
+  const { body } = await ask<Written>('POST', path, request, headers);
   if (path === '/v1/publish') for (const warning of warnings.splice(0)) notices.dismiss(warning);
+  showWarnings(body.warnings);
+  return body;
+}
+
+export function showWarnings(texts: string[] = []) {
   // The page already says that a change is pending, and advice about payload fields is for programs.
-  for (const text of (body.warnings ?? []).filter((text) => !/fasti:|^this change to .* is pending/.test(text))) {
+  for (const text of texts.filter((text) => !/fasti:|^this change to .* is pending/.test(text))) {
     warn(text.charAt(0).toUpperCase() + text.slice(1));
   }
-  return body;
 }
 
 /** Fails if the policy has changed since this version. */

@@ -73,7 +73,7 @@
 {#if held.length > 0}
   <ul class="users" aria-label={t.menu.holds}>
     {#each held as hold (`${hold.calendar} ${hold.event}`)}
-      {#each hold.holds as own}
+      {#each hold.holds as own, index (index)}
         {@const others = hold.holds.filter((other) => other !== own)}
         <li>
           <strong>{nameOf(hold)} <span class="quiet">{own}</span></strong>

@@ -580,6 +580,7 @@ const de: Texts = {
     otherTerms: 'An diesem Tag gilt eine andere Fassung als die, mit der das Formular begann. Nur Ihre Bearbeitungen werden darauf angewendet.',
     unsaved: (button) => `Sie haben ungespeicherte Eingaben. Wählen Sie „${button}“, um fortzufahren.`,
     drops: 'Alle ausstehenden Änderungen werden verworfen, auch die anderer Personen.',
+    undatedDocument: (name: string) => `„${name}“ gehört zu allen Zeiträumen und lässt sich nicht ab einem Tag entfernen. Berichtigen Sie zuerst die ursprüngliche Fassung: Entfernen Sie die Datei und hängen Sie sie neu an.`,
     cannotMove: 'Eine Änderung kann nicht auf oder über den Tag einer anderen verschoben werden. Nehmen Sie sie zurück und legen Sie sie neu an.',
     editPending: 'Ausstehende Änderung bearbeiten',
     revise: 'Überarbeiten',

@@ -591,6 +591,7 @@ const en = {
     otherTerms: 'The terms on this day differ from those that the form started with. Only your edits are applied to them.',
     unsaved: (button: string) => `You have an unsaved policy. Choose “${button}” to continue.`,
     drops: 'This discards all pending changes to the policy, including those of other authors.',
+    undatedDocument: (name: string) => `“${name}” belongs to all periods, so an amendment cannot remove it. First use Correct on the original terms to remove it and attach it again.`,
     cannotMove: 'An amendment cannot move to or past the day of another. Discard the change and amend again.',
     editPending: 'Edit pending change',
     revise: 'Revise',

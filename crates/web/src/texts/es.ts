@@ -580,6 +580,7 @@ const es: Texts = {
     otherTerms: 'Los términos de ese día difieren de los iniciales del formulario. Solo se les aplican sus modificaciones.',
     unsaved: (button) => `Tiene datos sin guardar. Elija «${button}» para continuar.`,
     drops: 'Se descartan todos los cambios pendientes, incluidos los de otros autores.',
+    undatedDocument: (name: string) => `«${name}» pertenece a todos los periodos, por lo que una enmienda no puede quitarlo. Corrija primero las condiciones originales: quítelo y adjúntelo de nuevo.`,
     cannotMove: 'Una enmienda no puede alcanzar ni pasar la fecha de otra. Deshaga el cambio y créela de nuevo.',
     editPending: 'Editar el cambio pendiente',
     revise: 'Reformular',

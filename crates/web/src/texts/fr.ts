@@ -580,6 +580,7 @@ const fr: Texts = {
     otherTerms: 'Les dispositions de ce jour diffèrent de celles du formulaire initial. Seules vos modifications leur sont appliquées.',
     unsaved: (button) => `Votre saisie n’est pas enregistrée. Choisissez « ${button} » pour continuer.`,
     drops: 'Tous les changements en attente sont abandonnés, y compris ceux des autres auteurs.',
+    undatedDocument: (name: string) => `« ${name} » appartient à toutes les périodes : un amendement ne peut pas le retirer. Corrigez d’abord les dispositions initiales en le retirant, puis en le joignant de nouveau.`,
     cannotMove: 'Un amendement ne peut ni atteindre ni dépasser la date d’un autre. Annulez le changement et recréez-le.',
     editPending: 'Reprendre la modification en attente',
     revise: 'Réviser',
