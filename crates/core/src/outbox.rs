@@ -481,6 +481,10 @@ impl Outbox {
     /// Gives up what could not be delivered for so long.
     fn sweep(&mut self, now: Now) {
         for (id, line) in &mut self.lines {
+            // The node may have been down, so a target that may work gets a last attempt.
+            if line.subscription.pause.is_none() && !line.breaker.is_open() {
+                continue;
+            }
             let is_old = |slot: &Slot| {
                 let owed = &slot.owed;
                 owed.dead.is_none() && slot.flying.is_none() && gives_up(owed, now)

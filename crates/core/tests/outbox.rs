@@ -129,6 +129,22 @@ fn a_newer_state_replaces_a_failed_one_and_overtakes_none() {
 }
 
 #[test]
+fn a_delivery_gets_a_last_attempt_after_downtime() {
+    let (mut world, denver) = World::new();
+    subscribe(&mut world, denver, new("crm"));
+    world.publish(denver, "YSP", "2030-04-01");
+    assert_eq!(sent(&mut world).len(), 1);
+    world.pass(7 * 86_400_000);
+    world.restart(denver);
+    world.settle_for(1);
+    assert_eq!(world.status(denver).deliveries.dead, 0);
+    let attempts = sent(&mut world);
+    assert_eq!(attempts.len(), 1);
+    answer(&mut world, denver, &attempts[0], failed("connection refused"));
+    assert_eq!(world.status(denver).deliveries.dead, 1);
+}
+
+#[test]
 fn what_fails_is_tried_again_ever_more_rarely_and_given_up_after_days() {
     let (mut world, denver) = World::new();
     subscribe(&mut world, denver, new("crm"));
