@@ -177,6 +177,19 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
     );
     let rows: Vec<[Cell; 4]> = reach.offices.iter().flat_map(office_rows).collect();
     out.push_str(&table(["OFFICE", "RECEIVED", "SYSTEM", "CONFIRMED"], rows));
+    if reach.offices.len() > 1 && reach.confirmed_by > 0 {
+        out.push_str(
+            "Confirmations are as of each office's last report. An offline office may not have \
+             sent terms that took effect since.\n",
+        );
+    }
+    let mut all = reach.offices.iter().flat_map(|office| &office.systems);
+    if all.any(|system| system.status == SystemStatus::Pending) {
+        out.push_str(
+            "A delivery queued over five days ago may be dead and need a replay. Run \
+             `fasti subscription deliveries` at its office.\n",
+        );
+    }
     Ok(out)
 }
 
