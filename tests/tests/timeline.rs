@@ -7,7 +7,9 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use axum::{Json, Router, routing};
-use fasti_tests::{Cluster, Node, fasti, refuses, says, tests_dir};
+use fasti_tests::{
+    Cluster, Node, System, fasti, fasti_with_faults, refuses, says, tests_dir, wait_for,
+};
 use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
 use serde_json::{Value, json};
 
@@ -246,4 +248,62 @@ fn an_amendment_arrives_although_the_node_was_off_on_its_day() {
     let arrived = std::iter::repeat_with(next).find(|body| body["id"] != announced["id"]).unwrap();
     assert_eq!(arrived["payload"]["weekly"], 1128);
     assert_eq!(texas.api().get("/v1/policies/OT/terms").unwrap()["payload"]["weekly"], 1128);
+}
+
+fn wait_for_output(node: &Node, command: &str, phrase: &str) {
+    wait_for(phrase, || Ok(run(node, command).contains(phrase))).unwrap();
+}
+
+#[test]
+#[ignore = "needs libfaketime"]
+fn status_shows_dead_deliveries_at_every_office() {
+    let clock = tempfile::NamedTempFile::new().unwrap();
+    fs::write(clock.path(), "+0").unwrap();
+    let program = fasti()
+        .with_env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1")
+        .with_env("FAKETIME_TIMESTAMP_FILE", clock.path().to_str().unwrap())
+        .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+    let mut cluster = Cluster::of(&program, &["Ohio", "Texas"]).unwrap();
+    let [ohio, texas] = &mut cluster.nodes[..] else { unreachable!() };
+    let system = System::start(0).unwrap();
+    run(texas, &format!("system add HR {} --kind webhook", system.url));
+    run(texas, "system pause HR");
+    run(texas, "policy publish policy_start --policy A --start 2024-01-01");
+    wait_for_output(ohio, "system deliveries --office Texas", "policy-A");
+    // A later state would be queued anew.
+    wait_for_output(texas, "system deliveries", "settled");
+    assert!(!run(ohio, "status --policy A").contains("dead"));
+    ohio.stop().unwrap();
+    texas.stop().unwrap();
+    fs::write(clock.path(), "+7d").unwrap();
+    ohio.start().unwrap();
+    texas.start().unwrap();
+    wait_for_output(texas, "status --policy A", "dead, needs a replay");
+    wait_for_output(ohio, "status --policy A", "pending or dead");
+    assert_prints(ohio, "system deliveries --office Texas", "1 dead, 0 pending");
+    run(texas, "policy publish policy_start --policy B --start 2024-01-01");
+    wait_for_output(texas, "status --policy B", "pending, queued");
+}
+
+#[test]
+fn status_names_an_offline_office_only_if_terms_change_by_date() {
+    let mut cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let system = System::start(0).unwrap();
+    let [ohio, texas] = &mut cluster.nodes[..] else { unreachable!() };
+    run(
+        texas,
+        &format!("system add HR {} --kind webhook --secret {}", system.url, system.secret()),
+    );
+    for id in ["A", "B"] {
+        run(ohio, &format!("policy publish policy_start --policy {id} --start 2024-01-01"));
+    }
+    run(ohio, "policy publish policy_update --policy A --from 2025-01-01 --title Renamed");
+    for id in ["A", "B"] {
+        wait_for_output(ohio, &format!("status --policy {id}"), "1 of 1 systems");
+    }
+    let text = run(ohio, "status --policy A");
+    assert!(text.contains("Renamed") && !text.contains("not connected"), "{text}");
+    texas.stop().unwrap();
+    wait_for_output(ohio, "status --policy A", "Texas is not connected");
+    assert!(!run(ohio, "status --policy B").contains("not connected"));
 }

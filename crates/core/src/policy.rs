@@ -41,6 +41,8 @@ pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
 pub use self::paragraphs::ChangedParagraph;
+#[doc(hidden)]
+pub use self::parts::family as part_family;
 pub(crate) use self::payload::{amended_fields, name_in_payload, payload, published};
 pub(crate) use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;

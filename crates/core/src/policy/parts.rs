@@ -38,7 +38,7 @@ pub(crate) fn is_meeting(uid: &str) -> bool {
 }
 
 /// The prefix that the UIDs of a policy's parts share, given the policy's UID or a part's.
-pub(crate) fn family(uid: &str) -> String {
+pub fn family(uid: &str) -> String {
     match uid.strip_prefix(UID_PREFIX).and_then(|rest| rest.split_once('-')) {
         Some((policy, _)) => format!("{UID_PREFIX}{policy}"),
         None => format!("{UID_PREFIX}{}", digest(uid)),

@@ -302,7 +302,7 @@ fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
 }
 
 /// Today's title, or that of the working copy while a change is pending.
-fn title<'a>(policy: &'a PolicyView, terms: Option<&'a TermsView>) -> &'a str {
+pub(super) fn title<'a>(policy: &'a PolicyView, terms: Option<&'a TermsView>) -> &'a str {
     let today =
         terms.filter(|_| !policy.changed).and_then(|terms| terms.payload.get("title")?.as_str());
     today.unwrap_or(&policy.title)

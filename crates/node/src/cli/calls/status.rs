@@ -4,14 +4,15 @@ use std::fmt::Write as _;
 
 use fasti_api::{Backups, path_segment};
 use fasti_core::command::{
-    Deliveries, MemberView, OfficeReach, PrivateVisibility, ReachView, StatusView, SystemReach,
-    SystemStatus, SystemView,
+    DatedPolicy, Deliveries, DeliveryView, MemberView, OfficeReach, PrivateVisibility, ReachView,
+    StatusView, SystemReach, SystemStatus, SystemView,
 };
+use fasti_core::policy::{part_family, published_amendments};
 use jiff::Timestamp;
 
 use super::keep::kept;
 use super::member::{counted, roster};
-use super::system::{dead, since, state};
+use super::system::{dead, dead_counts, since, state};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
     BOLD, Cell, GREEN, PLAIN, RED, YELLOW, ago, card, cell, clean, pretty, styled, table,
@@ -165,35 +166,66 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         return Ok(pretty(reach));
     }
     let reach: ReachView = read(reach)?;
+    let status: StatusView = read(&answer)?;
+    // An erased policy has a status, but no terms.
+    let dated = client.get(&format!("/v1/policies/{}", path_segment(policy))).ok();
+    let dated: Option<DatedPolicy> = dated.as_ref().map(read).transpose()?;
+    let title =
+        dated.as_ref().map(|dated| super::policy::title(&dated.policy, dated.terms.as_ref()));
+    let mut dead_here: Vec<DeliveryView> = match status.deliveries.dead {
+        0 => Vec::new(),
+        _ => client.all("/v1/deliveries?status=dead&limit=1000", "deliveries")?,
+    };
+    dead_here.retain(|delivery| part_family(&delivery.uid) == part_family(&reach.uid));
     let mut out = String::new();
     let _ = writeln!(
         out,
         "{BOLD}{}{BOLD:#}\nreceived by {} of {} offices, confirmed by {} of {} systems",
-        clean(&reach.title),
+        clean(title.unwrap_or(&reach.title)),
         reach.held_by,
         reach.offices.len(),
         reach.confirmed_by,
         reach.systems,
     );
-    let rows: Vec<[Cell; 4]> = reach.offices.iter().flat_map(office_rows).collect();
+    let rows: Vec<[Cell; 4]> =
+        reach.offices.iter().flat_map(|office| office_rows(office, &status, &dead_here)).collect();
     out.push_str(&table(["OFFICE", "RECEIVED", "SYSTEM", "CONFIRMED"], rows));
-    if reach.offices.len() > 1 && reach.confirmed_by > 0 {
-        out.push_str(
-            "Confirmations are as of each office's last report. An offline office may not have \
-             sent terms that took effect since.\n",
-        );
-    }
-    let mut all = reach.offices.iter().flat_map(|office| &office.systems);
-    if all.any(|system| system.status == SystemStatus::Pending) {
-        out.push_str(
-            "A delivery queued over five days ago may be dead and need a replay. Run \
-             `fasti subscription deliveries` at its office.\n",
-        );
+    if dated.as_ref().is_some_and(has_dated_changes) {
+        for office in reach.offices.iter().filter(|office| is_confirmed_offline(office, &status)) {
+            let _ = writeln!(
+                out,
+                "{} is not connected. Its systems may lack terms that took effect after its last report.",
+                clean(&office.name)
+            );
+        }
     }
     Ok(out)
 }
 
-fn office_rows(office: &OfficeReach) -> Vec<[Cell; 4]> {
+/// Whether the terms can change without a new entry.
+fn has_dated_changes(DatedPolicy { policy, adopted, .. }: &DatedPolicy) -> bool {
+    let versions = policy.approved.iter().chain(adopted).map(|version| &version.content);
+    policy.superseded_by.is_some()
+        || versions
+            .chain([&policy.content])
+            .any(|content| !published_amendments(content).is_empty())
+}
+
+fn is_confirmed_offline(office: &OfficeReach, status: &StatusView) -> bool {
+    office.systems.iter().any(|system| system.status == SystemStatus::Confirmed)
+        && status
+            .members
+            .iter()
+            .any(|member| member.office == office.office && !member.this && !member.connected)
+}
+
+/// `dead_here` has this office's dead deliveries of the policy. Other offices report only a count for each system.
+fn office_rows(
+    office: &OfficeReach,
+    status: &StatusView,
+    dead_here: &[DeliveryView],
+) -> Vec<[Cell; 4]> {
+    let is_own = office.office == status.office;
     let holds = match office.holds {
         true => styled("yes", GREEN),
         false => styled("not confirmed", YELLOW),
@@ -205,12 +237,18 @@ fn office_rows(office: &OfficeReach) -> Vec<[Cell; 4]> {
     let mut first = Some((name, holds));
     let row = |system: &SystemReach| {
         let (name, holds) = first.take().unwrap_or((cell(""), cell("")));
-        let confirmed = match system.status {
-            SystemStatus::Confirmed => styled("yes", GREEN),
-            SystemStatus::Pending => {
-                styled(format!("pending, queued {}", since(system.since)), YELLOW)
+        let is_dead = is_own && dead_here.iter().any(|delivery| delivery.system == system.name);
+        let counts = dead_counts(status, office.office, &system.name).filter(|_| !is_own);
+        let queued = since(system.since);
+        let confirmed = match (system.status, counts) {
+            (SystemStatus::Confirmed, _) => styled("yes", GREEN),
+            _ if is_dead => styled("dead, needs a replay", RED),
+            (SystemStatus::Pending, Some(counts)) => {
+                styled(format!("pending or dead, queued {queued} ({counts})"), RED)
             }
-            SystemStatus::Unknown => styled("unknown", YELLOW),
+            (SystemStatus::Pending, None) => styled(format!("pending, queued {queued}"), YELLOW),
+            (SystemStatus::Unknown, Some(counts)) => styled(format!("unknown ({counts})"), RED),
+            (SystemStatus::Unknown, None) => styled("unknown", YELLOW),
         };
         [name, holds, cell(&system.name), confirmed]
     };

@@ -4,9 +4,10 @@ use std::fmt::Write as _;
 
 use anyhow::{Context as _, anyhow};
 use fasti_api::path_segment;
+use fasti_core::OfficeId;
 use fasti_core::command::{
-    DeliveryStatus, DeliveryView, PlannedAction, PlannedChange, SubscriptionView, SyncPreview,
-    UnconfirmedView,
+    DeliveryStatus, DeliveryView, PlannedAction, PlannedChange, StatusView, SubscriptionView,
+    SyncPreview, UnconfirmedView,
 };
 use fasti_core::outbox::{Filter, SystemState, TargetKind};
 use jiff::Timestamp;
@@ -378,6 +379,14 @@ fn body(answer: &Value) -> String {
     }
 }
 
+/// Describes the queue of an office's system, if it has dead deliveries.
+pub(super) fn dead_counts(status: &StatusView, office: OfficeId, name: &str) -> Option<String> {
+    let system =
+        status.systems.iter().find(|system| system.office == office && system.name == name)?;
+    (system.dead > 0)
+        .then(|| format!("system has {} dead, {} pending", system.dead, system.pending))
+}
+
 fn of_office(client: &Client, office: &str, json: bool) -> anyhow::Result<String> {
     let answer = client.get(&format!("/v1/deliveries?office={}", path_segment(office)))?;
     if json {
@@ -387,9 +396,14 @@ fn of_office(client: &Client, office: &str, json: bool) -> anyhow::Result<String
     if deliveries.is_empty() {
         return Ok("all deliveries are confirmed, according to its node\n".into());
     }
+    let status: StatusView = read(&client.get("/v1/status")?)?;
     let row = |it: &UnconfirmedView| {
-        let event = it.uid.as_deref().unwrap_or("not stored here");
-        [cell(&it.system), cell(event), state(it.state), cell(since(Some(it.since)))]
+        let event = it.uid.as_deref().unwrap_or("not stored here; ask that office");
+        let health = match dead_counts(&status, it.office, &it.system) {
+            Some(counts) => styled(format!("{} ({counts})", word(it.state)), RED),
+            None => state(it.state),
+        };
+        [cell(&it.system), cell(event), health, cell(since(Some(it.since)))]
     };
     let mut out =
         table(["SYSTEM", "EVENT", "STATE", "UNCONFIRMED"], deliveries.iter().map(row).collect());
