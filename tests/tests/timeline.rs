@@ -307,3 +307,51 @@ fn status_names_an_offline_office_only_if_terms_change_by_date() {
     wait_for_output(ohio, "status --policy A", "Texas is not connected");
     assert!(!run(ohio, "status --policy B").contains("not connected"));
 }
+
+#[test]
+fn an_approval_warns_of_open_conflicts() {
+    let cluster = Cluster::of(&fasti_with_faults(), &["Ohio", "Texas"]).unwrap();
+    let ohio = &cluster.nodes[0];
+    run(ohio, "policy four-eyes off");
+    for id in ["A", "B"] {
+        run(ohio, &format!("policy publish policy_start --policy {id} --start 2024-01-01"));
+    }
+    cluster.wait_until_equal().unwrap();
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    for node in &cluster.nodes {
+        run(
+            node,
+            &format!(
+                "policy publish policy_update --policy A --from 2025-01-01 --title {}",
+                node.name
+            ),
+        );
+    }
+    cluster.divide(&[&[0, 1]]).unwrap();
+    cluster.wait_until_equal().unwrap();
+    let [a, b] = ["A", "B"].map(|id| fasti().says(ohio.dir(), &["policy", "approve", id]).unwrap());
+    assert!(
+        a.status == 0 && a.err.contains("open conflict") && a.err.contains("Title from 2025-01-01"),
+        "{a:?}"
+    );
+    assert!(b.status == 0 && b.err.is_empty(), "{b:?}");
+}
+
+#[test]
+fn the_csv_report_keeps_a_superseded_approval() {
+    let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
+    let ohio = &cluster.nodes[0];
+    for command in [
+        "four-eyes off",
+        "publish policy_start --policy A --start 2024-01-01",
+        "approve A",
+        "publish policy_start --policy B --start 2025-01-01",
+        "approve B --supersedes A",
+    ] {
+        run(ohio, &format!("policy {command}"));
+    }
+    let csv = run(ohio, "report --policy A --format csv");
+    let [names, cells] = [0, 1].map(|row| csv.lines().nth(row).unwrap().split(','));
+    let (_, by) = names.zip(cells).find(|(name, _)| *name == "approved_by").unwrap();
+    assert!(by.contains("Ohio"), "{csv}");
+}

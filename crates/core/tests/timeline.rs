@@ -496,3 +496,16 @@ fn a_rejection_does_not_make_the_approver_the_author_of_the_restored_terms() {
         [("fasti:policy/amendments/2024-02-28/doses", branch)]
     );
 }
+
+#[test]
+fn a_delay_warns_of_the_dates_that_it_passes() {
+    let mut network = Network::new(json!({"fasti:implement_by": "2023-11-20"}));
+    network.update(json!({"fasti:from": "2023-12-15", "title": "Second"}));
+    let warnings = network.update(json!({"start_date": "2023-11-20"})).warnings.concat();
+    assert!(!warnings.contains("first day"), "{warnings}");
+    let warnings = network.update(json!({"start_date": "2024-01-01"})).warnings.concat();
+    assert!(
+        warnings.contains("due on 2023-11-20") && warnings.contains("from 2023-12-15"),
+        "{warnings}"
+    );
+}

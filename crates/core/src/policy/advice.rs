@@ -68,6 +68,7 @@ pub(crate) fn on_edit(
         }
     }
     warnings.extend(on_removal(before, after));
+    warnings.extend(on_delay(Timeline::of(before).first, timeline.first, after));
     let changes_stay =
         edits.keys().any(|path| locate(path).is_some_and(|(_, name)| name == SUSPENDED.name));
     for request in Request::all(after).iter().filter(|_| changes_stay) {
@@ -120,6 +121,21 @@ pub(crate) fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<
         _ => None,
     };
     dated.amendments.into_iter().filter_map(warning).collect()
+}
+
+/// Names the first due date and the first amendment that the first day passes in moving from `old` to `new`.
+fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
+    let is_passed = |day: &Date| (old..new).contains(day);
+    let due = Request::all(after)
+        .iter()
+        .map(|request| request.due)
+        .find(is_passed)
+        .map(|day| format!("a sign-off is still due on {day}, before the new first day"));
+    let amendment = amendments::all(after)
+        .into_keys()
+        .find(is_passed)
+        .map(|day| format!("the amendment from {day} now applies from the first day, {new}"));
+    due.into_iter().chain(amendment).collect()
 }
 
 /// Names the first later amendment whose text or documents keep a change that a removed one made.

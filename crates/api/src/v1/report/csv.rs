@@ -37,9 +37,13 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
         // A superseded policy stays in force until its successor starts.
         let current =
             policy.versions.iter().find(|version| version.current && compliance.is_some());
-        let by = approved
-            .and_then(|it| it.by.first())
-            .or(current.filter(|version| version.approved).map(|version| &version.by));
+        let superseded = policy.versions.last().filter(|version| {
+            compliance.is_some() && view.superseded_by.is_some() && version.version == view.version
+        });
+        let by = approved.and_then(|it| it.by.first()).or(current
+            .or(superseded)
+            .filter(|version| version.approved)
+            .map(|version| &version.by));
         let of_policy = [
             view.policy.clone(),
             state(policy),

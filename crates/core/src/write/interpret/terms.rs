@@ -134,7 +134,10 @@ pub(super) fn stay(log: &Replica, path: &str, value: &Value) -> Result<Leaf, Com
     match value {
         Value::Bool(_) | Value::Null => Ok(Leaf::Bool(value == true)),
         Value::Array(_) => Ok(offices(log, path, value)?.unwrap_or(Leaf::Bool(false))),
-        _ => Err(invalid(path, "expected true, false or a list of office names")),
+        _ => Err(invalid(
+            path,
+            "expected true, false or a list of office names, such as [\"Denver\"]",
+        )),
     }
 }
 

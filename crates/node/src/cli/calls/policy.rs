@@ -2,8 +2,8 @@
 
 use fasti_api::path_segment;
 use fasti_core::command::{
-    ApprovalView, DatedPolicy, Object, PolicySettingsView, PolicyState, PolicyView, SignatureView,
-    TermsView,
+    ApprovalView, ConflictKind, DatedPolicy, Object, PolicySettingsView, PolicyState, PolicyView,
+    SignatureView, TermsView,
 };
 use fasti_core::policy::{Standing, differences};
 use jiff::civil::Date;
@@ -145,10 +145,22 @@ fn approve(
 ) -> anyhow::Result<String> {
     let path = format!("/v1/policies/{}", path_segment(&args.policy));
     let before: PolicyView = read(&client.get(&path)?)?;
+    let conflicts = super::conflicts::all(client)?;
     let body = json!({ "supersedes": supersedes });
     let (answer, _) =
         client.ask("POST", &format!("{path}/approve"), args.if_match.as_deref(), Some(&body))?;
     let approved: PolicyView = read(&answer)?;
+    for conflict in conflicts.iter().filter(|conflict| conflict.uid == approved.uid) {
+        if matches!(
+            conflict.kind,
+            ConflictKind::Field | ConflictKind::Time | ConflictKind::Cancelled
+        ) {
+            warning(&format!(
+                "approved the current version despite an open conflict (see fasti conflicts): {}",
+                super::conflicts::problem(conflict)
+            ));
+        }
+    }
     let edits = since_proposal(&PolicyView { proposed: before.proposed, ..approved });
     if json {
         edits.iter().for_each(|edit| warning(&format!("edited since the proposal: {edit}")));
