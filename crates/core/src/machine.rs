@@ -440,6 +440,7 @@ impl Core {
             calendars.cleanup_mut().note_destroyed();
         }
         outbox.save();
+        self.notes.alarms.extend(outbox.take_alarms());
         // This effect starts imports and mailed notices.
         if !is_paused {
             effects.extend(outbox.take_subscriptions().map(Effect::Subscriptions));

@@ -122,6 +122,7 @@ pub(crate) struct Outbox {
     sweep_due: Instant,
     rng: Rng,
     writes: Vec<Row>,
+    alarms: Vec<String>,
     /// Whether there is something to be said of systems since it was said last.
     news: bool,
     /// Whether subscriptions are other than they were when they were last told.
@@ -153,6 +154,7 @@ impl Outbox {
             sweep_due: now.monotonic,
             rng: Rng(seed),
             writes: Vec::new(),
+            alarms: Vec::new(),
             news: false,
             changed: true,
         };
@@ -315,7 +317,11 @@ impl Outbox {
                 (None, Some(before)) => {
                     Owed { dead: before.dead, ..Owed::new(version, &before.kind, now.wall) }
                 }
-                (None, None) => continue,
+                (None, None) => {
+                    self.alarms
+                        .extend(selector.stale_copy_warning(&self.pages, &line.subscription));
+                    continue;
+                }
             };
             owed.since = before.map_or(owed.since, |before| before.since);
             if !note_revision(&mut self.pages, &line.subscription, &current)
@@ -704,6 +710,10 @@ impl Outbox {
     /// Whether there is something to be said of systems since that was asked last.
     pub(crate) fn take_news(&mut self) -> bool {
         std::mem::take(&mut self.news)
+    }
+
+    pub(crate) fn take_alarms(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.alarms)
     }
 
     /// Stores what has changed.

@@ -608,3 +608,23 @@ fn every_office_hears_which_systems_confirmed_a_policy_and_which_have_not() {
     let now = reach(&mut world, austin);
     assert_eq!((now.held_by, now.confirmed_by, now.systems), (1, 0, 2), "{now:?}");
 }
+
+#[test]
+fn moving_a_delivered_event_out_of_the_filter_warns() {
+    let (mut world, denver) = World::new();
+    let filter = Filter { calendars: BTreeSet::from(["holidays".into()]), ..Filter::default() };
+    subscribe(&mut world, denver, NewSubscription { filter, ..new("crm") });
+    for (uid, calendar) in [("labor", "holidays"), ("picnic", "staff")] {
+        world.put(
+            denver,
+            uid,
+            json!({"title": uid, "start": "2030-09-02T00:00:00", "fasti:calendar": calendar}),
+        );
+    }
+    assert!(!confirm_all(&mut world, denver).is_empty());
+    assert!(world.alarms(denver).is_empty());
+    world.patch(denver, "labor", json!({"fasti:calendar": "staff"}));
+    assert!(confirm_all(&mut world, denver).is_empty());
+    let [warning] = world.alarms(denver) else { panic!("{:?}", world.alarms(denver)) };
+    assert!(warning.contains("labor") && warning.contains("crm"), "{warning}");
+}

@@ -135,6 +135,27 @@ impl<'a> Selector<'a> {
             && origin::is_exported(pages, subscription.id, &current.uid)
     }
 
+    /// Warns if a delivered event is now outside the filter's calendars. A cancellation would tell the system's users
+    /// that the event does not take place, and an update would disclose another calendar.
+    pub(super) fn stale_copy_warning(
+        &self,
+        pages: &Pages,
+        subscription: &Subscription,
+    ) -> Option<String> {
+        let (Subscription { id, name, filter, .. }, uid) = (subscription, &self.current.uid);
+        if filter.calendars.is_empty() || parts::is_part(uid) {
+            return None;
+        }
+        let calendar = self.current.facts(subscription, true).calendar;
+        if calendar.is_empty() || filter.calendars.contains(calendar) {
+            return None;
+        }
+        let last = pages.read_as::<Confirmed>(Table::Confirmed, &key(*id, uid))?;
+        (last.state != DeliveryState::Cancelled).then(|| {
+            format!("event {uid:?} is no longer in the calendars of subscription {name:?}, which keeps an outdated copy")
+        })
+    }
+
     /// The type that corrects a discarded change, whatever the types, offices and calendar of the remaining ones.
     fn correction(&self, pages: &Pages, subscription: &Subscription) -> Option<&'static str> {
         let (current, filter) = (self.current, &subscription.filter);

@@ -65,7 +65,10 @@ impl Oracles {
         let fork_is_known =
             faults.forks() && (about_liar || faults.liars == 0 || faults.restore > 0.0);
         let about_clock = text.contains("this machine's clock is") && clocks_are_off(world);
+        // Clients move events between calendars, and operators change filters.
+        let about_filter = text.contains("is no longer in the calendars of subscription");
         if about_clock
+            || about_filter
             || about_peer && (faults.garbage_every_ms > 0 || about_liar)
             || about_fork && fork_is_known
             || !world.is_honest(at)
