@@ -6,7 +6,6 @@ use fasti_api::path_segment;
 use fasti_core::command::{
     ChoiceView, ConflictKind, ConflictValue, ConflictView, DatedPolicy, StatusView,
 };
-use fasti_core::policy::path_label;
 use serde_json::{Value, json};
 
 use crate::args::ConflictsCall;
@@ -53,7 +52,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
             uid => format!("  (event {})", clean(uid)),
         };
         let _ = writeln!(out, "{BOLD}{}{BOLD:#}{about}", clean(&conflict.title));
-        let _ = writeln!(out, "{}", clean(&problem(conflict)));
+        let _ = writeln!(out, "{}", clean(&super::policy::conflict_problem(conflict)));
         out.push_str(&pending_change(client, conflict).unwrap_or_else(|| values(conflict)));
         let _ =
             writeln!(out, "resolve: fasti conflicts resolve {} --keep VALUE", clean(&conflict.id));
@@ -72,12 +71,6 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         out.pop();
     }
     Ok(out + &more)
-}
-
-/// The conflict's description, with a label in place of an amendment's stored path.
-pub(super) fn problem(ConflictView { problem, path, .. }: &ConflictView) -> String {
-    let label = path_label(path).filter(|_| path.contains("amendments/"));
-    label.map_or_else(|| problem.clone(), |label| problem.replace(path.as_str(), &label))
 }
 
 /// Describes a pending change as `fasti policy show` does. Returns `None` for other conflicts, and if the

@@ -2,10 +2,10 @@
 
 use fasti_api::path_segment;
 use fasti_core::command::{
-    ApprovalView, ConflictKind, DatedPolicy, Object, PolicySettingsView, PolicyState, PolicyView,
-    SignatureView, TermsView,
+    ApprovalView, ConflictKind, ConflictView, DatedPolicy, Object, PolicySettingsView, PolicyState,
+    PolicyView, SignatureView, TermsView,
 };
-use fasti_core::policy::{Standing, differences};
+use fasti_core::policy::{Standing, differences, path_label};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -145,7 +145,7 @@ fn approve(
 ) -> anyhow::Result<String> {
     let path = format!("/v1/policies/{}", path_segment(&args.policy));
     let before: PolicyView = read(&client.get(&path)?)?;
-    let conflicts = super::conflicts::all(client)?;
+    let conflicts: Vec<ConflictView> = client.all("/v1/conflicts?", "conflicts")?;
     let body = json!({ "supersedes": supersedes });
     let (answer, _) =
         client.ask("POST", &format!("{path}/approve"), args.if_match.as_deref(), Some(&body))?;
@@ -157,7 +157,7 @@ fn approve(
         ) {
             warning(&format!(
                 "approved the current version despite an open conflict (see fasti conflicts): {}",
-                super::conflicts::problem(conflict)
+                conflict_problem(conflict)
             ));
         }
     }
@@ -271,6 +271,12 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     facts.push(("policy", cell(&policy.policy)));
     facts.push(("etag", cell(&policy.etag)));
     Ok(card(title(&policy, terms.as_ref()), facts))
+}
+
+/// The conflict's description, with a label in place of an amendment's stored path.
+pub(super) fn conflict_problem(ConflictView { problem, path, .. }: &ConflictView) -> String {
+    let label = path_label(path).filter(|_| path.contains("amendments/"));
+    label.map_or_else(|| problem.clone(), |label| problem.replace(path.as_str(), &label))
 }
 
 /// One line for each term that a pending change alters.
