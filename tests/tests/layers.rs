@@ -114,7 +114,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "delivery",
         &[
-            "copy_mark target report envelope",
+            "copy_mark target report envelope resumed",
             "error",
             "reach outcome",
             "address tls import proxy attempt_log",
