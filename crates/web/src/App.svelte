@@ -4,7 +4,6 @@
   import CalendarView from './calendar/CalendarView.svelte';
   import { drafts } from './calendar/drafts.svelte';
   import { edits } from './calendar/edits.svelte';
-  import RoomsView from './calendar/RoomsView.svelte';
   import Unsent from './calendar/Unsent.svelte';
   import { explain } from './lib/api';
   import Boundary from './lib/Boundary.svelte';
@@ -33,6 +32,7 @@
   const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'network', 'systems', 'mail', 'tokens', 'rules', 'holds', 'health', 'start'];
   const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
   const loadPolicies = () => import('./policies/Policies.svelte');
+  const loadRooms = () => import('./calendar/RoomsView.svelte');
   const loadSettings = () => import('./settings/Settings.svelte');
 
   directory.read();
@@ -170,7 +170,7 @@
   <main aria-label={view} bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
     <Boundary>
       {#if route.view === 'calendar'}<CalendarView />
-      {:else if route.view === 'rooms'}<RoomsView />
+      {:else if route.view === 'rooms'}<Lazy load={loadRooms} />
       {:else if section === 'policies'}<Lazy load={loadPolicies} />
       {:else if section === 'settings'}<Lazy load={loadSettings} />
       {:else}<Today {waiting} />
