@@ -3,12 +3,17 @@
 //! This waits until every writing office knows of the erasure. Before that, a removal in transit
 //! could void it after some offices had destroyed data that others still have.
 
+use std::collections::BTreeMap;
+
+use crate::replication::log::entry::About;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::retention::Rules;
 use crate::state::rules::{history, holds};
+
+const UIDS_PER_PAGE: usize = 1024;
 
 /// Finishes an erasure that can no longer become void, except for the events under a legal hold.
 pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, erasure: Index) {
@@ -17,11 +22,12 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
     let Some(Statement::Erase(erase)) = statement else { return };
     let rules = holds::rules(log, calendars);
     let (mut destroyed, mut uids) = (false, Vec::new());
+    let mut private = None;
     for subject in &erase.events {
         let entries = calendars.documents().past(subject);
-        let uid = entries.iter().find_map(|at| match log.statement(*at)? {
-            Statement::Edit(edit) => Some(edit.uid),
-            _ => None,
+        let uid = entries.iter().find_map(|at| edited_uid(log, *at)).or_else(|| {
+            // A restored node receives the entries without the bodies that its peers have destroyed.
+            private.get_or_insert_with(|| private_uids(calendars, &erase.events)).remove(subject)
         });
         if let Some(uid) = uid.filter(|uid| calendars.documents().about(uid) == *subject) {
             if is_held(log, calendars, &rules, &uid, erasure) {
@@ -30,7 +36,13 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
                 calendars.retention_mut().request_sweep();
                 continue;
             }
-            if is_last_open(log, calendars, &uid, erasure) && calendars.event(log, &uid).is_none() {
+            let keeps_uid = |at: &Index| {
+                log.graph().is_ancestor(erasure, &[*at]) && edited_uid(log, *at).is_some()
+            };
+            // The local data can wait for a later erasure only if that will still find the UID.
+            let waits = !is_last_open(log, calendars, &uid, erasure)
+                && (calendars.private().contains(&uid) || entries.iter().any(keeps_uid));
+            if !waits && calendars.event(log, &uid).is_none() {
                 if calendars.private().contains(&uid) {
                     calendars.private_mut().purge(&uid);
                     destroyed = true;
@@ -58,6 +70,25 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
         calendars.cleanup_mut().note_destroyed();
     }
     calendars.cleanup_mut().note_finished(&log.graph().node(erasure).hash);
+}
+
+fn edited_uid(log: &Replica, at: Index) -> Option<String> {
+    match log.statement(at)? {
+        Statement::Edit(edit) => Some(edit.uid),
+        _ => None,
+    }
+}
+
+/// The UIDs of those subjects that have private details at this office.
+fn private_uids(calendars: &CalendarState, subjects: &[About]) -> BTreeMap<About, String> {
+    let (mut found, mut next) = (BTreeMap::new(), Some(String::new()));
+    while let Some(after) = next {
+        let uids = calendars.private().uids_after(&after, UIDS_PER_PAGE);
+        next = uids.last().cloned();
+        let hashed = uids.into_iter().map(|uid| (calendars.documents().about(&uid), uid));
+        found.extend(hashed.filter(|(subject, _)| subjects.contains(subject)));
+    }
+    found
 }
 
 /// Whether a hold was placed without knowledge of the erasure.
