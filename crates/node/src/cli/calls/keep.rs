@@ -56,6 +56,9 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     // The erasure plan lists the events of other holds, which would seem to confirm this one.
     if dry_run && hold.is_none() || may_erase {
         text += &describe(&plan.plan, "To erase now");
+        if plan.plan.erased.count > 0 || !plan.plan.kept.is_empty() {
+            text += "This plan covers all calendars, each under its own period.\n";
+        }
     }
     if dry_run {
         return Ok(if as_json { pretty(&answer) } else { text + DRY_RUN });

@@ -152,7 +152,7 @@ fn list(client: &Client, query: &str, if_empty: &str) -> Output {
         [
             name,
             role,
-            added,
+            if user["added"] == 0 { "unknown".to_owned() } else { added },
             signed_on,
             plain(&user["passwords"]),
             state.to_owned(),

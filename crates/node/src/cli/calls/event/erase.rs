@@ -133,7 +133,7 @@ pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     let mut text = table(["ERASED", "BY", "EVENTS", "STATE"], rows.chain(requests).collect());
     // Each request has its own salt, so the node cannot tell which ones concern the same person.
     if people.len() > 1 && people.iter().any(|listed| !listed.erasure.remaining.is_empty()) {
-        text.push_str("Counts are not updated. If you repeated an erasure, see its latest row.\n");
+        text.push_str("Offices count again only after a restore. If you repeated an erasure, see its latest row.\n");
     }
     Ok(text)
 }

@@ -1,7 +1,7 @@
 //! `fasti event erase --person`
 
 use anyhow::bail;
-use fasti_core::command::{PersonErasureView, UserErasurePlan};
+use fasti_core::command::{KeepReason, PersonErasureView, UserErasurePlan};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -70,6 +70,12 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
         rest.erased = edited.clone();
     }
     text.push_str(&describe(&rest, &format!("Person and history {verb}")));
+    let mut in_text = plan.kept.get(&KeepReason::Text).into_iter().flat_map(|kept| &kept.examples);
+    if in_text.any(|(uid, _)| uid.starts_with("fasti:calendar/")) {
+        text.push_str(
+            "Note: edit fasti:calendar/ID in a calendar app, or with PATCH /v1/calendars/ID\n",
+        );
+    }
     if let Some(user) = &outcome.matched {
         text.insert_str(0, &format!("Matched: {user}\n"));
     }
