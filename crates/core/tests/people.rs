@@ -122,6 +122,25 @@ fn a_person_is_erased_at_every_office_and_again_after_a_restore() {
 }
 
 #[test]
+fn a_restored_office_destroys_a_private_event_whose_history_was_erased_first() {
+    let (mut world, [admin, _, boston]) = network();
+    for uid in ["erased", "kept"] {
+        world.put(boston, uid, old(&format!("Topic {uid}"), "default", "private"));
+    }
+    world.settle();
+    let backup = world.offices[&boston].disk.clone();
+    for (uid, keep) in [("kept", true), ("kept", true), ("erased", true), ("erased", false)] {
+        world.ask(admin, Erase { uids: BTreeSet::from([uid.into()]), keep }).unwrap();
+        heal(&mut world);
+    }
+    assert!(!stores(&world, boston, "Topic erased"));
+    world.restore(boston, backup);
+    heal(&mut world);
+    assert!(!stores(&world, boston, "Topic erased"));
+    assert_eq!(world.event(boston, "kept").unwrap().event["title"], "Topic kept");
+}
+
+#[test]
 fn a_restored_office_does_not_deliver_an_erased_person() {
     let (mut world, [admin, _, boston]) = network();
     let subscription = NewSubscription {
@@ -245,18 +264,40 @@ fn a_users_office_destroys_their_appointments_except_held_and_later_ones() {
 }
 
 #[test]
-fn an_appointment_of_a_user_without_an_account_is_reported() {
+fn a_user_without_an_account_is_erased_by_an_unambiguous_address_and_otherwise_reported() {
     let (mut world, [admin, _, boston]) = network();
-    let event = old("Dentist", "default", "secret").as_object().unwrap().clone();
-    let command = Box::new(Put { uid: "a".into(), event, condition: Default::default() }.into());
-    let person = Person { name: "gone".into(), role: PersonRole::Editor };
-    world.ask(boston, Command::By { person, command }).unwrap();
-    let addresses = ["gone@boston.fasti.invalid".to_owned()];
-    world
-        .ask(admin, RequestPersonErasure::with_account(addresses.clone().into(), &addresses))
-        .unwrap();
-    world.settle();
-    assert_eq!(world.ask(admin, PersonErasures).unwrap()[0].remaining["Boston"], 1);
+    for (name, uid, calendar, privacy) in [
+        ("gone", "a", "default", "secret"),
+        ("gone", "b", "default", "private"),
+        ("Rex Roe", "c", "default", "secret"),
+        ("pat@example.org", "d", "default", "secret"),
+        ("pat@example.org", "e", "cases", "secret"),
+        ("j.smith", "f", "default", "secret"),
+        ("j_smith", "g", "default", "secret"),
+    ] {
+        let event = old(&format!("Topic {uid}"), calendar, privacy).as_object().unwrap().clone();
+        let command =
+            Box::new(Put { uid: uid.into(), event, condition: Default::default() }.into());
+        let person = Person { name: name.into(), role: PersonRole::Editor };
+        world.ask(boston, Command::By { person, command }).unwrap();
+    }
+    set(&mut world, admin, hold("cases", Some("case 12")));
+    for (person, left, remaining) in [
+        ("gone", "abcdefg", Some(2)),
+        // The request alone leaves the shared entry that the user wrote.
+        ("gone@boston.fasti.invalid", "cdefg", Some(1)),
+        ("rex-roe@boston.fasti.invalid", "defg", None),
+        ("pat@example.org", "efg", Some(1)),
+        ("j-smith@boston.fasti.invalid", "efg", Some(2)),
+    ] {
+        let request = RequestPersonErasure::with_account([person.into()].into(), &[person.into()]);
+        world.ask(admin, request).unwrap();
+        world.settle();
+        let stored = ('a'..='g').filter(|uid| stores(&world, boston, &format!("Topic {uid}")));
+        assert_eq!(stored.collect::<String>(), left, "{person}");
+        let result = world.ask(admin, PersonErasures).unwrap().pop().unwrap();
+        assert_eq!(result.remaining.get("Boston").copied(), remaining, "{person}");
+    }
 }
 
 #[test]

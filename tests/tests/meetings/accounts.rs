@@ -244,6 +244,21 @@ fn a_user_whom_an_earlier_release_removed_is_erased_apart_from_a_newcomer() {
 }
 
 #[test]
+fn an_address_finds_a_user_whom_an_earlier_release_removed() {
+    let home = tempfile::tempdir().unwrap();
+    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
+    node.start().unwrap();
+    let records = |person: &str| {
+        node.api().get(&format!("/v1/records?person={person}")).unwrap()["records"].take()
+    };
+    assert_eq!(records("gone@denver.fasti.invalid"), records("gone"));
+    assert_eq!(records("gone@boston.fasti.invalid"), json!([]));
+    let output = run(&node, "event erase --person gone@denver.fasti.invalid --yes");
+    assert!(output.contains("erased entirely: 2 events"), "{output}");
+}
+
+#[test]
 fn a_reused_address_opens_no_appointment_that_names_it_as_organizer() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];

@@ -208,6 +208,8 @@ async fn erase(
             app.handle.ask(ClaimKey { key }).await?;
         }
     } else if !dry_run {
+        // A name selects no account, but lets an office count the appointments of a user who has none.
+        account_addresses.extend((!person.contains(['@', ':'])).then(|| person.trim().to_owned()));
         let request = RequestPersonErasure::with_account(names, &account_addresses);
         let request = app.handle.ask(Once { key: done, request }).await?;
         action.push_str(&format!("; sent request {:?} to all offices", request.by.entry));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fasti_core::address;
-use fasti_core::command::{AddressNames, OwnKeys, UserAddresses};
+use fasti_core::command::{Account, AddressNames, OwnKeys, UserAddresses};
 use fasti_core::query::Subject;
 
 use crate::access::people::User;
@@ -29,10 +29,16 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
     subject.offices = app.handle.ask(AddressNames).await?;
     subject.offices.retain(|key, _| !subject.keys.contains(key));
     let (text, typed) = (person.trim().to_owned(), address::in_uri(person));
-    let user = match app.people.change(move |people| people.resolve_any(&text)).await? {
+    let mut user = match app.people.change(move |people| people.resolve_any(&text)).await? {
         Some(user) => Some(user),
         None => only_user(&users, &typed, &office)?,
     };
+    let own_domain = address::of_person("", &office);
+    if user.is_none() && typed.split('@').nth(1) == own_domain.split('@').nth(1) {
+        let name = unlisted_name(app, &subject, &typed, &users, &office).await?;
+        subject.account = Some(Account::new(&name));
+        user = app.people.change(move |people| people.resolve_any(&name)).await?;
+    }
     let mut found = Match {
         subject,
         user: None,
@@ -85,6 +91,36 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
         ));
     }
     Ok(found)
+}
+
+/// The user name behind an internal address that no account has. Earlier releases kept no account after a removal.
+/// If the name is lost, the address takes its place.
+async fn unlisted_name(
+    app: &AppState,
+    subject: &Subject,
+    typed: &str,
+    users: &[User],
+    office: &str,
+) -> Result<String, Problem> {
+    let (keys, mut index) = (subject.keys.clone(), app.handle.records_index().await);
+    let names =
+        app.handle.read(move |reader| Ok::<_, Problem>(reader.user_names(&mut index, &keys)?));
+    let mut names = names.await?;
+    // Confidential events leave no entries.
+    let local = typed.split('@').next().unwrap_or_default().to_owned();
+    let owner = app.people.change(move |people| people.resolve_any(&local)).await?;
+    names.extend(owner.map(|user| user.name));
+    names.retain(|name| {
+        address::of_person(name, office) == typed
+            && !users.iter().any(|user| user.name == *name || user.account.has_author(name))
+    });
+    if names.len() > 1 {
+        return Err(Problem::unprocessable(format!(
+            "person: {typed:?} matches the removed users {}; use a name",
+            Vec::from_iter(names).join(" and ")
+        )));
+    }
+    Ok(names.pop_first().unwrap_or_else(|| typed.to_owned()))
 }
 
 /// The addresses of other offices' current and former users who are among the candidates, or wrote under the subject's name.

@@ -195,6 +195,21 @@ impl Reader<'_> {
             .collect())
     }
 
+    /// The names of the users who wrote entries under these keys.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn user_names(
+        &self,
+        index: &mut RecordsIndex,
+        keys: &BTreeSet<OfficeId>,
+    ) -> Result<BTreeSet<String>, DiskError> {
+        index.update(Reader::office(self.disk))?;
+        let own =
+            index.authors().iter().filter(|(key, name)| keys.contains(key) && is_user_name(name));
+        Ok(own.map(|(_, name)| name.clone()).collect())
+    }
+
     /// When another office's request erased each of this office's users, by user ID (Unix milliseconds).
     ///
     /// # Errors

@@ -238,6 +238,11 @@ impl EventPeople {
             || self.owner.or(self.author).is_some_and(|tag| user.author_tags.contains(&tag))
     }
 
+    /// The owner of an event that was private from the start, unless an erasure or a repair removed them.
+    pub(crate) fn owner_if_never_public(&self) -> Option<Tag> {
+        self.owner.filter(|owner| !self.was_public && *owner != Tag::of(UNKNOWN_OWNER))
+    }
+
     /// Removes an erased user from a private event, which stays restricted.
     pub(crate) fn unlink(&mut self, user: &User) {
         if self.is_owned_by(user) {

@@ -1,6 +1,7 @@
 //! Erases a person from shared events, from their history, and from each office's private events.
 
 mod scan;
+mod unlisted;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,7 @@ use super::plan::{add_erased, add_kept, title};
 use crate::base::account::Account;
 use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, invalid};
-use crate::base::person::User;
+use crate::base::person::{Tag, User};
 use crate::events::address;
 use crate::events::event::{self, Flat};
 use crate::events::meeting::Meeting;
@@ -46,7 +47,7 @@ pub(crate) fn erase(
     let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
     let UserErasurePlan { plan, destroyed, edited, private: examined } = &mut result;
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
-    let user = account.map(|account| address::user(account, &log.address_name_of(&log.office())));
+    let user = account.map(|account| user_of(tx, account));
     let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
     for uid in &request.uids {
         let (whole, merged) =
@@ -159,8 +160,20 @@ pub(crate) fn request(
 
 /// Removes an erased user as the creator and owner of private events and calendars, except held ones.
 pub(crate) fn unlink(tx: &mut Transaction<'_>, account: &Account) -> Result<(), CommandError> {
+    let user = user_of(tx, account);
+    unlink_user(tx, &user)
+}
+
+/// An account that is named by an internal address stands for a user whose name is lost.
+fn user_of(tx: &Transaction<'_>, account: &Account) -> User {
+    let own = Some(account.author()).filter(|author| address::is_of_network(author)).map(Tag::of);
+    own.and_then(|own| unlisted::find(tx, |tag| tag == own))
+        .unwrap_or_else(|| address::user(account, &tx.log().address_name_of(&tx.log().office())))
+}
+
+fn unlink_user(tx: &mut Transaction<'_>, user: &User) -> Result<(), CommandError> {
     let office = tx.log().address_name_of(&tx.log().office());
-    let (user, rules) = (address::user(account, &office), holds::rules(tx.log(), tx.calendars()));
+    let rules = holds::rules(tx.log(), tx.calendars());
     let accounts = tx.calendars().people().accounts();
     let heirs = accounts.iter().filter(|other| !other.predecessors.is_empty());
     let heirs: Vec<User> = heirs.map(|heir| address::user(heir, &office)).collect();
@@ -172,9 +185,9 @@ pub(crate) fn unlink(tx: &mut Transaction<'_>, account: &Account) -> Result<(), 
             // Only the link keeps such an event from the next user of its address.
             let protects =
                 !people.invited.is_empty() && heirs.iter().any(|heir| people.is_predecessors(heir));
-            if people.belongs_to(&user) && !protects && !is_held_for(tx, &rules, uid, &user) {
+            if people.belongs_to(user) && !protects && !is_held_for(tx, &rules, uid, user) {
                 holds::check_caught_up(tx.is_catching_up())?;
-                tx.unlink_user(uid, &user);
+                tx.unlink_user(uid, user);
             }
         }
         next = uids.pop();
@@ -224,7 +237,7 @@ fn is_private_appointment(tx: &Transaction<'_>, uid: &str, user: &User) -> bool 
             copy.event.policy().is_none()
                 && Meeting::of(copy.event.object())
                     .attendees()
-                    .all(|address| user.has_address(address))
+                    .all(|address| user.address_tags.contains(&Tag::of(address)))
         })
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{is_held_for, is_in_log, is_private_appointment, json, label};
+use super::{is_held_for, is_in_log, is_private_appointment, json, label, unlink_user, unlisted};
 use crate::base::account::{Account, stem};
 use crate::base::error::{CommandError, Condition};
 use crate::base::person::{Tag, User};
@@ -40,7 +40,7 @@ pub(crate) struct PrivateScan {
     /// This office's users with one of these names or addresses. The first batch finds them.
     users: Vec<User>,
     /// The user whose appointments the request destroys. Those of other `users` are only reported.
-    selected: Option<(Account, User)>,
+    selected: Option<(Option<Account>, User)>,
     /// The author names of all accounts.
     listed: BTreeSet<Tag>,
     /// Private appointments of which only the shared times are left.
@@ -109,8 +109,14 @@ impl PrivateScan {
                 self.users.push(user.clone());
             }
             if user.address_tags.iter().any(selects) {
-                selected.insert(account.id(), (account, user));
+                selected.insert(account.id(), (Some(account), user));
             }
+        }
+        if selected.is_empty() {
+            let user = unlisted::find(tx, |tag| self.names.contains(&account_term(tag)));
+            self.users.extend(user.clone());
+            self.selected = user.map(|user| (None, user));
+            return;
         }
         self.selected =
             selected.pop_first().map(|(_, found)| found).filter(|_| selected.is_empty());
@@ -144,7 +150,8 @@ impl PrivateScan {
                 destroyed.insert(label(tx, uid, &search));
                 self.to_cancel.extend(tx.calendars().private().contains(uid).then(|| uid.clone()));
                 // Only an admin can erase the entries that name the user as their author.
-                if is_in_log(tx, uid, &self.names, Some(account), &search) {
+                let account = account.clone().or_else(|| account_in_history(tx, uid, user));
+                if is_in_log(tx, uid, &self.names, account.as_ref(), &search) {
                     in_log.insert(label(tx, uid, &search));
                 }
                 continue;
@@ -177,10 +184,14 @@ impl PrivateScan {
         uids.pop().map(|last| self.after = last).is_some()
     }
 
-    /// Whether it is the selected user's appointment, although they have no account. Earlier releases kept none after a removal.
+    /// Whether it is the appointment of a user with this name or address but no account. Earlier releases kept none after a removal.
     fn is_unlisted_users(&self, tx: &Transaction<'_>, uid: &str) -> bool {
         let people = tx.calendars().people().of(uid);
-        people.author.is_some_and(|author| self.names.contains(&account_term(author)))
+        people
+            .author
+            .iter()
+            .chain(&people.owner)
+            .any(|tag| self.names.contains(&account_term(*tag)))
             && people.owner.is_some_and(|owner| !self.listed.contains(&owner))
             && people.invited.len() <= 1
             && people.former.is_empty()
@@ -195,6 +206,14 @@ impl PrivateScan {
         if tx.log().origin_of(self.request) == tx.log().origin() {
             return;
         }
+        let Some(account) = account else {
+            if self.remaining == 0
+                && let Err(error) = unlink_user(tx, user)
+            {
+                tx.alarm(format!("private events stay linked to an erased user: {error}"));
+            }
+            return;
+        };
         let was_searched = |address: &String| {
             let mut requests = tx.calendars().retention().person_requests();
             requests.any(|(at, hashed)| {
@@ -208,6 +227,13 @@ impl PrivateScan {
             tx.mark_account_erased(account.id());
         }
     }
+}
+
+/// Recovers the name of a user without an account from their entries about an event.
+fn account_in_history(tx: &Transaction<'_>, uid: &str, user: &User) -> Option<Account> {
+    let entries = history::entries(tx.calendars(), uid).into_iter();
+    let mut authors = entries.filter_map(|at| tx.log().person_of(at));
+    authors.find(|name| user.name_tags.contains(&Tag::of(name))).map(|name| Account::new(&name))
 }
 
 /// Destroys all that only this office has of an event, except a private event's calendar, which retention needs.

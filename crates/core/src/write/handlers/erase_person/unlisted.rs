@@ -1,0 +1,41 @@
+//! Identifies a user whose account an earlier release deleted, given their address.
+//!
+//! Only hashes remain of such a user: a private event has its creator's address and its owner's name.
+
+use std::collections::BTreeSet;
+
+use crate::base::person::{Tag, User};
+use crate::events::address;
+use crate::model::command::PERSON_EVENTS_AT_ONCE;
+use crate::write::transaction::Transaction;
+
+/// The user without an account whose address is selected. Returns `None` unless the address and
+/// the name occur only with each other, because earlier releases gave similar names one address.
+pub(super) fn find(tx: &Transaction<'_>, selects: impl Fn(Tag) -> bool) -> Option<User> {
+    let (calendars, office) = (tx.calendars(), tx.log().address_name_of(&tx.log().office()));
+    let mut listed = BTreeSet::new();
+    for account in calendars.people().accounts() {
+        let user = address::user(&account, &office);
+        listed.extend(user.name_tags.into_iter().chain(user.address_tags));
+    }
+    let (mut pairs, mut next) = (BTreeSet::new(), Some(String::new()));
+    while let Some(after) = next {
+        let mut uids = calendars.private().uids_after(&after, PERSON_EVENTS_AT_ONCE);
+        for uid in &uids {
+            let people = calendars.people().of(uid);
+            let owner = people.owner_if_never_public().filter(|owner| !listed.contains(owner));
+            pairs.extend(owner.map(|owner| (people.author, owner)));
+        }
+        next = uids.pop();
+    }
+    let (author, name) = pairs.iter().copied().find(|(author, _)| author.is_some_and(&selects))?;
+    let related =
+        pairs.iter().filter(|(other, owner)| other.is_some_and(&selects) || *owner == name);
+    let author = author.filter(|author| !listed.contains(author))?;
+    (related.count() == 1).then(|| User {
+        address_tags: vec![author],
+        author_tags: vec![author],
+        name_tags: vec![name],
+        ..User::default()
+    })
+}
