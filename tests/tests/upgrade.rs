@@ -380,6 +380,10 @@ pub(crate) fn forget_what_passes(answer: &mut Value) {
             all.retain(|name, _| !["may", "pending", "dead", "problem"].contains(&name.as_str()));
             // Attempt counters start at zero after a restart.
             all.retain(|name, _| !["confirmed", "failed"].contains(&name.as_str()));
+            // A policy's terms name the office that asked and today's date.
+            if let Some(Value::Object(terms)) = all.get_mut("terms") {
+                terms.retain(|name, _| !["office", "on"].contains(&name.as_str()));
+            }
             all.values_mut().for_each(forget_what_passes);
         }
         Value::Array(all) => all.iter_mut().for_each(forget_what_passes),
