@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod amendments;
+mod other_files;
 mod revisions;
 mod sources;
 

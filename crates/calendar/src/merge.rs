@@ -22,10 +22,12 @@ use crate::occurrences::lost::lost;
 /// A UID that is shorter and has no domain is probably a row number.
 const UNIQUE_UID_BYTES_MIN: usize = 16;
 
+const PRIVACY: &str = "privacy";
+
 /// An event from a file.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Incoming {
-    /// The event, or some of its occurrences.
+    /// The event, or some of its occurrences. A `privacy` of null states that it is not private.
     pub event: Object,
     /// The calendar's METHOD, in capitals.
     pub method: Option<String>,
@@ -75,7 +77,7 @@ pub enum Note {
 
 /// Merges an event from a file into the stored event with its UID.
 ///
-/// With `overwrite`, the file wins over later edits and higher sequences.
+/// With `overwrite`, the file wins over later edits and higher sequences. A file without `privacy` never changes it.
 pub fn merge(stored: Option<&Object>, incoming: &Incoming, overwrite: bool) -> Merged {
     let method = incoming.method.as_deref().unwrap_or("PUBLISH");
     let mut merged = match (stored, method) {
@@ -100,6 +102,9 @@ pub fn merge(stored: Option<&Object>, incoming: &Incoming, overwrite: bool) -> M
         }
         _ => Note::Unsupported(method.into()).into(),
     };
+    if let Some(event) = &mut merged.event {
+        event.retain(|name, value| name != PRIVACY || !value.is_null());
+    }
     merged.event = merged.event.filter(|event| Some(event) != stored);
     merged
 }
@@ -134,6 +139,13 @@ pub fn is_addressed_to(stored: &Object, incoming: &Incoming) -> bool {
     let is_message =
         incoming.method.as_deref().is_some_and(|method| !matches!(method, "PUBLISH" | "REQUEST"));
     is_same_meeting || is_series_part || is_message || is_policy(stored)
+}
+
+/// Whether a file's `locations` or `description` is the stored one, or that of the last import.
+#[doc(hidden)]
+pub fn repeats(stored: &Object, file: &Object, member: &str) -> bool {
+    let (baseline, value) = (Baseline::of(stored), file.get(member));
+    stored.get(member) == value || baseline.is_known() && baseline.has(member, value)
 }
 
 /// Whether a UID looks globally unique.
@@ -183,7 +195,9 @@ fn create(event: &Object) -> Merged {
 /// The series arrives after some of its occurrences, which stay if they are later versions.
 fn complete(occurrence: &Object, series: &Object) -> Merged {
     let mut event = create(series).event.unwrap_or_default();
-    for (name, value) in occurrence.iter().filter(|(name, _)| name.starts_with("fasti:")) {
+    for (name, value) in
+        occurrence.iter().filter(|(name, _)| name.starts_with("fasti:") || *name == PRIVACY)
+    {
         event.entry(name).or_insert_with(|| value.clone());
     }
     let update = Incoming { event: occurrence.clone(), method: None, modified: None };
@@ -238,6 +252,9 @@ fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> Merged {
         }
         // Other programs do not know Fasti's own members.
         if their.is_none() && Parts::is_own(name) {
+            continue;
+        }
+        if name == PRIVACY && !incoming.event.contains_key(PRIVACY) {
             continue;
         }
         // Times that were edited here may still need their zone's definition.

@@ -130,6 +130,9 @@ impl<'a> Reader<'a> {
         // Outlook numbers the choices, and 3 is "free".
         let is_free = text("show_as")
             .is_some_and(|choice| choice == "3" || choice.eq_ignore_ascii_case("free"));
+        let states_privacy = ["private", "sensitivity"]
+            .into_iter()
+            .any(|field| row.get(field).is_some_and(|cell| !cell.is_placeholder()));
         let members = [
             ("title", text("title").map(Value::from)),
             ("description", text("description").map(Value::from)),
@@ -140,7 +143,10 @@ impl<'a> Reader<'a> {
             ("keywords", categories),
             ("links", (!links.is_empty()).then(|| links.into())),
             ("status", row.get("status").and_then(|cell| status(cell, warn)).map(Value::from)),
-            ("privacy", privacy(row, warn)?.map(Value::from)),
+            (
+                "privacy",
+                privacy(row, warn)?.map(Value::from).or(states_privacy.then_some(Value::Null)),
+            ),
             ("freeBusyStatus", is_free.then(|| json!("free"))),
         ];
         event.extend(

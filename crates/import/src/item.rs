@@ -26,7 +26,7 @@ pub enum Subject {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "ImportItem")]
 pub struct Item {
-    /// A JSCalendar object with its `uid`, or a policy's payload.
+    /// A JSCalendar object with its `uid`, or a policy's payload. A `privacy` of null states that an event is not private.
     pub content: Object,
     /// Its line or row, for messages.
     #[serde(default)]

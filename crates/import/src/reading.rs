@@ -50,6 +50,7 @@ impl SheetReading {
             return;
         }
         let fields = content.iter().filter(|(name, _)| !["@type", "uid"].contains(&name.as_str()));
+        let fields = fields.filter(|(name, value)| *name != "privacy" || !value.is_null());
         let short = |value| {
             let text = text(value);
             match text.char_indices().nth(PREVIEW_CHARS) {

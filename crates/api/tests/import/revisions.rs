@@ -20,7 +20,7 @@ fn has(node: &TestNode, text: &str) -> bool {
 }
 
 #[track_caller]
-fn assert_warns(report: &Value, text: &str) {
+pub(super) fn assert_warns(report: &Value, text: &str) {
     assert!(messages(report).concat().contains(text), "{report}");
 }
 
@@ -356,6 +356,16 @@ fn a_range_from_pm_to_am_ends_on_the_next_day() {
     let report = import(&node, EVENTS, b"Title,Date,Time\nCount,2027-06-14,10 PM - 2 AM");
     assert_warns(&report, "next day");
     assert_eq!(member(&node, "/duration"), json!(["PT4H"]));
+}
+
+#[test]
+fn a_start_that_could_be_pm_gets_a_warning() {
+    let node = TestNode::start();
+    for (start, count) in [("1:00", 1), ("1:00 AM", 0), ("9:00", 0), ("13:00", 0)] {
+        let file = format!("Title,Date,Start Time,End Time\nCount,2027-06-14,{start},2:30 PM");
+        let report = import(&node, "events", file.as_bytes());
+        assert_eq!(messages(&report).concat().matches("read as AM").count(), count, "{report}");
+    }
 }
 
 #[test]

@@ -37,6 +37,7 @@ impl Parts {
         for (name, value) in event {
             match (name.as_str(), value) {
                 (name, _) if IGNORED.contains(&name) || SCHEDULE_MEMBERS.contains(&name) => {}
+                (super::PRIVACY, Value::Null) => {}
                 (name, Value::Object(entries)) if MAPS.contains(&name) => {
                     let entries = entries
                         .iter()

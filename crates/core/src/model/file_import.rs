@@ -177,7 +177,7 @@ pub enum SourceOutcome {
     Skipped,
     /// It is no longer in the file.
     Missing {
-        /// The event's title and start, or the policy's ID.
+        /// The event's title, start and location, or the policy's ID.
         label: String,
         /// Whether this request canceled it.
         is_canceled: bool,

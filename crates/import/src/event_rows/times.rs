@@ -58,6 +58,15 @@ pub(super) fn add(
         warn(cell, "ends on the next day");
         end.day = end.day.saturating_add(1.day());
     }
+    if let (Some(cell), Some(end_cell), Some(time)) = (start_time, end_time, start.time)
+        && end.day == start.day
+        && (1..12).contains(&time.hour())
+        && end.time > Some(time.wrapping_add(12.hours()))
+        && end_cell.text.contains(['p', 'P'])
+        && !cell.text.contains(char::is_alphabetic)
+    {
+        warn(cell, "has no AM or PM, and is read as AM");
+    }
     let end_cell = if end.day < start.day { end_date } else { end_time.or(end_date) };
     let too_early = || match end_cell {
         Some(cell) => cell.error("is before the start"),

@@ -102,6 +102,17 @@ impl ImportIndex {
         self.pages.put(Table::Meta, &by_event(row), row_key);
     }
 
+    /// The sources that have a row about an event.
+    pub(crate) fn sources(&self, uid: &str) -> Vec<Tag> {
+        let (prefix, mut sources) = (key(b'e', Tag::of(uid), &[]), Vec::new());
+        let end = [&prefix[..], &[0xff; 13]].concat();
+        self.pages.each_between(Table::Meta, &prefix, &end, |key, _| {
+            sources.extend(key.get(prefix.len()..).and_then(|tag| tag.try_into().ok()).map(Tag));
+            true
+        });
+        sources
+    }
+
     /// Removes the rows about an erased event.
     pub(crate) fn purge(&mut self, uid: &str) {
         let (prefix, mut keys) = (key(b'e', Tag::of(uid), &[]), Vec::new());

@@ -1,6 +1,7 @@
 //! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
 
 mod destination;
+mod namesakes;
 mod period;
 mod placement;
 mod policy_cells;
@@ -23,6 +24,7 @@ use crate::events::attachments;
 use crate::events::meeting::has_participants;
 use crate::events::origin::INVITE;
 use crate::events::place::{CALENDAR, KNOWN_AS};
+use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::model::{SourceImport, SourceImported, SourceItem, SourceOutcome};
 use crate::policy::fields::AMENDMENTS;
@@ -35,6 +37,7 @@ use crate::write::transaction::Transaction;
 const PENDING: &str = "this change is pending; it takes effect when it is approved";
 const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
 const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it";
+const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
@@ -85,12 +88,16 @@ fn import_event(
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
     let Placement { source, calendar, overwrite, .. } = *placement;
-    let (uid, known_as) = placement.find(to, &mut notes.warnings)?;
+    let (uid, known_as, inherited) = placement.find(to, &mut notes.warnings)?;
     let mut incoming = placement.incoming.clone();
     let key = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
     let key = key.as_str().unwrap_or_default();
     incoming.event.extend(known_as.map(|own| (KNOWN_AS.to_owned(), json!(own))));
     let (stored, row) = (to.view(&uid), source.row(to.tx, key).filter(|row| row.uid == uid));
+    let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
+    if is_privacy_omitted && stored.is_none() && inherited != Privacy::Public {
+        incoming.event.insert(Privacy::FIELD.into(), json!(inherited.as_str()));
+    }
     let mut ours = stored.clone();
     // A row that returns to the file undoes its cancellation.
     if let Some(event) = ours.as_mut().filter(|_| row.as_ref().is_some_and(|row| row.is_canceled)) {
@@ -128,6 +135,19 @@ fn import_event(
             ));
         }
         (Some(calendar), _) => drop(event.insert(CALENDAR.into(), json!(calendar))),
+    }
+    let privacy = Privacy::of(&event);
+    let is_whole = !incoming.event.contains_key("recurrenceId")
+        && matches!(incoming.method.as_deref(), None | Some("PUBLISH" | "REQUEST"));
+    if is_privacy_omitted && is_whole && privacy != Privacy::Public {
+        notes.warnings.push(STAYS_PRIVATE.into());
+    }
+    if let Some(before) = stored.as_ref().map(Privacy::of).filter(|before| *before > privacy) {
+        notes.warnings.push(format!(
+            "the file changes it from {} to {}",
+            before.as_str(),
+            privacy.as_str()
+        ));
     }
     let outcome = match Some(&event) == stored.as_ref() {
         true => SourceOutcome::Unchanged,
@@ -320,7 +340,11 @@ fn missing(
         return Ok(SourceOutcome::Unchanged);
     };
     let id = policy::published(&event).and_then(|mut fields| fields.shift_remove("policy_id"));
-    let names = id.as_ref().map_or([event.get("title"), event.get("start")], |id| [Some(id), None]);
+    let location =
+        event.get("locations").and_then(|all| all.as_object()?.values().next()?.get("name"));
+    let names = id
+        .as_ref()
+        .map_or([event.get("title"), event.get("start"), location], |id| [Some(id), None, None]);
     let mut label =
         Vec::from_iter(names.into_iter().flatten().filter_map(Value::as_str)).join(", ");
     if let Some(day) = &row.amendment {

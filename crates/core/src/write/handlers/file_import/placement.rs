@@ -5,15 +5,20 @@ use fasti_calendar::merge::{self, Incoming};
 use serde_json::Value;
 
 use super::destination::Destination;
+use super::namesakes::{self, Match};
 use super::source::Source;
 use crate::base::error::CommandError;
 use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::place::uid_beside;
+use crate::events::privacy::Privacy;
 use crate::state::rules::meetings;
 
 /// The most events at one time among which a duplicate is looked for.
 const SIMULTANEOUS_MAX: usize = 32;
+
+const NAMESAKE: &str =
+    "another import has an event with the same title and start but other details; both are kept";
 
 /// One event of a file, and the user's choices for it.
 pub(super) struct Placement<'a> {
@@ -25,12 +30,12 @@ pub(super) struct Placement<'a> {
 }
 
 impl Placement<'_> {
-    /// The UID to store the event under, and the UID for calendar apps if it differs.
+    /// The UID to store the event under, the UID for calendar apps if it differs, and the privacy of the events that it may copy.
     pub(super) fn find(
         &self,
         to: &Destination<'_, '_>,
         warnings: &mut Vec<String>,
-    ) -> Result<(String, Option<String>), CommandError> {
+    ) -> Result<(String, Option<String>, Privacy), CommandError> {
         // Warnings quote the stored event.
         let check_visible = |uid: &str| {
             meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), uid)
@@ -50,9 +55,26 @@ impl Placement<'_> {
         });
         if let Some(row) = recorded {
             check_visible(&row.uid)?;
-            return Ok((row.uid, None));
+            return Ok((row.uid, None, Privacy::Public));
         }
-        let own = self.identity(to, warnings)?;
+        let key = self.text("uid");
+        // An export names a generated UID as its own, and always has a modification time.
+        let is_generated = key.ends_with(NO_UID)
+            && (self.former_uid.is_some() || self.incoming.modified.is_none());
+        let (own, privacy) = match is_generated.then(|| namesakes::find(self, to, key)) {
+            None => (self.identity(to, warnings)?, None),
+            Some(Match::Stored(uid)) => (uid, None),
+            Some(Match::New { uid, namesakes }) => {
+                warnings.extend(namesakes.map(|_| NAMESAKE.to_owned()));
+                warnings.extend(self.duplicate_warning(to));
+                (uid, namesakes)
+            }
+        };
+        let original = to.working_copy(&own).filter(|stored| {
+            check_visible(&own).is_ok()
+                && !merge::is_unrelated(stored.object(), self.incoming, false)
+        });
+        let privacy = privacy.or(original.map(|stored| Privacy::of(stored.object())));
         let needs_copy = to.working_copy(&own).is_some_and(|stored| {
             let is_moved = self.source.context.moves
                 && (self.overwrite || !merge::is_unrelated(stored.object(), self.incoming, true));
@@ -66,7 +88,7 @@ impl Placement<'_> {
         let uid = beside.as_ref().unwrap_or(&own).clone();
         check_visible(&uid)?;
         if self.overwrite || is_unrelated(&uid) != Some(true) {
-            return Ok((uid, beside.map(|_| own)));
+            return Ok((uid, beside.map(|_| own), privacy.unwrap_or(Privacy::Public)));
         }
         let other = fingerprint(&[&uid, self.text("title"), self.text("start")]);
         check_visible(&other)?;
@@ -76,10 +98,10 @@ impl Placement<'_> {
                 stored.title()
             ));
         }
-        Ok((other, None))
+        Ok((other, None, Privacy::Public))
     }
 
-    /// The event's UID, whatever its calendar.
+    /// The stored UID for the file's UID, whatever its calendar.
     fn identity(
         &self,
         to: &Destination<'_, '_>,
@@ -96,22 +118,6 @@ impl Placement<'_> {
         let scoped = source.scoped_uid(&source.user_name, key);
         if to.working_copy(&scoped).is_some() {
             return Ok(scoped);
-        }
-        // An export names a generated UID as its own, and always has a modification time.
-        if key.ends_with(NO_UID) && (self.former_uid.is_some() || self.incoming.modified.is_none())
-        {
-            let is_private = |uid: &String| {
-                self.incoming.event.contains_key("privacy")
-                    || to.tx.calendars().private().contains(uid)
-            };
-            let of_office = Some(source.scoped_uid("", key))
-                .filter(|uid| source.context.owner.is_some() || !is_private(uid));
-            // Releases 0.1 and 0.2 used the same UID at every office.
-            let earlier = [self.former_uid.clone(), Some(key.to_owned()), of_office];
-            return Ok(earlier.into_iter().flatten().find(is_own).unwrap_or_else(|| {
-                warnings.extend(self.duplicate_warning(to));
-                scoped
-            }));
         }
         let Some(stored) = to.working_copy(key) else {
             return Ok(match source.context.former_id.clone().filter(is_own) {
