@@ -3,6 +3,8 @@
 
 mod replies;
 
+use std::time::Duration;
+
 use fasti_tests::mocks::SmtpSink;
 use fasti_tests::{Cluster, Dav, Node, fasti, wait_for};
 use jiff::Timestamp;
@@ -444,25 +446,100 @@ fn an_unacknowledged_invitation_is_canceled() {
 fn a_replaced_subscription_warns_of_a_cancellation_that_it_cannot_mail() {
     let office = Office::new(&[]);
     office.send("PUT", &event(&[GUEST]));
+    office.node().api().send("PUT", "/v1/events/review", &event(&[GUEST])).unwrap();
+    drain(office.node());
     office.node().call(&["system", "remove", "Mail"]).unwrap();
     let _sink = add_mail(office.node(), &[]);
+    office.node().call(&["event", "cancel", "review"]).unwrap();
     office.send("DELETE", &Value::Null);
     let shown = office.node().api().text("/v1/subscriptions/Mail").unwrap();
     assert!(shown.contains("meeting was canceled without mail"), "{shown}");
+    assert!(shown.contains("(also review)"), "{shown}");
+}
+
+/// Writes the meeting while Bob is deferred, and pauses the subscription once the other guest has it.
+fn send_partly(office: &Office, method: &str, body: &Value) {
+    let (node, count) = (office.node(), office.methods(GUEST).len());
+    office.sink.refuse(BOB, Some(450));
+    node.api().send(method, "/v1/events/meeting", body).unwrap();
+    wait_for("the message", || Ok(office.methods(GUEST).len() > count)).unwrap();
+    wait_for("the deferral", || Ok(node.call(&["system", "deliveries", "--json"])?.contains(BOB)))
+        .unwrap();
+    node.call(&["system", "pause", "Mail"]).unwrap();
+}
+
+fn restart_and_resume(office: &mut Office) {
+    let node = &mut office.cluster.nodes[0];
+    node.stop().unwrap();
+    office.sink.refuse(BOB, None);
+    office.sink.delay(Duration::ZERO);
+    node.start().unwrap();
+    node.call(&["system", "resume", "Mail"]).unwrap();
+    drain(node);
 }
 
 #[test]
-fn a_restart_warns_of_a_partly_sent_message() {
+fn a_restart_keeps_track_of_partly_sent_messages() {
     let mut office = Office::new(&[]);
+    send_partly(&office, "PUT", &event(&[GUEST, BOB]));
+    restart_and_resume(&mut office);
+    assert_eq!([GUEST, BOB].map(|guest| office.methods(guest).len()), [1, 1]);
+
+    send_partly(&office, "PATCH", &json!({ "start": "2036-03-20T16:00:00" }));
+    let moved = office.last(GUEST);
+    let back = json!({ "start": "2036-03-10T16:00:00" });
+    office.node().api().send("PATCH", "/v1/events/meeting", &back).unwrap();
+    restart_and_resume(&mut office);
+    let last = office.last(GUEST);
+    assert!(last.contains("20360310T160000"), "{last}");
+    let sequence = |text: &str| value(text, "SEQUENCE").parse::<i64>().unwrap();
+    assert!(sequence(&last) > sequence(&moved));
+}
+
+#[test]
+fn a_new_server_cancels_the_partly_sent_invitation_of_a_removed_guest() {
+    let mut office = Office::new(&[]);
+    send_partly(&office, "PUT", &event(&[GUEST, BOB]));
+    office.node().api().send("PUT", "/v1/events/meeting", &event(&[BOB])).unwrap();
+    office.sink = SmtpSink::start().unwrap();
+    office.node().call(&["system", "edit", "Mail", "--url", &office.sink.url()]).unwrap();
+    office.node().call(&["system", "resume", "Mail"]).unwrap();
+    drain(office.node());
+    assert_eq!([office.methods(GUEST), office.methods(BOB)], [["CANCEL"], ["REQUEST"]]);
+}
+
+#[test]
+fn an_invitation_in_flight_at_a_restart_is_canceled() {
+    let mut office = Office::new(&[]);
+    office.sink.delay(Duration::from_hours(1));
+    office.node().api().send("PUT", "/v1/events/meeting", &event(&[GUEST])).unwrap();
+    wait_for("the invitation", || Ok(office.sink.count() > 0)).unwrap();
+    office.node().call(&["event", "cancel", "meeting"]).unwrap();
+    restart_and_resume(&mut office);
+    assert_eq!(office.methods(GUEST), ["REQUEST", "CANCEL"]);
+}
+
+#[test]
+fn a_replay_mails_each_guest_once_more() {
+    let office = Office::new(&[]);
+    let counts = || [GUEST, BOB].map(|guest| office.methods(guest).len());
+    let replay = |flag: &str, value: &str, expected: [usize; 2]| {
+        office.node().call(&["system", "replay", "Mail", flag, value]).unwrap();
+        wait_for("the replay", || Ok(counts() == expected)).unwrap();
+    };
+    office.sink.refuse(BOB, Some(550));
+    office.send("PUT", &event(&[GUEST, BOB]));
     office.sink.refuse(BOB, Some(450));
-    let node = &mut office.cluster.nodes[0];
-    node.api().send("PUT", "/v1/events/meeting", &event(&[GUEST, BOB])).unwrap();
-    wait_for("the deferral", || Ok(node.call(&["system", "deliveries", "--json"])?.contains(BOB)))
-        .unwrap();
-    node.stop().unwrap();
-    node.start().unwrap();
-    wait_for("the warning", || {
-        Ok(std::fs::read_to_string(node.log())?.contains("its message twice"))
-    })
-    .unwrap();
+    replay("--event", "meeting", [2, 0]);
+    office.sink.refuse(BOB, None);
+    drain(office.node());
+    assert_eq!(counts(), [2, 1]);
+
+    replay("--since", "beginning", [3, 2]);
+    office.send("PATCH", &json!({ "keywords": { "finance": true } }));
+    assert_eq!(counts(), [3, 2]);
+
+    office.send("DELETE", &Value::Null);
+    replay("--event", "meeting", [5, 4]);
+    assert_eq!(office.methods(BOB)[2..], ["CANCEL", "CANCEL"]);
 }

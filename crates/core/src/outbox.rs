@@ -22,6 +22,7 @@ mod keys;
 mod line;
 mod loops;
 mod mailer;
+mod mailing;
 mod origin;
 mod preview;
 mod progress;
@@ -46,6 +47,7 @@ use self::delivery::Current;
 use self::finality::Finality;
 use self::line::{Flight, Line, Slot};
 use self::mailer::Turn;
+pub use self::mailing::Mailing;
 use self::progress::Progress;
 pub use self::progress::receipts_since;
 pub use self::refresh_tokens::rotated_refresh_token;
@@ -419,6 +421,7 @@ impl Outbox {
         for id in ids {
             let Some(line) = self.lines.get_mut(&id) else { continue };
             let Some(backlog) = line.subscription.backlog.clone() else { continue };
+            let resends = self.backlog_replays_mail(id);
             let uids: BTreeSet<String> =
                 calendars.projection().events_after(&backlog.after, BACKLOG_STEP);
             let finality = self.look_at(log, calendars, gossip, &uids);
@@ -429,7 +432,7 @@ impl Outbox {
                 let current = Current::of(log, calendars, uid, state);
                 let line = &self.lines[&id];
                 if current.changed_at(&line.subscription.filter) < backlog.since
-                    || line.slots.contains_key(uid)
+                    || line.slots.contains_key(uid) && !resends
                 {
                     continue;
                 }
@@ -439,6 +442,9 @@ impl Outbox {
                     .is_some()
                 {
                     self.owe(id, &current, backlog.since, now);
+                    if resends {
+                        self.mark_mail_replay(id, uid);
+                    }
                 }
             }
             let Some(line) = self.lines.get_mut(&id) else { continue };
@@ -615,6 +621,9 @@ impl Outbox {
                 line.problem.clear();
                 if let Some(cursor) = cursor {
                     Progress(id).set_cursor(&mut self.pages, &uid, cursor);
+                }
+                if line.subscription.target.is_mail() {
+                    mailing::complete(&mut self.pages, id, &uid, version);
                 }
                 if !receipt.is_empty() {
                     origin::record(&mut self.pages, id, &uid, true);

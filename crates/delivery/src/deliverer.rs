@@ -122,8 +122,12 @@ impl Deliverer {
         for attempt in attempts {
             let deliverer = self.clone();
             self.0.runtime.spawn(async move {
-                let delivery =
-                    async { deliverer.system(&attempt.subscription)?.deliver(&attempt).await };
+                let delivery = async {
+                    deliverer
+                        .system(&attempt.subscription)?
+                        .deliver(&attempt, &deliverer.0.reports)
+                        .await
+                };
                 let start = Instant::now();
                 let result = catch_panic(delivery).await;
                 deliverer.0.attempts.record(&attempt, &result, start.elapsed());

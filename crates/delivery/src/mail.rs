@@ -17,11 +17,11 @@ mod unsent_notices;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_core::Disk;
-use fasti_core::outbox::{self, Attempt, Delivery, SubscriptionId, Target};
+use fasti_core::outbox::{self, Attempt, Delivery, Mailing, SubscriptionId, Target};
 use fasti_proxy::Proxy;
 use jiff::Timestamp;
 use lettre::message::{Mailbox, Mailboxes};
@@ -32,7 +32,7 @@ use lettre::transport::smtp::commands::{Data, Mail as MailFrom, Rcpt, Rset};
 use lettre::transport::smtp::extension::ClientId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, mpsc};
 
 use self::audience::Audience;
 use self::invitation::Invitation;
@@ -51,7 +51,7 @@ use crate::import::Obstacle;
 use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::outcome::Confirmation;
 use crate::reach::Reach;
-use crate::resumed::Resumed;
+use crate::report::Report;
 use crate::target::{TargetError, Timeout, parse_options};
 use crate::tls;
 
@@ -69,8 +69,6 @@ const LOOK_EVERY_S_MAX: u64 = 3600;
 const CONNECTIONS: usize = 3;
 /// The core starts no more concurrent attempts than this.
 const CONNECTIONS_MAX: usize = 32;
-/// The limit on remembered deliveries that failed after some of their messages.
-const INTERRUPTED_MAX: usize = 10_000;
 
 /// Who is written to, as the subscription says it.
 #[derive(Serialize, Deserialize)]
@@ -134,12 +132,9 @@ pub(crate) struct Mail {
     disk: Arc<dyn Disk>,
     /// Why answers can't be read.
     obstacle: Obstacle,
-    resumed: Resumed,
     unmailed: Unmailed,
     unsent_notices: UnsentNotices,
     connections: Semaphore,
-    /// The receipts of deliveries that failed after some of their messages, by UID. A retry sends only the rest.
-    interrupted: Mutex<BTreeMap<String, Receipt>>,
 }
 
 /// Addresses, and what the server says of each.
@@ -218,13 +213,11 @@ impl Mail {
             notices,
             source,
             connections: Semaphore::new(options.connections),
-            interrupted: Mutex::default(),
             options,
             reach,
             timeout,
             disk,
             obstacle: Obstacle::default(),
-            resumed: Resumed::new(),
             unmailed: Unmailed::default(),
             unsent_notices: UnsentNotices::default(),
         })
@@ -311,11 +304,17 @@ impl Mail {
         Ok(())
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
-        self.resumed.warn(attempt, "some guests may get its message twice");
+    pub(crate) async fn deliver(
+        &self,
+        attempt: &Attempt,
+        reports: &mpsc::UnboundedSender<Report>,
+    ) -> Result<Confirmation, DeliveryError> {
         let uid = &attempt.delivery.uid;
         let mut receipt = self.receipt(attempt.subscription.id, uid)?.0;
-        if let Some(mut later) = self.interrupted().remove(uid) {
+        let mailing = Mailing::read(&*self.disk, attempt.subscription.id, uid)?;
+        let incomplete = mailing.receipt.as_deref().map(Receipt::decode);
+        // An older release may have completed the delivery since.
+        if let Some(mut later) = incomplete.filter(|later| later.stamp >= receipt.stamp) {
             later.replies = receipt.replies;
             receipt = later;
         }
@@ -324,12 +323,19 @@ impl Mail {
         if let Some(mut plan) = self.plan(&attempt.delivery) {
             plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
             self.unmailed.note_cancellation(attempt, &plan, &receipt, !self.to.is_empty());
-            let sent = self.send_due(attempt, &plan, &mut receipt).await;
-            let mut interrupted = self.interrupted();
-            if sent.is_err() && !receipt.is_unused() && interrupted.len() < INTERRUPTED_MAX {
-                interrupted.insert(uid.clone(), receipt.clone());
+            if let Some(version) =
+                mailing.replay.filter(|version| *version <= attempt.delivery.version)
+            {
+                plan.replay(&mut receipt, version);
             }
-            sent?;
+            // The node may stop at any point after the server has a message.
+            if let Some(uncertain) = plan.uncertain_receipt(&receipt, self.names_organizer()) {
+                uncertain.save(attempt, reports).await?;
+            }
+            if let Err(error) = self.send_due(attempt, &plan, &mut receipt).await {
+                receipt.save(attempt, reports).await?;
+                return Err(error);
+            }
             is_skipped = if plan.is_canceled() {
                 receipt.canceled_at.is_none()
             } else {
@@ -414,10 +420,6 @@ impl Mail {
         check_deferred(deferred)?;
         *receipt = next;
         Ok(())
-    }
-
-    fn interrupted(&self) -> MutexGuard<'_, BTreeMap<String, Receipt>> {
-        self.interrupted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// What people were told of an event, and what had changed it by then.

@@ -1,7 +1,7 @@
 //! What is reported to the core: outcomes of attempts, and edits that were made in other systems.
 
 use fasti_core::Reply;
-use fasti_core::command::{ImportEdit, SaveRefreshToken};
+use fasti_core::command::{ImportEdit, SaveMailReceipt, SaveRefreshToken};
 use fasti_core::outbox::Tried;
 use tokio::sync::oneshot;
 
@@ -14,4 +14,6 @@ pub enum Report {
     Read(ImportEdit, oneshot::Sender<Reply>),
     /// A new OAuth refresh token to store, and who waits until it is durable.
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),
+    /// The receipt of an incomplete mail delivery to store, and who waits until it is durable.
+    Mailing(SaveMailReceipt, oneshot::Sender<Reply>),
 }

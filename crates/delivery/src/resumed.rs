@@ -29,7 +29,7 @@ impl Resumed {
             && delivery.attempt > 1
         {
             let (system, event) = (&subscription.name, &delivery.uid);
-            tracing::warn!(system, event, "a delivery failed before a restart, so {risk}");
+            tracing::warn!(system, event, "a delivery failed before a restart or edit, so {risk}");
         }
     }
 }

@@ -87,12 +87,16 @@ impl System {
         }
     }
 
-    pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
+    pub(crate) async fn deliver(
+        &self,
+        attempt: &Attempt,
+        reports: &mpsc::UnboundedSender<Report>,
+    ) -> Result<Confirmation, DeliveryError> {
         match self {
             Self::Webhook(it) => it.deliver(attempt).await,
             Self::Broker(it) => it.deliver(attempt).await.map(|()| Confirmation::default()),
             Self::Calendar(it) => it.deliver(attempt).await,
-            Self::Mail(it) => it.deliver(attempt).await,
+            Self::Mail(it) => it.deliver(attempt, reports).await,
             // It is only read.
             Self::Published(_) => Ok(Confirmation { is_skipped: true, ..Confirmation::default() }),
             Self::Folder(it) => it.deliver(attempt).await,

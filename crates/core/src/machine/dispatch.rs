@@ -344,6 +344,10 @@ impl Dispatcher<'_> {
             Command::EditSubscription(request) => {
                 request.reply(|request| self.outbox.edit(now, &request.system, request.edit))
             }
+            Command::SaveMailReceipt(request) => request.reply(|request| {
+                self.outbox.save_mail_receipt(request.subscription, &request.uid, &request.receipt);
+                Ok(())
+            }),
             Command::SaveRefreshToken(request) => request.reply(|request| {
                 self.outbox.save_refresh_token(&request.configured, request.latest);
                 Ok(())
@@ -354,9 +358,8 @@ impl Dispatcher<'_> {
             Command::Subscriptions(query) => query.reply(|_| Ok(self.outbox.subscriptions())),
             Command::SyncLoops(query) => query.reply(|_| Ok(self.outbox.loops(cx, now))),
             Command::Target(query) => query.reply(|query| self.outbox.subscription(&query.system)),
-            Command::Replay(request) => {
-                request.reply(|request| self.outbox.replay(log, calendars, gossip, now, request))
-            }
+            Command::Replay(request) => request
+                .reply(|request| self.outbox.replay(log, calendars, gossip, now, request, true)),
             Command::CancelUnknown(request) => request.reply(|request| {
                 self.outbox.cancel_unknown(log, calendars, now, &request.system, &request.uid)
             }),

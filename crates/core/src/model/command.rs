@@ -50,12 +50,12 @@ pub use crate::model::{
     PutObject, Reach, ReachView, ReceiptProofQuery, RecordView, Reject, RejectionView, RemoteUsers,
     Replay, Replayed, ReportQuery, ReportView, Reported, RequestPersonErasure, Resolve,
     ResourceEdit, ResourceView, Resources, Respond, Restore, RetentionPreview, Right, Rsvp, Save,
-    SaveRefreshToken, SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView,
-    SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split,
-    Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops,
-    SyncPreview, SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo,
-    UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals,
-    WinnerView, Withdraw, WrittenView,
+    SaveMailReceipt, SaveRefreshToken, SchedulingContext, SetPrivateVisibility, SetUsers, SignOff,
+    SignOffView, SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem,
+    SourceOutcome, Split, Status, StatusView, StatusWithoutConflicts, SubscriptionView,
+    Subscriptions, SyncLoops, SyncPreview, SystemReach, SystemStatus, SystemView, Target,
+    Unconfirmed, UnconfirmedView, Undo, UndoOutcome, UndoWithEffects, UndoneView, Unsubscribe,
+    Version, VersionReport, VersionTotals, WinnerView, Withdraw, WrittenView,
 };
 pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
@@ -167,7 +167,7 @@ commands! {
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
-        Unsubscribe, CheckCalendarHold;
+        SaveMailReceipt, Unsubscribe, CheckCalendarHold;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.

@@ -35,6 +35,15 @@ requests! {
         /// Its name or id.
         system: String,
     } for Anyone, query = true;
+    /// Store who may have the messages of an incomplete mail delivery.
+    SaveMailReceipt {
+        /// The mail subscription.
+        subscription: systems::SubscriptionId,
+        /// The event.
+        uid: String,
+        /// Opaque to the core.
+        receipt: Vec<u8>,
+    } for Anyone;
     /// Store the refresh token that an OAuth provider has issued in place of an earlier one.
     SaveRefreshToken {
         /// The token in the subscription's options.

@@ -185,12 +185,13 @@ impl Outbox {
         };
         if self.lines.get(&said.subscription).is_some_and(wants) {
             let (system, what) = (said.subscription.to_string(), Replayed::Event(said.uid.clone()));
-            self.replay(log, calendars, gossip, now, Replay { system, what })?;
+            self.replay(log, calendars, gossip, now, Replay { system, what }, false)?;
         }
         Ok(())
     }
 
     /// Delivers again; gives how many are owed by that at once.
+    /// With `is_requested`, mail also goes to guests who are up to date.
     pub(crate) fn replay(
         &mut self,
         log: &Replica,
@@ -198,13 +199,21 @@ impl Outbox {
         gossip: &Gossip,
         now: Now,
         replay: Replay,
+        is_requested: bool,
     ) -> Result<u64, CommandError> {
         let id = self.find(&replay.system)?;
+        let next_version = self.next_version(now);
         let Some(line) = self.lines.get_mut(&id) else { return Ok(0) };
+        let resends = is_requested && line.subscription.target.is_mail();
         match replay.what {
             Replayed::Event(uid) => {
                 if let Some(slot) = line.slots.get(&uid) {
-                    let owed = revived(&slot.owed, now);
+                    let mut owed = revived(&slot.owed, now);
+                    if resends {
+                        // An attempt in flight must not complete the replay.
+                        (owed.version, self.version) = (next_version, next_version);
+                        self.writes.push(Row::Version(next_version));
+                    }
                     self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
                     line.put(&uid, owed, now.monotonic);
                 } else if history::edits(log, calendars, &uid).is_empty()
@@ -232,6 +241,9 @@ impl Outbox {
                     self.owe(id, &current, i64::MIN, now);
                     self.acknowledged(now);
                 }
+                if resends {
+                    self.mark_mail_replay(id, &uid);
+                }
                 Ok(1)
             }
             Replayed::Dead { from, to } => {
@@ -255,6 +267,9 @@ impl Outbox {
                 let filtered_since = Progress(id).filtered_since(&self.pages).min(since);
                 Progress(id).set_filtered_since(&mut self.pages, filtered_since);
                 self.writes.push(Row::Subscription(Box::new(it.clone())));
+                if resends {
+                    self.mark_mail_replay(id, "");
+                }
                 Ok(0)
             }
         }

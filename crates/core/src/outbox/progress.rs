@@ -5,6 +5,8 @@
 //!               "progress/" subscription (8) "c" uid  -> the event's cursor
 //!               "progress/" subscription (8) "d" uid  -> the event's last entry and number of discarded entries, when last sent
 //!               "progress/" subscription (8) "h" hash -> the version of a policy that the system accepted last
+//!               "progress/" subscription (8) "m" uid  -> the receipt of an incomplete delivery (mail)
+//!               "progress/" subscription (8) "p" uid  -> the version that a replay queued (mail)
 //!               "progress/" subscription (8) "r" uid  -> the last revision queued (policies, and the plain format)
 //!               "progress/" subscription (8) "s"      -> the time since which its present filter has applied
 //!               "progress/" subscription (8) "t"      -> the time since which its receipts are complete (mail)
@@ -104,7 +106,7 @@ impl Progress {
         pages.remove_all(Table::Meta, &self.key("", ""));
     }
 
-    fn key(self, tag: &str, uid: &str) -> Vec<u8> {
+    pub(super) fn key(self, tag: &str, uid: &str) -> Vec<u8> {
         [PROGRESS_ROWS, &self.0.0.to_be_bytes(), tag.as_bytes(), uid.as_bytes()].concat()
     }
 }

@@ -124,6 +124,40 @@ impl<'a> Plan<'a> {
         messages
     }
 
+    /// The receipt for an attempt with an unknown result. `None` if no message is due.
+    pub(super) fn uncertain_receipt(
+        &self,
+        receipt: &Receipt,
+        names_organizer: bool,
+    ) -> Option<Receipt> {
+        let mut receipt = receipt.clone();
+        let messages = self.messages(&mut receipt, names_organizer);
+        for message in &messages {
+            let to: Vec<String> = message.to.iter().map(|to| to.email.to_string()).collect();
+            message.record_uncertain(&mut receipt, &to);
+        }
+        (!messages.is_empty()).then_some(receipt)
+    }
+
+    /// Makes the invitation or cancellation due again for the current guests, once per replay.
+    pub(super) fn replay(&self, receipt: &mut Receipt, version: u64) {
+        if std::mem::replace(&mut receipt.replay, version) == version {
+            return;
+        }
+        // An erased event does not show whether it was private, and so who may learn of it.
+        if self.is_canceled()
+            && receipt.canceled_at.is_some()
+            && self.delivery.event.contains_key("created")
+        {
+            for request in self.requests(&self.groups(), receipt) {
+                request.record(receipt, |_| false);
+            }
+        }
+        for invited in receipt.invited.values_mut().flat_map(BTreeMap::values_mut) {
+            invited.digest.clear();
+        }
+    }
+
     /// The first message to recipients who have had no mail about the event yet.
     pub(super) fn preview(&self, names_organizer: bool) -> Option<(Message, Receipt)> {
         let mut receipt = Receipt::default();

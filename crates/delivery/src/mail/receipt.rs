@@ -2,11 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use fasti_core::command::SaveMailReceipt;
+use fasti_core::outbox::Attempt;
 use serde::{Deserialize, Serialize};
+use tokio::sync::{mpsc, oneshot};
 
 use super::audience::{SERIES, key};
+use crate::error::{DeliveryError, ImportError};
+use crate::report::Report;
 
-/// Stored as JSON with the last confirmed delivery.
+/// Stored as JSON with the last confirmed delivery, and with an incomplete one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Receipt {
@@ -27,6 +32,8 @@ pub(super) struct Receipt {
     pub(super) replies: BTreeMap<String, BTreeMap<String, i64>>,
     /// Fasti 0.1 may have applied replies before this Unix time without recording them.
     pub(super) unrecorded_until: i64,
+    /// The version of the last replay, so that its retries send only the rest.
+    pub(super) replay: u64,
     /// The invited addresses in a receipt of Fasti 0.1.
     #[serde(skip_serializing)]
     to: Option<Vec<String>>,
@@ -67,6 +74,20 @@ impl Receipt {
     /// Empty if no message was sent.
     pub(super) fn encode(&self) -> Vec<u8> {
         if self.is_unused() { Vec::new() } else { serde_json::to_vec(self).unwrap_or_default() }
+    }
+
+    /// Stores the receipt of an incomplete delivery, and waits until it is durable.
+    pub(super) async fn save(
+        &self,
+        attempt: &Attempt,
+        reports: &mpsc::UnboundedSender<Report>,
+    ) -> Result<(), DeliveryError> {
+        let (subscription, uid) = (attempt.subscription.id, attempt.delivery.uid.clone());
+        let request = SaveMailReceipt { subscription, uid, receipt: self.encode() };
+        let (reply, saved) = oneshot::channel();
+        reports.send(Report::Mailing(request, reply)).map_err(|_| ImportError::NotReady)?;
+        let result = saved.await.map_err(|_| ImportError::NotReady)?;
+        result.map(drop).map_err(|error| ImportError::Rejected(Box::new(error)).into())
     }
 
     /// Whether no message was sent.

@@ -63,7 +63,16 @@ impl Unmailed {
     pub(super) fn warning(&self) -> Option<String> {
         let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         meetings.retain(|_, (event, _)| !is_over(event, Timestamp::now()));
-        meetings.first_key_value().map(|(uid, (_, warning))| format!("{uid} {warning}"))
+        let (_, (_, warning)) = meetings.first_key_value()?;
+        let mut uids =
+            meetings.iter().filter(|(_, (_, other))| other == warning).map(|(uid, _)| uid.as_str());
+        let first = uids.next()?;
+        let others = uids.collect::<Vec<_>>().join(", ");
+        Some(if others.is_empty() {
+            format!("{first} {warning}")
+        } else {
+            format!("{first} {warning} (also {others})")
+        })
     }
 
     fn warn(&self, attempt: &Attempt, meeting: Object, warning: &'static str) {

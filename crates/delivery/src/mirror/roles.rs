@@ -18,7 +18,7 @@ use crate::remote::event_in;
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
-pub(super) const MAY_BE_A_COPY: &str = "was made private, deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay`. A meeting's organizer needs the `address` option";
+pub(super) const MAY_BE_A_COPY: &str = "was made private, deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay NAME --event UID`. A meeting's organizer needs the `address` option";
 
 impl Mirror {
     pub(super) fn may_write(&self, owner: &CopyOwner, event: &Object) -> bool {

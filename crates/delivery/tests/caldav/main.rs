@@ -95,7 +95,7 @@ impl Node {
                 }
                 Report::Read(_, answer) => answer.send(Ok(Answer::TakenOver(false))).unwrap(),
                 // This node has no database. The end-to-end tests cover storing the token.
-                Report::Rotated(..) => {}
+                Report::Rotated(..) | Report::Mailing(..) => {}
             }
         }
     }
