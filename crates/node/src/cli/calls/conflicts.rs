@@ -40,6 +40,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
     let of_others = status.conflicts.saturating_sub(status.to_decide);
     let more = match (others, of_others) {
         (true, _) | (_, 0) => String::new(),
+        (_, 1) => "1 is for others to resolve: fasti conflicts --others\n".to_owned(),
         (_, count) => format!("{count} are for others to resolve: fasti conflicts --others\n"),
     };
     if conflicts.is_empty() {
