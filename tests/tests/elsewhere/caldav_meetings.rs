@@ -211,3 +211,24 @@ fn a_room_responds_to_a_single_occurrence() {
     Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines))
         .shows("ACCEPTED");
 }
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_declined_day_moves_to_the_new_room_of_its_series() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    for room in ["Hall", "Annex"] {
+        node.call(&["resource", "add", room]).unwrap();
+    }
+    let lines = format!("{PEOPLE}ATTENDEE:mailto:hall@fasti.invalid\nRRULE:FREQ=DAILY;COUNT=3\n");
+    let bob = Calendar::new(node, "Bob", &["--option", "address=bob@example.org"], None);
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines));
+    bob.shows("ACCEPTED");
+    bob.replace("END:VEVENT", &format!("EXDATE:{}090000Z\nEND:VEVENT", date(1)));
+    ann.shows("DECLINED");
+    ann.server.write("m.ics", &ann.text().replacen("hall@", "annex@", 1)).unwrap();
+    for calendar in [&bob, &ann] {
+        let count = |part: &str| calendar.text().matches(part).count();
+        becomes(node, || ["annex@", "hall@", "DECLINED"].map(count), [2, 0, 1]);
+    }
+}

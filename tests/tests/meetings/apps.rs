@@ -183,3 +183,21 @@ fn a_declined_day_follows_its_series() {
     let text = ann.text("series");
     assert!(!text.contains("20360317T16") && !text.contains("DECLINED"), "{text}");
 }
+
+#[test]
+fn a_removed_guest_cannot_read_a_private_series_through_an_answered_or_moved_day() {
+    let network = Network::start();
+    let Network { ann, cy, .. } = &network;
+    let series = with(&case("series").replace(BOB, CY), "CLASS:PRIVATE");
+    ann.save("series", &with_occurrence(&series, "20360324", "180000"));
+    cy.edit("series", |text| with(text, "EXDATE:20360317T160000Z"));
+    assert_eq!(ann.responses("series", CY).len(), 3);
+    ann.edit("series", |text| {
+        let guest = text.lines().find(|line| line.ends_with(CY)).unwrap();
+        text.replacen(&format!("{guest}\n"), "", 1)
+    });
+    ann.edit("series", |text| with(text, "DESCRIPTION:Salaries"));
+    let (own, seen) = (ann.text("series"), cy.text("series"));
+    assert!(own.contains("20360324T18") && !own.contains(CY), "{own}");
+    assert!(seen.contains("Busy") && !seen.contains("Salaries"), "{seen}");
+}

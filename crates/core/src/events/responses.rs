@@ -4,13 +4,14 @@
 //! it knows. For those that it cannot know, each response has a *stamp* that names the time it was
 //! given for. Readers never see stamps, and see a response to another time as unanswered.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::event::{self, FieldEdits, Flat, Leaf};
 use super::meeting::Meeting;
 use super::overrides::{self, OVERRIDES};
 use super::participant::{PARTICIPANTS, Response};
 use super::place::says_when;
+use super::privacy::Privacy;
 use super::timing;
 use crate::base::error::Object;
 use crate::base::level::Level;
@@ -61,10 +62,7 @@ impl Slot {
         let participant = format!("{PARTICIPANTS}/{}", escape(&self.participant));
         let Some(id) = &self.occurrence else { return format!("{participant}/{STATUS}") };
         let prefix = overrides::prefix(id);
-        let has = |member: &str| {
-            let start = format!("{prefix}{member}/");
-            fields.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start))
-        };
+        let has = |member: &str| has_fields(fields, &format!("{prefix}{member}"));
         if has(PARTICIPANTS) {
             format!("{prefix}{participant}/{STATUS}")
         } else if has(&escape(&participant)) {
@@ -161,7 +159,18 @@ pub(crate) fn reset(
 /// Lets the occurrences that have only responses follow a change of their series.
 ///
 /// iCalendar repeats all values in such an occurrence, so apps send it back with the series' old ones.
+/// A guest who is removed from a private series also leaves its edited occurrences, which would let them read it.
 pub(crate) fn follow_series(before: &Flat, edits: &mut FieldEdits) {
+    if !edits.keys().any(|path| path.starts_with(OVERRIDES)) {
+        return;
+    }
+    let after = event::edited(before.clone(), edits);
+    let is_public = Privacy::of_fields(&after) == Privacy::Public;
+    let private_guests = if is_public { BTreeSet::new() } else { guest_paths(before) };
+    let inherits = |id: &str, participant: &str| {
+        let has = |member: &str| has_fields(before, &(overrides::prefix(id) + &escape(member)));
+        has_fields(before, &format!("{OVERRIDES}/{id}")) && !has(PARTICIPANTS) && !has(participant)
+    };
     let has_only_responses = |id: &str| {
         let prefix = overrides::prefix(id);
         let mut own = before
@@ -181,12 +190,18 @@ pub(crate) fn follow_series(before: &Flat, edits: &mut FieldEdits) {
             .get(&(overrides::prefix(id) + "start"))
             .and_then(|start| start.as_ref()?.as_str());
         let has_shifted = edits.contains_key("start") && start.is_some_and(has_only_responses);
-        let member = event::keys(pointer).next().unwrap_or_default();
-        if member != PARTICIPANTS && (has_shifted || has_only_responses(id)) {
-            let in_series = rest
-                .iter()
-                .fold(pointer.clone(), |parent, key| format!("{parent}/{}", escape(key)));
+        let in_series =
+            rest.iter().fold(pointer.clone(), |parent, key| format!("{parent}/{}", escape(key)));
+        // Each participant follows separately.
+        let depth = if in_series.starts_with(PARTICIPANTS) { 2 } else { 1 };
+        let member = in_series.split('/').take(depth).collect::<Vec<_>>().join("/");
+        let is_removed = depth == 2 && has_fields(before, &member) && !has_fields(&after, &member);
+        let follows = has_shifted
+            || has_only_responses(id)
+            || is_removed && private_guests.contains(&member) && inherits(id, &member);
+        if follows && (is_removed || !is_response(path)) {
             let is_old = match before.get(&in_series) {
+                _ if is_removed => true,
                 _ if member == "start" => has_shifted,
                 Some(old) => old == leaf,
                 None => {
@@ -299,6 +314,19 @@ fn dangling(fields: &Flat) -> Vec<String> {
     };
     let dangling = stated(fields).filter(|(slot, path, _)| is_dangling(slot, path));
     dangling.map(|(_, path, _)| path.clone()).collect()
+}
+
+/// The paths of the people who are invited to the series.
+fn guest_paths(fields: &Flat) -> BTreeSet<String> {
+    let event = event::unflatten(fields);
+    let meeting = Meeting::of(&event);
+    let guests = meeting.at(None).iter().filter(|one| meeting.is_attendee(one));
+    guests.map(|guest| format!("{PARTICIPANTS}/{}", escape(guest.id()))).collect()
+}
+
+fn has_fields(fields: &Flat, parent: &str) -> bool {
+    let start = format!("{parent}/");
+    fields.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start))
 }
 
 fn leaf(response: Response) -> Leaf {

@@ -153,10 +153,12 @@ fn resolve(
             }
         }
     }
+    let keeps_responses =
+        import.event.as_ref().is_some_and(|copy| copy.contains_key(KEEPS_RESPONSES));
     // Private details have no history, and so no concurrent values.
     if is_sequential || has_private_part(calendars, uid, target.fields(), &wanted) {
         let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
-        if import.event.as_ref().is_some_and(|copy| copy.contains_key(KEEPS_RESPONSES)) {
+        if keeps_responses {
             follow_series(target.fields(), &mut edits);
             reset(target.fields(), &mut edits, None, false);
         }
@@ -164,6 +166,9 @@ fn resolve(
     }
     let base = history::fields_at(log, calendars, uid, was_seen).unwrap_or_default();
     let mut edits = event::carried_over(&base, &wanted);
+    if keeps_responses {
+        follow_series(&base, &mut edits);
+    }
     edits.retain(|path, leaf| target.fields().get(path) != leaf.as_ref());
     if edits.is_empty() {
         return Ok(Resolved::Outdated(if import.before.is_some() { seen_hashes } else { heads }));
