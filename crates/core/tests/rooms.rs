@@ -3,6 +3,8 @@
 
 #[path = "rooms/model.rs"]
 mod model;
+#[path = "rooms/series.rs"]
+mod series;
 
 use fasti_calendar::ical;
 use fasti_core::collection::{CalendarObject, Place};

@@ -23,8 +23,9 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{self, history};
 use crate::write::handlers::{
-    approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import, hand_over,
-    import, levels, members, plan, resources, retention, settings, sign_off, split, undo,
+    app_splits, approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import,
+    hand_over, import, levels, members, plan, resources, retention, settings, sign_off, split,
+    undo,
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
@@ -527,8 +528,10 @@ impl Dispatcher<'_> {
         let heads = match room {
             _ if is_echo => edit.before.iter().flat_map(|(_, heads)| heads).copied().collect(),
             _ if is_stand_in => import::ignore(tx, &edit, room)?,
-            Some(room) => import::import_from_room(tx, &edit, branch_log, room)?,
-            None => import::import(tx, &edit, branch_log)?,
+            Some(room) => app_splits::with_import(tx, &edit, |tx| {
+                import::import_from_room(tx, &edit, branch_log, room)
+            })?,
+            None => app_splits::with_import(tx, &edit, |tx| import::import(tx, &edit, branch_log))?,
         };
         // A confidential or erased event has no edit to replay.
         if redelivers && !existed {

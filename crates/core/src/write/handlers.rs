@@ -1,5 +1,6 @@
 //! The commands that write, as functions over a [`Transaction`](crate::write::transaction::Transaction).
 
+pub(crate) mod app_splits;
 pub(crate) mod approvals;
 pub(crate) mod attachments;
 pub(crate) mod bookings;

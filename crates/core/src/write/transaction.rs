@@ -280,8 +280,13 @@ impl<'a> Transaction<'a> {
 
     /// The UID of the actor's latest upload of this kind, if it was recent.
     pub(crate) fn recent_upload(&self, half: &Half) -> Option<String> {
+        self.recent_uploads(half, 1).pop()
+    }
+
+    /// The UIDs of the actor's recent uploads of this kind, newest first.
+    pub(crate) fn recent_uploads(&self, half: &Half, limit: usize) -> Vec<String> {
         let user = self.actor.name().unwrap_or_default();
-        self.calendars.recent().find(half, user, self.time).map(str::to_owned)
+        self.calendars.recent().find(half, user, self.time, limit)
     }
 
     pub(crate) fn imports_mut(&mut self) -> &mut ImportIndex {

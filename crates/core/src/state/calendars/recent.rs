@@ -38,9 +38,10 @@ impl RecentUploads {
         self.0.push_back(Upload { uid: uid.to_owned(), half, user: user.to_owned(), time });
     }
 
-    /// The UID of a user's latest upload of this kind.
-    pub(crate) fn find(&self, half: &Half, user: &str, time: i64) -> Option<&str> {
-        let mut recent = self.0.iter().rev().take_while(|upload| time - upload.time <= WINDOW);
-        recent.find(|upload| upload.half == *half && upload.user == user).map(|upload| &*upload.uid)
+    /// The UIDs of a user's latest uploads of this kind, newest first.
+    pub(crate) fn find(&self, half: &Half, user: &str, time: i64, limit: usize) -> Vec<String> {
+        let recent = self.0.iter().rev().take_while(|upload| time - upload.time <= WINDOW);
+        let found = recent.filter(|upload| upload.half == *half && upload.user == user);
+        found.take(limit).map(|upload| upload.uid.clone()).collect()
     }
 }

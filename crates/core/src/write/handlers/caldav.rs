@@ -3,13 +3,12 @@
 //! Their preconditions (RFC 4791, section 5.3.2.1) are checked here, in the transaction of the write.
 
 mod scheduling;
-mod splits;
 
 use fasti_calendar::{Kind, ical};
 use serde_json::Value;
 
 use self::scheduling::Upload;
-use super::events;
+use super::{app_splits, events};
 use crate::base::actor::Actor;
 use crate::base::error::{CollectionError, CommandError, Condition, Object, Written, invalid};
 use crate::events::calendar_object::CalendarObject;
@@ -109,7 +108,7 @@ fn store(
     if occupant.is_none() && written.uid != client_uid {
         tx.note_upload(&written.uid, Half::CopyOf(client_uid));
     } else if may_be_split {
-        splits::link_halves(tx, &written.uid, occupant.as_ref().map(|view| &view.event));
+        app_splits::link_halves(tx, &written.uid, occupant.as_ref().map(|view| &view.event));
     }
     Ok(Written { created, ..written })
 }

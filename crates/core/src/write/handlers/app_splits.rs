@@ -11,25 +11,19 @@ use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::time_fields::RULES;
 use crate::events::timing;
+use crate::model::ImportEdit;
 use crate::state::calendars::recent::Half;
 use crate::state::rules::policies;
 use crate::write::handlers::{claims, events};
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
 
+/// How many recently imported series are tried as the other half. One poll can bring several splits.
+const CANDIDATES_MAX: usize = 100;
+
 /// Call after an upload. `before` is the event that it replaced.
 pub(super) fn link_halves(tx: &mut Transaction<'_>, uid: &str, before: Option<&Object>) {
-    let Some(event) = series(tx, uid) else { return };
-    let end = |event: &Object| timing::last_second(event).unwrap_or(i64::MAX);
-    let (half, other) = match before {
-        None => (Half::Created, Half::Shortened),
-        Some(old)
-            if old.get(RULES) != event.object().get(RULES) && end(event.object()) < end(old) =>
-        {
-            (Half::Shortened, Half::Created)
-        }
-        Some(_) => return,
-    };
+    let Some((half, other)) = halves(tx, uid, before) else { return };
     if let Some(other) = tx.recent_upload(&other) {
         let [first, next] = if half == Half::Created { [&*other, uid] } else { [uid, &*other] };
         // The uploads stand, even if the actor may not link them.
@@ -38,6 +32,63 @@ pub(super) fn link_halves(tx: &mut Transaction<'_>, uid: &str, before: Option<&O
         }
     }
     tx.note_upload(uid, half);
+}
+
+/// Runs an import, and passes on the bookings if it completes a split.
+///
+/// The series are not linked, because that edit would be written back to the organizer's calendar.
+pub(crate) fn with_import<T>(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    import: impl FnOnce(&mut Transaction<'_>) -> Result<T, CommandError>,
+) -> Result<T, CommandError> {
+    let is_series = edit.event.as_ref().is_some_and(|copy| copy.contains_key(RULES));
+    if !is_series || edit.owner.invitee().is_some() {
+        return import(tx);
+    }
+    let uid = edit.uid.as_str();
+    let before = tx.event(uid).ok().map(|copy| copy.event);
+    let imported = import(tx)?;
+    if let Some((half, other)) = halves(tx, uid, before.as_ref().map(Event::object)) {
+        for other in tx.recent_uploads(&other, CANDIDATES_MAX) {
+            let [first, next] = if half == Half::Created { [&*other, uid] } else { [uid, &*other] };
+            if let Err(error) = pass_bookings(tx, first, next) {
+                tx.alarm(format!("event {next:?} did not get the bookings of {first:?}: {error}"));
+            }
+        }
+        tx.note_upload(uid, half);
+    }
+    Ok(imported)
+}
+
+fn pass_bookings(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
+    let mut resources = claims::followed(tx, first);
+    if resources.is_empty() || !is_continuation(tx, first, next) {
+        return Ok(());
+    }
+    let (old, new) = (tx.event(first)?.event, tx.event(next)?.event);
+    // Many people can write to one calendar, so a similar rule alone does not identify the continuation.
+    if old.title() != new.title() {
+        resources.retain(|resource| {
+            tx.calendars().bookings().register(resource).is_some_and(|register| {
+                let held: Vec<_> =
+                    register.live(first, |_| true).map(|key| register.span(key)).collect();
+                register
+                    .live(next, |_| true)
+                    .any(|key| held.iter().any(|span| span.overlaps(register.span(key))))
+            })
+        });
+    }
+    claims::continue_series(tx, [first, next], &resources)
+}
+
+/// The half of a split that a write may be, and the half that would complete it.
+fn halves(tx: &Transaction<'_>, uid: &str, before: Option<&Object>) -> Option<(Half, Half)> {
+    let event = series(tx, uid)?;
+    let Some(old) = before else { return Some((Half::Created, Half::Shortened)) };
+    let end = |event: &Object| timing::last_second(event).unwrap_or(i64::MAX);
+    (old.get(RULES) != event.object().get(RULES) && end(event.object()) < end(old))
+        .then_some((Half::Shortened, Half::Created))
 }
 
 /// A series whose edits take effect at once.

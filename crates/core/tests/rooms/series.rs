@@ -1,0 +1,90 @@
+//! Edits of a booked series, in an app or in the organizer's synced calendar.
+
+use fasti_calendar::ical;
+use fasti_core::command::{CopyOwner, ImportEdit};
+use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
+
+use super::{HALL, Offices, offices, weekly};
+
+fn connect(offices: &mut Offices) -> SubscriptionId {
+    let new = NewSubscription {
+        name: "Ann".into(),
+        target: Target { url: "microsoft://ann".into(), options: "{}".into() },
+        filter: Filter { types: ["none".into()].into(), ..Filter::default() },
+        start: Start::Now,
+        secret: Secret(vec![7; 32]),
+    };
+    offices.world.ask(offices.all[1], new).unwrap().id
+}
+
+fn component(uid: &str, start: &str, lines: &str) -> String {
+    format!(
+        "BEGIN:VEVENT\nUID:{uid}\nSUMMARY:{uid}\nDTSTART:202401{start}00Z\nDURATION:PT1H\n\
+         ORGANIZER:mailto:ann@example.org\n{lines}\nEND:VEVENT\n"
+    )
+}
+
+/// Without a subscription, an app uploads the event.
+fn save(offices: &mut Offices, source: Option<SubscriptionId>, uid: &str, components: &str) {
+    let text = format!("BEGIN:VCALENDAR\n{components}END:VCALENDAR\n");
+    let Some(subscription) = source else { return offices.put_text(1, uid, &text) };
+    let mut event = ical::read(text.as_bytes()).events.remove(0).1;
+    event.insert("fasti:keepsResponses".into(), true.into());
+    let office = offices.all[1];
+    let last = agreed(&*offices.world.offices[&office].disk.0, subscription, uid).unwrap();
+    let edit = ImportEdit {
+        subscription,
+        uid: uid.into(),
+        receipt: serde_json::to_vec(&event).unwrap(),
+        event: Some(event),
+        before: last.map(|last| (serde_json::from_slice(&last.receipt).unwrap(), last.heads)),
+        calendar: None,
+        owner: CopyOwner::Organizer,
+    };
+    assert!(offices.world.ask(office, edit).unwrap());
+    offices.world.deliver();
+}
+
+#[test]
+fn an_answered_day_gets_the_new_room_and_guest_of_its_series() {
+    for is_synced in [false, true] {
+        let mut offices = offices();
+        let source = is_synced.then(|| connect(&mut offices));
+        let series = component("m", "01T0900", &(weekly(2) + "\nATTENDEE:mailto:cy@example.org"));
+        let answer =
+            "RECURRENCE-ID:20240108T090000Z\nATTENDEE;PARTSTAT=TENTATIVE:mailto:cy@example.org";
+        let day = component("m", "08T0900", &format!("{answer}\n{HALL}"));
+        save(&mut offices, source, "m", &format!("{series}{day}"));
+        let series = series.replace("hall@", "di@example.org\nATTENDEE:mailto:annex@");
+        save(&mut offices, source, "m", &format!("{series}{day}"));
+        assert_eq!(offices.held("m"), ["Annex 01T09:00-10:00", "Annex 08T09:00-10:00"]);
+        let event = offices.world.event(offices.all[0], "m").unwrap().event;
+        let text = ical::write(&[event]).replace("\r\n ", "");
+        let counts = ["di@", "hall@", "TENTATIVE"].map(|part| text.matches(part).count());
+        assert_eq!(counts, [2, 0, 1], "{text}");
+
+        // The day can still get a room of its own.
+        let synced = day.replace("hall@", "annex@");
+        save(&mut offices, source, "m", &format!("{series}{synced}"));
+        save(&mut offices, source, "m", &format!("{series}{day}"));
+        assert!(offices.held("m").contains(&"Hall 08T09:00-10:00".to_owned()));
+    }
+}
+
+#[test]
+fn splits_in_a_synced_calendar_keep_their_time_in_any_order() {
+    let halves = [("a", "01T0900"), ("b", "02T0900"), ("a2", "15T0900"), ("b2", "16T0900")];
+    for order in [[0, 1, 2, 3], [2, 3, 0, 1]] {
+        let mut offices = offices();
+        let source = Some(connect(&mut offices));
+        for (uid, start) in &halves[..2] {
+            save(&mut offices, source, uid, &component(uid, start, &weekly(4)));
+        }
+        offices.plan(2, "rival", "22T0900", 60, &format!("{HALL}\nRRULE:FREQ=DAILY;COUNT=2"));
+        for (uid, start) in order.map(|index| halves[index]) {
+            save(&mut offices, source, uid, &component(uid, start, &weekly(2)));
+        }
+        let held = ["a", "b", "a2", "b2", "rival"].map(|uid| offices.held(uid).len());
+        assert_eq!(held, [2, 2, 2, 2, 0], "{order:?}");
+    }
+}
