@@ -1,7 +1,6 @@
 //! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
 
 mod destination;
-mod namesakes;
 mod period;
 mod placement;
 mod policy_cells;

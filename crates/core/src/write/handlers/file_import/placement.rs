@@ -1,11 +1,13 @@
 //! Decides which stored event an imported one is, or under which UID it is new.
 
+mod namesakes;
+
 use fasti_calendar::ical::{NO_UID, fingerprint};
 use fasti_calendar::merge::{self, Incoming};
 use serde_json::Value;
 
+use self::namesakes::Match;
 use super::destination::Destination;
-use super::namesakes::{self, Match};
 use super::source::Source;
 use crate::base::error::CommandError;
 use crate::events::event;

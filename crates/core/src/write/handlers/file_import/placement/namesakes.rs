@@ -6,11 +6,11 @@ use fasti_calendar::ical::NO_UID;
 use fasti_calendar::merge;
 use serde_json::Value;
 
-use super::destination::Destination;
-use super::placement::Placement;
+use super::Placement;
 use crate::base::error::Object;
 use crate::events::place::uid_beside;
 use crate::events::privacy::Privacy;
+use crate::write::handlers::file_import::destination::Destination;
 
 /// The most positions that are searched, besides the row's own.
 const POSITIONS_MAX: usize = 64;
