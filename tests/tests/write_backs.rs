@@ -104,3 +104,23 @@ fn a_loop_without_bases_is_named_in_the_response_and_by_doctor() {
     assert_eq!(check()["status"], "warning");
     assert!(check()["summary"].as_str().unwrap().ends_with(": A."));
 }
+
+#[test]
+fn the_proposer_of_a_change_to_a_superseded_policy_is_not_listed_as_its_signer() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let publish = |mut payload: Value| {
+        payload["fasti:review"] = json!("proposal");
+        let body = json!({"type": "policy_start", "payload": payload});
+        cluster.wait_until_equal().unwrap();
+        cluster.nodes[1].api().send("POST", "/v1/publish", &body).unwrap();
+        cluster.wait_until_equal().unwrap();
+    };
+    let run = |args: &[&str]| cluster.nodes[0].call(args).unwrap();
+    publish(json!({"policy_id": "A", "start_date": "2020-01-01"}));
+    run(&["policy", "approve", "A"]);
+    publish(json!({"policy_id": "B", "start_date": "2090-01-01", "fasti:replaces": "A"}));
+    run(&["policy", "approve", "B"]);
+    publish(json!({"policy_id": "A", "start_date": "2020-02-01"}));
+    let list = run(&["policy", "list"]);
+    assert!(list.contains("superseded, changed since") && !list.contains("Boston"), "{list}");
+}

@@ -3,7 +3,7 @@
 mod copies;
 mod fingerprint;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
@@ -35,6 +35,8 @@ pub(crate) struct Base {
     is_ended: bool,
     /// The policy's own last day, if the delivered one came from a successor.
     own_end: Option<Fingerprint>,
+    /// The days that earlier write-backs of this delivery gave as `fasti:from`.
+    amended: BTreeSet<String>,
 }
 
 /// The facts about a delivery that a [`Base`] records.
@@ -78,6 +80,7 @@ impl Base {
             kind: kind.to_owned(),
             is_ended,
             own_end: uncut.map(|event| Fingerprint::of(salt, &last_day(event))),
+            amended: BTreeSet::new(),
         }
     }
 
@@ -96,6 +99,11 @@ impl Base {
     ) -> Result<Option<WriteBack>, CommandError> {
         let record = delivered.record(salt, request)?;
         let mut changes = self.fields.changes(salt, &record);
+        // No record has amendments, so a comparison would drop the nulls that remove them.
+        let listed = record.get(AMENDMENTS.name).and_then(Value::as_object);
+        if let Some(listed) = listed.filter(|listed| !listed.is_empty()) {
+            changes.insert(AMENDMENTS.name.into(), listed.clone().into());
+        }
         let kind = self.kind_of(request.kind, &changes, working_copy);
         let has_changes = changes.keys().any(|name| name != FROM.name && name != REVIEW.name);
         if !has_changes && kind == PolicyKind::Update {
@@ -118,6 +126,7 @@ impl Base {
         let (mut after, mut held) = (self.clone(), changes.clone());
         held.retain(|name, _| Term::named(name).is_none_or(Term::is_delivered));
         after.fields.apply(salt, &held);
+        after.amended.extend(from_day(&changes).map(|day| day.to_string()));
         after.is_ended = kind == PolicyKind::Cancel || self.is_ended && kind != PolicyKind::Start;
         // Parsed as an update, because a reinstatement need not repeat the first day.
         let parse = |mut fields: Object| {
@@ -155,7 +164,7 @@ impl Base {
             let problem = match changes.get(name) {
                 Some(Value::Null) if name == START.name || name == "title" => "cannot be cleared",
                 Some(_) if name == END.name && self.own_end.is_some() => {
-                    "was set by a successor; a write-back cannot extend the policy past that day"
+                    "was set by a successor, which still applies. The new value changes the policy's own last day, for all offices"
                 }
                 _ if self.fields.omits_key(salt, name, value) => {
                     "keeps the keys that this write-back omits; to remove a key, set it to null"
@@ -181,7 +190,9 @@ impl Base {
         working_copy: &Object,
     ) -> Option<String> {
         let record = delivered.record(salt, request).ok()?;
-        let from = parse_day(record.get(FROM.name)?.as_str()?)?;
+        let Some(from) = from_day(&record) else {
+            return self.remaining_amendment(&record, working_copy);
+        };
         let mut terms = Fingerprint::of(salt, &published(&amendments::on(working_copy, from))?);
         terms.apply(salt, &self.fields.changes(salt, &record));
         let mut ignored = terms.changes(salt, &record);
@@ -189,6 +200,17 @@ impl Base {
         let names = Vec::from_iter(ignored.keys().map(|name| format!("{name:?}"))).join(", ");
         (!ignored.is_empty()).then(|| format!(
             "not amended from {from}, because the system's record already had these values: {names}. To set them from that day, publish them without a base"
+        ))
+    }
+
+    /// A warning for an undated write-back after a dated one. It may mean to undo the amendment, to advance it, or neither.
+    fn remaining_amendment(&self, record: &Object, working_copy: &Object) -> Option<String> {
+        let has = |all: Option<&Value>, day: &str| all.is_some_and(|all| all.get(day).is_some());
+        let day = self.amended.iter().find(|day| {
+            has(AMENDMENTS.value(working_copy), day) && !has(record.get(AMENDMENTS.name), day)
+        })?;
+        Some(format!(
+            "an earlier write-back of this delivery made an amendment from {day}. It stays, and its values do not apply before that day. To remove it, send \"fasti:amendments\": {{\"{day}\": null}}. To apply them today, edit a newer delivery"
         ))
     }
 
@@ -262,6 +284,10 @@ fn keep_days_in_order(changes: &mut Object, record: &Object, working_copy: &Obje
             changes.extend(record.get(name).map(|day| (name.to_owned(), day.clone())));
         }
     }
+}
+
+fn from_day(fields: &Object) -> Option<Date> {
+    parse_day(fields.get(FROM.name)?.as_str()?)
 }
 
 fn last_day(event: &Object) -> Object {

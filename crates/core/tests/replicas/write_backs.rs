@@ -340,3 +340,30 @@ fn the_newer_of_a_cleared_and_a_set_term_wins_and_the_other_is_a_conflict() {
         }
     }
 }
+
+#[test]
+fn a_write_back_removes_an_amendment_or_clears_a_field_in_it() {
+    let (mut network, base) = delivered(json!({"limit": 50}));
+    network.run([update(json!({"limit": 75, "fasti:from": "2090-03-01"}))]);
+    let cleared = json!({"2090-03-01": {"limit": null}});
+    network.write_back(&base, json!({"fasti:amendments": cleared}));
+    assert_eq!(network.stored()["amendments"], cleared);
+    network.write_back(&base, json!({"fasti:amendments": {"2090-03-01": null}}));
+    assert_eq!(network.stored()["amendments"].get("2090-03-01"), None);
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn an_undated_write_back_after_a_dated_one_warns_that_the_amendment_stays() {
+    for limit in [50, 7] {
+        let (mut network, base) = delivered(json!({"limit": 50}));
+        network.write_back(&base, json!({"limit": 7, "fasti:from": "2090-03-01"}));
+        let warning = network.write_back(&base, json!({"limit": limit})).warnings.concat();
+        assert!(warning.contains("amendment from 2090-03-01. It stays"), "{warning}");
+        for changes in [json!({"fasti:amendments": {"2090-03-01": null}}), json!({})] {
+            assert_eq!(network.write_back(&base, changes).warnings, [""; 0]);
+        }
+        let stored = network.stored();
+        assert_eq!((&stored["limit"], stored["amendments"].get("2090-03-01")), (&json!(50), None));
+    }
+}

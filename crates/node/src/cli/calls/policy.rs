@@ -298,7 +298,9 @@ fn state(policy: &PolicyView, terms: Option<&TermsView>) -> Cell {
         return styled(format!("{state}, disputed"), RED);
     }
     match (policy.state, policy.changed) {
-        (PolicyState::Approved, true) => styled("approved, changed since", YELLOW),
+        (PolicyState::Approved | PolicyState::Superseded, true) => {
+            styled(format!("{state}, changed since"), YELLOW)
+        }
         (PolicyState::Approved, false) => styled(state, GREEN),
         (PolicyState::Proposed, _) => styled(state, YELLOW),
         (
@@ -314,7 +316,7 @@ fn state(policy: &PolicyView, terms: Option<&TermsView>) -> Cell {
 /// Who signed what stands, and when.
 fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
     let PolicyView { approved, proposed, .. } = policy;
-    let standing = if approved.is_empty() { proposed } else { approved };
+    let standing = if policy.state == PolicyState::Proposed { proposed } else { approved };
     let by = standing.iter().flat_map(|it| &it.by);
     by.map(|it| (signer(&it.name, it.person.as_deref()), time(it.time))).collect()
 }
