@@ -116,7 +116,7 @@ fn outlook_and_google_rows_become_events() {
                    Hearing,6/17/2027,11:30:00 AM,6/17/2027,1:00:00 PM,False,True,Hall,3\n\
                    Fair,6/7/2027,12:00:00 AM,6/9/2027,12:00:00 AM,True,False,,\n";
     let google = "Subject,Start Date,Start Time,End Date,End Time,All Day Event,Private,Location\n\
-                  Hearing,06/17/2027,11:30 AM,,1 PM,,TRUE,Hall\nFair,06/07/2027,,06/08/2027,,,,\n";
+                  Hearing,06/17/2027,11:30 AM,,1 PM,,TRUE,Hall\nFair,06/07/2027,,06/08/2027,,,FALSE,\n";
     let events = contents(outlook, &options);
     assert_eq!(contents(google, &options), events, "the UIDs are equal too");
     let members = |event: &Value| {
