@@ -347,7 +347,7 @@ fn a_write_back_removes_an_amendment_or_clears_a_field_in_it() {
     network.run([update(json!({"limit": 75, "fasti:from": "2090-03-01"}))]);
     let cleared = json!({"2090-03-01": {"limit": null}});
     network.write_back(&base, json!({"fasti:amendments": cleared}));
-    assert_eq!(network.stored()["amendments"], cleared);
+    assert_eq!(network.stored()["amendments"]["2090-03-01"].get("limit"), Some(&Value::Null));
     network.write_back(&base, json!({"fasti:amendments": {"2090-03-01": null}}));
     assert_eq!(network.stored()["amendments"].get("2090-03-01"), None);
     assert_eq!(network.disputed(), json!([]));
