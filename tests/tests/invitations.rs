@@ -543,3 +543,14 @@ fn a_replay_mails_each_guest_once_more() {
     replay("--event", "meeting", [5, 4]);
     assert_eq!(office.methods(BOB)[2..], ["CANCEL", "CANCEL"]);
 }
+
+#[test]
+fn a_guest_whose_update_was_rejected_gets_the_cancellation() {
+    let office = Office::new(&[]);
+    office.send("PUT", &event(&[GUEST, BOB]));
+    office.sink.refuse(BOB, Some(550));
+    office.send("PATCH", &json!({ "title": "Renamed" }));
+    office.sink.refuse(BOB, None);
+    office.send("DELETE", &Value::Null);
+    assert_eq!(office.methods(BOB), ["REQUEST", "CANCEL"]);
+}

@@ -72,7 +72,8 @@ impl Message {
             } else {
                 let (digest, sequence) = (self.digest.clone(), receipt.sequence);
                 let is_rejected = is_rejected(&address);
-                all.insert(key, Invited { address, digest, sequence, is_rejected });
+                let has_earlier = all.get(&key).is_some_and(Invited::has_message);
+                all.insert(key, Invited { address, digest, sequence, is_rejected, has_earlier });
             }
         }
     }
@@ -209,7 +210,7 @@ impl<'a> Plan<'a> {
                     return true;
                 }
                 let is_silent = is_over
-                    || invited.is_rejected
+                    || !invited.has_message()
                     || self.audience.exempt.contains(key)
                     // An invitation to the series replaces the one to an occurrence.
                     || wanted.contains(&(SERIES, key.as_str()));

@@ -47,6 +47,16 @@ pub(super) struct Invited {
     pub(super) sequence: i64,
     /// The server rejected the address permanently.
     pub(super) is_rejected: bool,
+    /// The server accepted an earlier invitation.
+    #[serde(default)]
+    pub(super) has_earlier: bool,
+}
+
+impl Invited {
+    /// Whether the guest may have any invitation, and so needs a cancellation.
+    pub(super) fn has_message(&self) -> bool {
+        !self.is_rejected || self.has_earlier
+    }
 }
 
 /// The times of a series or an occurrence, as last sent.
