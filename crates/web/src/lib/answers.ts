@@ -1685,7 +1685,7 @@ export interface components {
         };
         /** @description One event or policy from a file. */
         ImportItem: {
-            /** @description A JSCalendar object with its `uid`, or a policy's payload. */
+            /** @description A JSCalendar object with its `uid`, or a policy's payload. A `privacy` of null states that an event is not private. */
             content: {
                 [key: string]: unknown;
             };
