@@ -98,6 +98,9 @@ struct Receipt {
     /// `None` if it is unknown: the item was found beside an existing event, or Fasti 0.2 synced it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     origin: Option<Origin>,
+    /// The start of the ID of the office that marked the item as its copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    writer: Option<String>,
     #[serde(flatten)]
     trail: Trail,
 }
@@ -487,7 +490,8 @@ impl Mirror {
         Resource { etag, text, owner, identity }: Resource,
     ) -> Receipt {
         let calendar = self.name.get().cloned().unwrap_or_default();
-        let is_copy = identity.is_new || identity.writer(uid).is_some();
+        let writer = identity.writer(uid).map(str::to_owned);
+        let is_copy = identity.is_new || writer.is_some();
         Receipt {
             calendar,
             href: href.to_owned(),
@@ -498,6 +502,7 @@ impl Mirror {
             creation: identity.creation,
             revision: identity.revision,
             origin: is_copy.then_some(Origin::Copy),
+            writer,
             trail: Trail::default(),
         }
     }

@@ -400,3 +400,35 @@ fn erased_and_expired_events_leave_the_sync_state() {
     assert!(node.titles().is_empty() && has(&ann, "Eye surgery"));
     warns(node, "Ann", "cannot import", false);
 }
+
+#[test]
+fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
+    for is_busy_first in [false, true] {
+        let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+        let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+        let save = |title: &str, start: &str| {
+            let private = json!({ "title": title, "start": start, "privacy": "private" });
+            denver.api().send("PUT", "/v1/events/e", &private).unwrap();
+            cluster.wait_until_equal().unwrap();
+        };
+        let shared = CalendarServer::start().unwrap();
+        let check = |title: &str| {
+            becomes(denver, || has(&shared, title), true);
+            let polls = shared.traffic().polls;
+            becomes(boston, || shared.traffic().polls >= polls + 6, true);
+            cluster.nodes.iter().for_each(delivers_all);
+            assert!(has(&shared, title), "{:?}", shared.resources());
+            assert_eq!(
+                [denver, boston].map(|node| event(node, "e")["title"].take()),
+                [title, "Busy"]
+            );
+        };
+        save("Budget", "2090-05-01T09:00:00");
+        for node in if is_busy_first { [boston, denver] } else { [denver, boston] } {
+            connect(node, "Shared", &shared, &["--option", "private=true"]);
+        }
+        check("Budget");
+        save("Layoffs", "2090-05-02T09:00:00");
+        check("Layoffs");
+    }
+}

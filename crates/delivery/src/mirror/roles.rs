@@ -93,7 +93,7 @@ impl Mirror {
         must_wait
     }
 
-    /// Whether the delivery would replace a private original's details with "Busy".
+    /// Whether the delivery would replace a private item's details with "Busy".
     /// A new organizer's subscription may not be entitled to the details.
     pub(super) fn would_erase_details(&self, receipt: &Receipt, delivery: &Delivery) -> bool {
         // An item of unknown origin may be the original that another office imports.
@@ -101,10 +101,13 @@ impl Mirror {
             let found = Reader::office(&*self.disk).event(&delivery.uid);
             found.is_ok_and(|found| found.is_none_or(|here| !is_placeholder(&here.event)))
         };
+        let is_other_office = |writer: &str| !delivery.source.1.to_string().starts_with(writer);
+        let may_be_others =
+            receipt.origin.is_none() || receipt.writer.as_deref().is_some_and(is_other_office);
         is_placeholder(&delivery.event)
             && (receipt.owner == CopyOwner::Organizer
                 || receipt.origin == Some(Origin::Moved)
-                || receipt.origin.is_none() && !knows_details())
+                || may_be_others && !knows_details())
             && event_in(&receipt.text)
                 .is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public && !is_placeholder(&copy))
     }

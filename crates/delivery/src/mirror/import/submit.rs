@@ -133,17 +133,17 @@ impl Importer {
         item: &Object,
         here: Option<&Object>,
     ) -> Result<Option<CopyFacts>, DeliveryError> {
-        let writer = self.writer_of(&receipt.href, uid);
-        let Some(here) = here else {
-            let mut facts = CopyFacts::default();
-            (facts.is_from_fasti, facts.writer) = (true, writer.cloned());
-            return Ok(writer.map(|_| facts));
+        // An original's details are imported, or this office would write its placeholder over them.
+        let adds_details = |here: &Object| {
+            roles::is_placeholder(here)
+                && !roles::is_placeholder(item)
+                && !Status::has_cancellation(item)
         };
-        // If these were ignored, this office would write its placeholder over them.
-        let has_details = roles::is_placeholder(here) && !roles::is_placeholder(item);
-        if has_details && !Status::has_cancellation(item) {
-            return Ok(None);
+        if let Some(here) = here.filter(|here| !adds_details(here)) {
+            return self.mirror.copy_facts(self.subscription.id, receipt, uid, here);
         }
-        self.mirror.copy_facts(self.subscription.id, receipt, uid, here)
+        let (writer, mut facts) = (self.writer_of(&receipt.href, uid), CopyFacts::default());
+        (facts.is_from_fasti, facts.writer) = (true, writer.cloned());
+        Ok(writer.map(|_| facts))
     }
 }

@@ -3,6 +3,7 @@
 use fasti_calendar::ical;
 
 use crate::base::error::{CommandError, Object, invalid};
+use crate::base::ids::OfficeId;
 use crate::base::level::Level;
 use crate::base::person::SYSTEM_PREFIX;
 use crate::events::meeting::Meeting;
@@ -35,6 +36,10 @@ pub(super) fn scope(tx: &Transaction<'_>, edit: &ImportEdit) -> Scope {
     let Some(current) = tx.event(uid).ok().filter(|copy| copy.event.policy().is_none()) else {
         return Scope::All;
     };
+    // A copy that this office wrote restores the private details that it has lost.
+    if facts.writer.is_some() && other_writer(tx, &facts).is_none() {
+        return Scope::All;
+    }
     // Another office's private event may have attendees that this office cannot see.
     if current.event.privacy() != Privacy::Public && !calendars.private().contains(uid) {
         return Scope::Responses;
@@ -112,20 +117,22 @@ pub(super) fn may_be_original(edit: &ImportEdit) -> bool {
     facts(edit).is_some_and(|facts| facts.may_be_original)
 }
 
+/// The other member that marked a newly found item as its copy.
+fn other_writer(tx: &Transaction<'_>, facts: &CopyFacts) -> Option<OfficeId> {
+    let (log, writer) = (tx.log(), facts.writer.as_deref()?);
+    let office = log.roster().offices().find(|office| office.to_string().starts_with(writer))?;
+    (log.roster().has_member(office) && !log.is_own_key(office)).then_some(*office)
+}
+
 /// Refuses to create an event from another member's copy of it. The copy may be edited, outdated or without its
 /// attendees, and would merge into the real event.
 pub(super) fn check_arrived(tx: &Transaction<'_>, edit: &ImportEdit) -> Result<(), CommandError> {
-    let log = tx.log();
-    if let Some(writer) = facts(edit).and_then(|facts| facts.writer)
+    if let Some(office) = facts(edit).and_then(|facts| other_writer(tx, &facts))
         && edit.event.as_ref().is_some_and(|copy| !Status::has_cancellation(copy))
         && !parts::is_part(&edit.uid)
         && tx.event(&edit.uid).is_err()
-        && let Some(office) =
-            log.roster().offices().find(|office| office.to_string().starts_with(&writer))
-        && log.roster().has_member(office)
-        && !log.is_own_key(office)
     {
-        let name = log.current_name(office);
+        let name = tx.log().current_name(&office);
         return Err(invalid(
             "uid",
             format!("{name} wrote this copy of an event that has not reached this office"),
