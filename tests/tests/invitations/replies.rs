@@ -137,3 +137,23 @@ fn a_reply_that_is_already_read_counts_once() {
     let status = |id: &str| &stored["participants"][id]["participationStatus"];
     assert_eq!((status("0"), status("1")), (&json!("declined"), &json!("accepted")));
 }
+
+#[test]
+fn a_guest_is_asked_again_if_a_move_is_undone_before_its_mail() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    let text = meeting("", &[BOB, GUEST]);
+    office.save(std::slice::from_ref(&text));
+    maildir.reply("new", &office.last(GUEST), GUEST, "ACCEPTED");
+    maildir.wait_for_unread(0);
+    office.node().call(&["system", "pause", "Mail"]).unwrap();
+    for text in [text.replace("20360310", "20360414"), text] {
+        office.ann.write("meeting.ics", &calendar(&[text])).unwrap();
+    }
+    assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+    office.node().call(&["system", "resume", "Mail"]).unwrap();
+    drain(office.node());
+    assert_eq!([GUEST, BOB].map(|guest| office.methods(guest).len()), [2, 1]);
+    maildir.reply("new", &office.last(GUEST), GUEST, "ACCEPTED");
+    maildir.wait_for_unread(0);
+    assert_eq!(statuses(&office, GUEST), ["ACCEPTED"]);
+}

@@ -114,6 +114,7 @@ impl<'a> Plan<'a> {
     /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
     pub(super) fn messages(&self, receipt: &mut Receipt, names_organizer: bool) -> Vec<Message> {
         let groups = if self.is_canceled() { Groups::new() } else { self.groups() };
+        self.ask_again(receipt);
         let mut messages = self.cancellations(&groups, receipt);
         messages.extend(self.requests(&groups, receipt));
         if receipt.is_unused() && !messages.is_empty() && names_organizer {
@@ -123,6 +124,24 @@ impl<'a> Plan<'a> {
         }
         self.advance(receipt, &messages);
         messages
+    }
+
+    /// Makes an invitation due if its reply was reset, even if the meeting has since returned to the time that was sent.
+    fn ask_again(&self, receipt: &mut Receipt) {
+        let Receipt { answered, invited, .. } = receipt;
+        answered.retain(|(scope, key)| {
+            let Some(guest) = self.audience.at(scope).get(key) else { return false };
+            let status = guest.fields["participationStatus"].as_str();
+            let is_reset = status.is_none_or(|status| status == "needs-action");
+            for scope in [scope.as_str(), SERIES] {
+                if is_reset
+                    && let Some(last) = invited.get_mut(scope).and_then(|all| all.get_mut(key))
+                {
+                    last.digest.clear();
+                }
+            }
+            !is_reset
+        });
     }
 
     /// The receipt for an attempt with an unknown result. `None` if no message is due.

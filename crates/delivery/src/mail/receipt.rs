@@ -1,6 +1,6 @@
 //! What a subscription remembers about the mail for one event.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::SaveMailReceipt;
 use fasti_core::outbox::Attempt;
@@ -30,6 +30,8 @@ pub(super) struct Receipt {
     pub(super) schedules: BTreeMap<String, SentSchedule>,
     /// The `DTSTAMP` of the last reply that was applied, by lowercase address and scope.
     pub(super) replies: BTreeMap<String, BTreeMap<String, i64>>,
+    /// The scope and lowercase address of each reply that has not been reset.
+    pub(super) answered: BTreeSet<(String, String)>,
     /// Fasti 0.1 may have applied replies before this Unix time without recording them.
     pub(super) unrecorded_until: i64,
     /// The version of the last replay, so that its retries send only the rest.

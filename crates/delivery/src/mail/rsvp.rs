@@ -104,6 +104,9 @@ impl Reply {
                 if self.has_comment() {
                     tracing::warn!(event = self.uid, "the comment on a response is not stored");
                 }
+                if !context.is_list && response.status != "needs-action" {
+                    receipt.answered.insert((response.scope.clone(), key.clone()));
+                }
                 receipt.replies.entry(key).or_default().insert(response.scope, response.stamp);
             }
         }
