@@ -173,7 +173,7 @@ impl Oracles {
                 ));
             };
             if known.filter.approved
-                && policy.is_some_and(|policy| runs_until_successor(policy, has))
+                && policy.is_some_and(|policy| runs_until_successor(policies, policy, has))
             {
                 continue;
             }
@@ -253,12 +253,18 @@ impl Expected {
 }
 
 /// Whether a system has a superseded policy with a last day, and was told that before its successor could have started.
-fn runs_until_successor(policy: &PolicyView, has: &Delivery) -> bool {
+/// A successor that is canceled by then sets no last day.
+fn runs_until_successor(all: &[PolicyView], policy: &PolicyView, has: &Delivery) -> bool {
     /// Simulated policies start in April 2024 at the latest.
     const MAY_2024: i64 = 1_714_521_600_000;
+    let successor = all.iter().find(|other| policy.superseded_by.as_ref() == Some(&other.policy));
+    let is_canceled = successor.is_some_and(|successor| {
+        successor.approved.iter().any(|version| is_cancelled(&version.content))
+    });
+    let has_end = json!(has.payload)["end_date"].as_str().is_some_and(|last| last < "2024-05");
     policy.state == PolicyState::Superseded
         && json!(has.approval)["state"] == "superseded"
-        && json!(has.payload)["end_date"].as_str().is_some_and(|last| last < "2024-05")
+        && (has_end || is_canceled)
         && has.made < MAY_2024
 }
 
