@@ -411,6 +411,7 @@ fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
             denver.api().send("PUT", "/v1/events/e", &private).unwrap();
             cluster.wait_until_equal().unwrap();
         };
+        let titles = || [denver, boston].map(|node| event(node, "e")["title"].take());
         let shared = CalendarServer::start().unwrap();
         let check = |title: &str| {
             becomes(denver, || has(&shared, title), true);
@@ -418,17 +419,25 @@ fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
             becomes(boston, || shared.traffic().polls >= polls + 6, true);
             cluster.nodes.iter().for_each(delivers_all);
             assert!(has(&shared, title), "{:?}", shared.resources());
-            assert_eq!(
-                [denver, boston].map(|node| event(node, "e")["title"].take()),
-                [title, "Busy"]
-            );
         };
+        let options = ["--option", "private=true", "--since", "beginning"];
         save("Budget", "2090-05-01T09:00:00");
-        for node in if is_busy_first { [boston, denver] } else { [denver, boston] } {
-            connect(node, "Shared", &shared, &["--option", "private=true"]);
+        if is_busy_first {
+            connect(boston, "Shared", &shared, &options);
+            check("Busy");
+            denver
+                .call(&[&["system", "add", "Shared", &shared.url()][..], &options].concat())
+                .unwrap();
+            warns(denver, "Shared", "different details", true);
+            assert_eq!(titles(), ["Budget", "Busy"]);
+            continue;
         }
-        check("Budget");
+        for node in [denver, boston] {
+            connect(node, "Shared", &shared, &options);
+            check("Budget");
+        }
         save("Layoffs", "2090-05-02T09:00:00");
         check("Layoffs");
+        assert_eq!(titles(), ["Layoffs", "Busy"]);
     }
 }
