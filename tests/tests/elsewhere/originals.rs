@@ -420,7 +420,7 @@ fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
             cluster.nodes.iter().for_each(delivers_all);
             assert!(has(&shared, title), "{:?}", shared.resources());
         };
-        let options = ["--option", "private=true", "--since", "beginning"];
+        let options = ["--option", "private=true", "--from", "beginning"];
         save("Budget", "2090-05-01T09:00:00");
         if is_busy_first {
             connect(boston, "Shared", &shared, &options);
