@@ -428,7 +428,7 @@ fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
             denver
                 .call(&[&["system", "add", "Shared", &shared.url()][..], &options].concat())
                 .unwrap();
-            warns(denver, "Shared", "different details", true);
+            becomes(denver, || denver.log().contains("different details"), true);
             assert_eq!(titles(), ["Budget", "Busy"]);
             continue;
         }
