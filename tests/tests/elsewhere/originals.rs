@@ -428,7 +428,8 @@ fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
             denver
                 .call(&[&["system", "add", "Shared", &shared.url()][..], &options].concat())
                 .unwrap();
-            becomes(denver, || denver.log().contains("different details"), true);
+            let log = || std::fs::read_to_string(denver.log()).unwrap();
+            becomes(denver, || log().contains("different details"), true);
             assert_eq!(titles(), ["Budget", "Busy"]);
             continue;
         }
