@@ -30,6 +30,11 @@ fn a_proposal_during_a_slow_cancellation() {
     holds("replicas.toml", 20139, 1);
 }
 
+#[test]
+fn a_sign_off_before_an_approval_under_another_publication_type() {
+    holds("replicas.toml", 40062, 1);
+}
+
 /// A test for each scenario file, so that they run side by side and none is forgotten.
 macro_rules! scenarios {
     ($($name:ident: $seeds:literal,)*) => {

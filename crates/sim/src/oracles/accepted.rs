@@ -31,6 +31,14 @@ pub(super) fn was_held(
 }
 
 /// A version is named by the first 8 bytes of the SHA-256 of its content, under any publication type.
+pub(super) fn is_version(mut event: Object, version: &str) -> bool {
+    event.contains_key("fasti:policy")
+        && TYPES.iter().any(|kind| {
+            event["fasti:policy"]["type"] = json!(kind);
+            hex::encode(&Sha256::digest(content(&event))[..8]) == version
+        })
+}
+
 fn carries(delivery: &Delivery, version: &str) -> bool {
     let mut event = without_labels(delivery);
     if !event.contains_key("fasti:policy") {
@@ -43,12 +51,7 @@ fn carries(delivery: &Delivery, version: &str) -> bool {
     let is_superseded = json!(delivery.payload)["fasti:status"] == "superseded"
         || note.is_some_and(|text| text.contains("[Fasti] Superseded"));
     let originals = before_supersession(&event, is_superseded);
-    std::iter::once(event).chain(originals).any(|mut event| {
-        TYPES.iter().any(|kind| {
-            event["fasti:policy"]["type"] = json!(kind);
-            hex::encode(&Sha256::digest(content(&event))[..8]) == version
-        })
-    })
+    std::iter::once(event).chain(originals).any(|event| is_version(event, version))
 }
 
 /// The versions that a successor could have turned into this event. It cancels a version, or ends it on the day before its own

@@ -218,8 +218,14 @@ impl Receipts {
         for expected in &self.acknowledged {
             let policy = report.policies.iter().find(|policy| policy.policy.uid == expected.uid);
             let versions = policy.into_iter().flat_map(|policy| &policy.versions);
+            // An approved version has its approval's digest, which may be of another publication type.
+            let approves_it = |version: &VersionReport| {
+                approved_content(world, &expected.uid, version)
+                    .and_then(|content| serde_json::from_slice(content).ok())
+                    .is_some_and(|event| accepted::is_version(event, &expected.version))
+            };
             let mut rows = versions
-                .filter(|version| version.version == expected.version)
+                .filter(|version| version.version == expected.version || approves_it(version))
                 .flat_map(|version| &version.offices);
             let shows_it = |row: &OfficeEvidence| {
                 row.office == expected.by.office
@@ -269,12 +275,13 @@ struct Row<'a> {
 
 impl Row<'_> {
     fn approved_content(&self) -> Option<&[u8]> {
-        let mut entries = self.world.offices.iter().flat_map(|office| &office.disk.rows);
-        approval(
-            entries.find(|entry| entry.hash == self.version.by.entry)?,
-            &self.policy.policy.uid,
-        )
+        approved_content(self.world, &self.policy.policy.uid, self.version)
     }
+}
+
+fn approved_content<'a>(world: &'a World, uid: &str, version: &VersionReport) -> Option<&'a [u8]> {
+    let mut entries = world.offices.iter().flat_map(|office| &office.disk.rows);
+    approval(entries.find(|entry| entry.hash == version.by.entry)?, uid)
 }
 
 fn approval<'a>(entry: &'a Kept, uid: &str) -> Option<&'a [u8]> {
