@@ -35,6 +35,11 @@ fn a_sign_off_before_an_approval_under_another_publication_type() {
     holds("replicas.toml", 40062, 1);
 }
 
+#[test]
+fn concurrent_approvals_under_different_publication_types() {
+    holds("replicas.toml", 40292, 1);
+}
+
 /// A test for each scenario file, so that they run side by side and none is forgotten.
 macro_rules! scenarios {
     ($($name:ident: $seeds:literal,)*) => {

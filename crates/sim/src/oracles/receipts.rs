@@ -220,9 +220,11 @@ impl Receipts {
             let versions = policy.into_iter().flat_map(|policy| &policy.versions);
             // An approved version has its approval's digest, which may be of another publication type.
             let approves_it = |version: &VersionReport| {
-                approved_content(world, &expected.uid, version)
-                    .and_then(|content| serde_json::from_slice(content).ok())
-                    .is_some_and(|event| accepted::is_version(event, &expected.version))
+                let mut entries = world.offices[at].disk.rows.iter();
+                entries.any(|entry| {
+                    entry.hash == version.by.entry
+                        && approves(entry, &expected.uid, &expected.version)
+                })
             };
             let mut rows = versions
                 .filter(|version| version.version == expected.version || approves_it(version))
@@ -240,25 +242,24 @@ impl Receipts {
 
     /// When the version was approved. Approvals that its approver already had belong to earlier versions.
     fn approved_since(&self, row: &Row<'_>) -> i64 {
-        let Some(content) = row.approved_content() else { return i64::MIN };
+        if !row.version.approved {
+            return i64::MIN;
+        }
         let by = &row.version.by;
         let approver = row.world.places[&by.office];
         let is_earlier =
             |hash| self.stored.get(&(approver, hash)).is_some_and(|time| *time < by.time);
         let entries = row.world.offices[row.at].disk.rows.iter();
         entries
-            .filter(|entry| {
-                approval(entry, &row.policy.policy.uid) == Some(content) && !is_earlier(entry.hash)
-            })
+            .filter(|entry| row.is_approved_by(entry) && !is_earlier(entry.hash))
             .map(|entry| entry.entry.link.time)
             .fold(by.time, i64::min)
     }
 
     /// When the office first stored an approval of this content.
     fn first_stored(&self, row: &Row<'_>) -> Option<i64> {
-        let content = row.approved_content()?;
         let entries = row.world.offices[row.at].disk.rows.iter();
-        let same = entries.filter(|entry| approval(entry, &row.policy.policy.uid) == Some(content));
+        let same = entries.filter(|entry| row.is_approved_by(entry));
         same.filter_map(|entry| self.stored.get(&(row.at, entry.hash)).copied()).min()
     }
 }
@@ -274,22 +275,18 @@ struct Row<'a> {
 }
 
 impl Row<'_> {
-    fn approved_content(&self) -> Option<&[u8]> {
-        approved_content(self.world, &self.policy.policy.uid, self.version)
+    fn is_approved_by(&self, entry: &Kept) -> bool {
+        approves(entry, &self.policy.policy.uid, &self.version.version)
     }
 }
 
-fn approved_content<'a>(world: &'a World, uid: &str, version: &VersionReport) -> Option<&'a [u8]> {
-    let mut entries = world.offices.iter().flat_map(|office| &office.disk.rows);
-    approval(entries.find(|entry| entry.hash == version.by.entry)?, uid)
-}
-
-fn approval<'a>(entry: &'a Kept, uid: &str) -> Option<&'a [u8]> {
+fn approves(entry: &Kept, uid: &str, version: &str) -> bool {
     match &*entry.said {
         Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid => {
-            Some(&approval.content)
+            serde_json::from_slice(&approval.content)
+                .is_ok_and(|event| accepted::is_version(event, version))
         }
-        _ => None,
+        _ => false,
     }
 }
 
