@@ -103,3 +103,12 @@ fn a_renamed_file_matches_an_event_whose_location_was_edited() {
     clinics(&node, "b", "Location", "North");
     assert_eq!(member(&node, "/locations/1/name"), json!(["Annex"]));
 }
+
+#[test]
+fn a_row_without_a_uid_or_a_source_warns_when_it_changes_an_event() {
+    let node = TestNode::start();
+    for _ in 0..2 {
+        assert_eq!(clinics(&node, "", "Location", "North South")["warnings"], json!([]));
+    }
+    assert_warns(&clinics(&node, "", "Location", "South"), "by position");
+}

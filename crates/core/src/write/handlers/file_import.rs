@@ -37,6 +37,7 @@ const PENDING: &str = "this change is pending; it takes effect when it is approv
 const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
 const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it";
 const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
+const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
@@ -93,6 +94,8 @@ fn import_event(
     let key = key.as_str().unwrap_or_default();
     incoming.event.extend(known_as.map(|own| (KNOWN_AS.to_owned(), json!(own))));
     let (stored, row) = (to.view(&uid), source.row(to.tx, key).filter(|row| row.uid == uid));
+    let is_positional =
+        row.is_some() && source.context.source.name.is_empty() && placement.lacks_uid();
     let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
     if is_privacy_omitted && stored.is_none() && inherited != Privacy::Public {
         incoming.event.insert(Privacy::FIELD.into(), json!(inherited.as_str()));
@@ -152,6 +155,9 @@ fn import_event(
         true => SourceOutcome::Unchanged,
         false => write_event(to, &uid, event, stored, &mut notes.warnings)?,
     };
+    if is_positional && matches!(outcome, SourceOutcome::Changed(_)) {
+        notes.warnings.push(BY_POSITION.into());
+    }
     let is_foreign = other_owner.is_some();
     if let Some(owner) =
         source.context.owner.as_ref().filter(|_| !is_foreign && to.predictions.is_none())

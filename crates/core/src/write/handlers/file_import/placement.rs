@@ -60,10 +60,7 @@ impl Placement<'_> {
             return Ok((row.uid, None, Privacy::Public));
         }
         let key = self.text("uid");
-        // An export names a generated UID as its own, and always has a modification time.
-        let is_generated = key.ends_with(NO_UID)
-            && (self.former_uid.is_some() || self.incoming.modified.is_none());
-        let (own, privacy) = match is_generated.then(|| namesakes::find(self, to, key)) {
+        let (own, privacy) = match self.lacks_uid().then(|| namesakes::find(self, to, key)) {
             None => (self.identity(to, warnings)?, None),
             Some(Match::Stored(uid)) => (uid, None),
             Some(Match::New { uid, namesakes }) => {
@@ -101,6 +98,13 @@ impl Placement<'_> {
             ));
         }
         Ok((other, None, Privacy::Public))
+    }
+
+    /// Whether the file's reader generated the UID.
+    pub(super) fn lacks_uid(&self) -> bool {
+        // An export names a generated UID as its own, and always has a modification time.
+        self.text("uid").ends_with(NO_UID)
+            && (self.former_uid.is_some() || self.incoming.modified.is_none())
     }
 
     /// The stored UID for the file's UID, whatever its calendar.
