@@ -2,6 +2,7 @@
 #![allow(missing_docs, clippy::unwrap_used)]
 
 mod replies;
+mod retention;
 
 use std::time::Duration;
 

@@ -1,6 +1,8 @@
 //! Calendars that others publish at an address: followed, whatever the server answers.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod erasures;
+
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};

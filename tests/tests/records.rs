@@ -150,7 +150,7 @@ fn erasures_name_the_subscriptions_that_keep_data() {
     wait_for("Denver's subscription", || Ok(names_both(&says(core.dir(), &plan)))).unwrap();
     core.api().send("PUT", "/v1/events/a", &json!({ "start": "2030-04-01T09:00:00" })).unwrap();
     for flag in ["--dry-run", "--yes"] {
-        let said = fasti().says(core.dir(), &["event", "erase", "a", flag]).unwrap();
+        let said = fasti().says(core.dir(), &["event", "erase", "--past", "a", flag]).unwrap();
         assert!(said.status == 0 && names_both(&said.err), "{said:?}");
     }
 }

@@ -283,6 +283,13 @@ fn status_shows_dead_deliveries_at_every_office() {
     assert_prints(ohio, "system deliveries --office Texas", "1 dead, 0 pending");
     run(texas, "policy publish policy_start --policy B --start 2024-01-01");
     wait_for_output(texas, "status --policy B", "pending, queued");
+    let office = texas.api().get("/v1/status").unwrap()["office"].take();
+    let dead = |node: &Node, policy: &str| {
+        node.api().get(&format!("/v1/status?policy={policy}")).unwrap()["policy"]["dead"].take()
+    };
+    assert_eq!(dead(texas, "A"), json!([{ "office": office, "system": "HR", "certain": true }]));
+    assert_eq!(dead(ohio, "A"), json!([{ "office": office, "system": "HR", "certain": false }]));
+    assert_eq!(dead(texas, "B"), json!([]));
 }
 
 #[test]

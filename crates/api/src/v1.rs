@@ -36,6 +36,7 @@ pub(crate) mod policy_spans;
 pub(crate) mod privacy;
 pub(crate) mod probes;
 pub(crate) mod publish;
+mod reach;
 pub(crate) mod records;
 pub(crate) mod report;
 pub(crate) mod retention;

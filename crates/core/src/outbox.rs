@@ -44,6 +44,7 @@ use std::sync::Arc;
 use self::confirmations::Confirmations;
 pub use self::delivered::confirmed_deliveries;
 use self::delivery::Current;
+pub use self::erased::{ERASED, feed_identity};
 use self::finality::Finality;
 use self::line::{Flight, Line, Slot};
 use self::mailer::Turn;
@@ -135,6 +136,8 @@ pub(crate) struct Outbox {
     loops: loops::Loops,
     /// Where [`Outbox::review`] continues. `None` once it is done.
     review_after: Option<String>,
+    /// Where the search for erased events' receipts continues. `None` once it is done.
+    receipt_scan: Option<Vec<u8>>,
 }
 
 impl Outbox {
@@ -142,6 +145,7 @@ impl Outbox {
         let line = |it: Subscription| (it.id, Line::new(it));
         let mut outbox = Self {
             review_after: upgrade::cursor(&pages),
+            receipt_scan: erased::scan_start(&pages),
             confirmations: Confirmations::default(),
             corrections: BTreeMap::new(),
             loops: loops::Loops::default(),
@@ -529,7 +533,8 @@ impl Outbox {
         let mailers = has_mail_due.then(|| self.mailers(log, gossip));
         for line in self.lines.values_mut() {
             while let Some(uid) = line.next(now) {
-                if origin::must_keep_copy(log, calendars, &self.pages, line.subscription.id, &uid) {
+                if origin::must_keep_copy(log, calendars, &self.pages, &line.subscription, &uid) {
+                    mailing::complete(&mut self.pages, line.subscription.id, &uid, u64::MAX);
                     line.take(&uid);
                     self.writes.push(Row::Owed(line.subscription.id, uid, None));
                     continue;
@@ -706,6 +711,9 @@ impl Outbox {
         }
         if self.lines.is_empty() {
             return None;
+        }
+        if self.receipt_scan.is_some() {
+            return Some((Instant::default(), "check older receipts"));
         }
         let attempts = self.lines.values().filter_map(Line::next_due);
         let backlogs = self.lines.values().filter(|it| it.wants_backlog());

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_calendar::ical::{NO_UID, ReadOptions};
+use fasti_calendar::ical::{self, NO_UID, ReadOptions};
 use fasti_calendar::reader::{self, Summary};
 use fasti_calendar::{Object, Series, Zone, encoding};
 use fasti_core::collection::uid_beside;
 use fasti_core::command::ImportEdit;
 use fasti_core::domain::Status;
-use fasti_core::outbox::{Agreed, Subscription, Target, all_agreed};
+use fasti_core::outbox::{Agreed, ERASED, Subscription, Target, all_agreed, feed_identity};
+use fasti_core::query::Reader;
 use fasti_core::{Disk, EntryHash};
 use fasti_proxy::Proxy;
 use http_body_util::Full;
@@ -216,7 +217,6 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
     let text = |event: &Object, name: &str| {
         event.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
     };
-    let identity = |event: &Object| ["title", "start", "due"].map(|name| text(event, name));
     let current: BTreeSet<String> = events.iter().map(|event| text(event, "uid")).collect();
     let mut former: BTreeMap<_, Vec<String>> = BTreeMap::new();
     let mut taken = BTreeSet::new();
@@ -225,7 +225,9 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
     {
         match text(event, "fasti:uid") {
             uid if current.contains(&uid) => drop(taken.insert(uid)),
-            uid if uid.ends_with(NO_UID) => former.entry(identity(event)).or_default().push(uid),
+            uid if uid.ends_with(NO_UID) => {
+                former.entry(feed_identity(event)).or_default().push(uid)
+            }
             _ => {}
         }
     }
@@ -233,7 +235,7 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
         let uid = text(event, "uid");
         if uid.ends_with(NO_UID)
             && !taken.contains(&uid)
-            && let Some(uid) = former.get_mut(&identity(event)).and_then(Vec::pop)
+            && let Some(uid) = former.get_mut(&feed_identity(event)).and_then(Vec::pop)
         {
             event.insert("uid".into(), json!(uid));
         }
@@ -254,6 +256,12 @@ pub(crate) struct Follower {
 struct Known {
     event: Object,
     heads: Vec<EntryHash>,
+}
+
+impl Known {
+    fn is_erased(&self) -> bool {
+        self.event.contains_key(ERASED)
+    }
 }
 
 impl Follower {
@@ -298,7 +306,7 @@ impl Follower {
         let gone = self.gone(&known, &events.keys().cloned().chain(unreadable).collect())?;
         let (mut waits, mut refused) = (false, None);
         for (uid, event) in &events {
-            if known.get(uid).is_some_and(|it| it.event == *event) {
+            if known.get(uid).is_some_and(|known| known.is_erased() || known.event == *event) {
                 continue;
             }
             match self.import(uid, Some(event), known.get(uid)).await {
@@ -346,6 +354,13 @@ impl Follower {
                 known.insert(uid.to_owned(), Known { event, heads });
             }
         })?;
+        // A legal hold can undo an erasure. The stored event then stands in for the feed's last version.
+        let reader = Reader::office(&*self.published.disk);
+        for (uid, known) in known.iter_mut().filter(|(_, known)| known.is_erased()) {
+            if let Some(view) = reader.event(uid)? {
+                known.event = ical::as_read(&view.event);
+            }
+        }
         Ok(known)
     }
 
@@ -358,7 +373,8 @@ impl Follower {
         let now = Timestamp::now().as_second();
         let is_ahead = |it: &Known| {
             let series = Series::new(Arc::new(it.event.clone()));
-            !Status::has_cancellation(&it.event)
+            !it.is_erased()
+                && !Status::has_cancellation(&it.event)
                 && series.is_ok_and(|it| it.last_second().is_none_or(|last| last > now))
         };
         let ahead: Vec<&str> =
@@ -408,5 +424,12 @@ mod tests {
         let mut events = [event("uid", "a@no-uid", "Parade"), event("uid", "b@no-uid", "Fair")];
         adopt_known_uids(&mut events, &BTreeMap::from([("stored".to_owned(), known)]));
         assert_eq!([&events[0]["uid"], &events[1]["uid"]], ["a@no-uid", "old@no-uid"]);
+
+        let identity = feed_identity(&events[1]);
+        let erased = json!({ "fasti:uid": "old@no-uid", "fasti:identity": identity, ERASED: true });
+        let known = Known { event: erased.as_object().unwrap().clone(), heads: Vec::new() };
+        let mut events = [event("uid", "b@no-uid", "Fair")];
+        adopt_known_uids(&mut events, &BTreeMap::from([("stored".to_owned(), known)]));
+        assert_eq!(events[0]["uid"], "old@no-uid");
     }
 }

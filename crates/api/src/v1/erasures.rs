@@ -124,7 +124,8 @@ pub(crate) async fn add(
     let (uids, keep) = (asked.events, asked.keep_present);
     let scope = if keep { "the history of events" } else { "events" };
     let listed = audit::uids(&Vec::from_iter(uids.iter().cloned()));
-    let warnings = match subscription_warnings(&app).await {
+    let warnings = if keep { subscription_warnings(&app).await } else { Ok(Vec::new()) };
+    let warnings = match warnings {
         Ok(warnings) => warnings,
         Err(problem) => {
             return (
@@ -154,7 +155,7 @@ pub(crate) async fn add(
     }
 }
 
-/// Names the subscriptions of all offices whose state an erasure does not reach.
+/// Names the subscriptions of all offices that keep their state for an event that outlives its erasure.
 pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>, Problem> {
     const NAMED_MAX: usize = 20;
     let (mut feeds, mut mail) = (Vec::new(), Vec::new());
@@ -186,7 +187,7 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
             let more = if names.len() > NAMED_MAX { " and more" } else { "" };
             names.truncate(NAMED_MAX);
             format!(
-                "{kept}, even after an erasure, until the subscription is removed: {}{more}",
+                "{kept} until the whole event is erased or the subscription is removed: {}{more}",
                 names.join(", ")
             )
         });

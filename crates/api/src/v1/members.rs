@@ -2,8 +2,8 @@
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, PersonRole, Reach,
-    ReachView, StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, PersonRole,
+    StatusView,
 };
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
@@ -13,6 +13,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::documents::status::{self as documents, DocumentStatus};
+use super::reach::{self, PolicyReach};
 use crate::Backups;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::{Id, Query};
@@ -189,8 +190,8 @@ pub(crate) struct NodeStatus {
     documents: Option<DocumentStatus>,
     /// Present if the request names a policy.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "ReachView")]
-    policy: Option<ReachView>,
+    #[schemars(with = "PolicyReach")]
+    policy: Option<PolicyReach>,
 }
 
 /// The status of scheduled backups.
@@ -219,11 +220,11 @@ pub(crate) async fn status(
     app: AppState,
     Query(query): Query<StatusQuery>,
 ) -> Result<Json<NodeStatus>, Problem> {
+    let mut core = app.handle.status().await?;
     let policy = match query.policy {
         None => None,
-        Some(policy) => Some(app.handle.ask(Reach { policy }).await?),
+        Some(policy) => Some(reach::read(&app, policy, &core).await?),
     };
-    let mut core = app.handle.status().await?;
     if app.handle.viewer.role() < PersonRole::Operator {
         // A reason can name the subject of an investigation.
         for rule in &mut core.kept {

@@ -383,6 +383,10 @@ impl Dispatcher<'_> {
                 outbox::reach::reach(cx, gossip, &uid)
                     .ok_or(CommandError::UnknownPolicy(query.policy))
             }),
+            Command::DeadSystems(query) => query.reply(|query| {
+                rules::meetings::check_visible(log, calendars, actor, &query.uid)?;
+                Ok(self.outbox.dead_systems(&query.uid))
+            }),
             Command::Unconfirmed(query) => {
                 query.reply(|query| outbox::reach::unconfirmed(cx, gossip, &query.office))
             }
@@ -497,6 +501,13 @@ impl Dispatcher<'_> {
             edit.before.as_mut().and_then(|(before, _)| before.shift_remove(REDELIVER)).is_some();
         let (id, uid) = (edit.subscription, &edit.uid);
         let subscription = self.outbox.subscription(&id.to_string())?;
+        // Other systems get a new common version with the delivery that follows an erasure.
+        if let Some((_, seen)) = &mut edit.before
+            && subscription.target.is_import_only()
+            && let Some(first) = history::restart_after(self.log, self.calendars, uid, seen)
+        {
+            *seen = vec![first];
+        }
         let actor = Actor::system(&subscription.name);
         let is_stand_in =
             rules::meetings::is_edit_of_stand_in(self.log, self.calendars, &subscription, &edit);

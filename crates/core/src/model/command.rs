@@ -36,11 +36,11 @@ pub use crate::model::{
     Act, ActivateLevel, AgendaQuery, AgendaView, ApprovalStatus, ApprovalView, Approve, AsOf,
     Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CONFLICTS_AT_ONCE, Cancel,
     CancelBooking, ChoiceView, ConflictCounts, ConflictCursor, ConflictKind, ConflictValue,
-    ConflictView, ConflictsQuery, CopyOwner, CountConflicts, DatedReport, Decision, DeleteObject,
-    Deliveries, DeliveriesQuery, Delivery, DeliveryStatus, DeliveryView, Discard, EditCalendar,
-    EditMember, EditResource, EditSubscription, Erase, ErasePerson, ErasedView, ErasurePlan,
-    ErasureState, ErasureView, Erasures, Event, EventSample, EventText, EventView, EventsQuery,
-    EvidenceQuery, EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries,
+    ConflictView, ConflictsQuery, CopyOwner, CountConflicts, DatedReport, DeadSystems, Decision,
+    DeleteObject, Deliveries, DeliveriesQuery, Delivery, DeliveryStatus, DeliveryView, Discard,
+    EditCalendar, EditMember, EditResource, EditSubscription, Erase, ErasePerson, ErasedView,
+    ErasurePlan, ErasureState, ErasureView, Erasures, Event, EventSample, EventText, EventView,
+    EventsQuery, EvidenceQuery, EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries,
     FormerMemberView, FormerMembers, Free, FreeView, History, HolderView, ImportContext,
     ImportEdit, ImportOutcome, ImportSource, ImportSourcePage, KeepEdit, KeepReason, KeptView,
     MemberView, Members, MoveObject, NewResource, OccurrenceView, OfficeEvidence, OfficeReach,
@@ -224,6 +224,7 @@ commands! {
     HandedOver(Option<HandedEvent>) for HandOver;
     /// Policy IDs, sorted.
     SyncLoops(Vec<String>) for SyncLoops;
+    DeadSystems(Vec<String>) for DeadSystems;
     /// The signed entries.
     ReceiptProof(ReceiptProof) for ReceiptProofQuery;
     /// One step.

@@ -58,6 +58,11 @@ requests! {
         /// The policy's number, or an event's uid.
         policy: String,
     } for Anyone, query = true;
+    /// The names of this node's systems with a dead delivery of an event, or of a policy's meeting or deadlines.
+    DeadSystems {
+        /// The event.
+        uid: String,
+    } for Anyone, query = true;
     /// Deliver again.
     Replay(Replay) for Anyone;
     /// Send a system the cancellation of an event that this node does not have, such as one lost in a restore.

@@ -2,7 +2,7 @@
 
 use super::keys::key;
 use crate::base::disk::{Pages, Table};
-use crate::model::systems::SubscriptionId;
+use crate::model::systems::{Subscription, SubscriptionId};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::history;
@@ -17,15 +17,16 @@ pub(super) fn record(pages: &mut Pages, id: SubscriptionId, uid: &str, is_export
     }
 }
 
-/// Whether the event has expired, and the system's copy may be the original.
+/// Whether the event has expired, and the system's copy may be the original or is in a guest's mailbox.
 pub(super) fn must_keep_copy(
     log: &Replica,
     calendars: &CalendarState,
     pages: &Pages,
-    id: SubscriptionId,
+    subscription: &Subscription,
     uid: &str,
 ) -> bool {
-    has_original(pages, id, uid) && history::has_expired(log, calendars, uid)
+    (subscription.target.is_mail() || has_original(pages, subscription.id, uid))
+        && history::has_expired(log, calendars, uid)
 }
 
 /// Whether the system has a copy that Fasti did not create.

@@ -5,6 +5,7 @@ use super::{Line, Outbox, Progress};
 use crate::base::disk::Pages;
 use crate::model::systems::status::name_of;
 use crate::model::systems::{Pause, System, SystemState, Systems};
+use crate::policy::parts;
 use crate::replication::notice::ACK_HEADS_MAX;
 use crate::replication::replica::Replica;
 
@@ -51,6 +52,18 @@ impl Line {
 }
 
 impl Outbox {
+    pub(crate) fn dead_systems(&self, uid: &str) -> Vec<String> {
+        let family = parts::family(uid);
+        let has_dead = |line: &&Line| {
+            let parts = line
+                .slots
+                .range(family.clone()..)
+                .take_while(|(part, _)| part.starts_with(&family));
+            parts.chain(line.slots.get_key_value(uid)).any(|(_, slot)| slot.owed.dead.is_some())
+        };
+        self.lines.values().filter(has_dead).map(|line| line.subscription.name.clone()).collect()
+    }
+
     /// What is to be said of all systems now; nothing where there never were any.
     pub(crate) fn systems(&self, log: &Replica) -> Systems {
         let mut heads = log.graph().heads();

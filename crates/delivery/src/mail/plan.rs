@@ -117,7 +117,9 @@ impl<'a> Plan<'a> {
         self.ask_again(receipt);
         let mut messages = self.cancellations(&groups, receipt);
         messages.extend(self.requests(&groups, receipt));
-        if receipt.is_unused() && !messages.is_empty() && names_organizer {
+        let is_first =
+            !messages.is_empty() && (std::mem::take(&mut receipt.is_erased) || receipt.is_unused());
+        if is_first && names_organizer {
             let organizer = self.audience.organizer.as_ref();
             receipt.organizer =
                 organizer.and_then(|guest| Some(guest.mailbox()?.email.to_string()));

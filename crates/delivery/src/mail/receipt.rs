@@ -36,6 +36,9 @@ pub(super) struct Receipt {
     pub(super) unrecorded_until: i64,
     /// The version of the last replay, so that its retries send only the rest.
     pub(super) replay: u64,
+    /// The event was erased, with its organizer's address, and has had no message since.
+    #[serde(rename = "fasti:erased", skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_erased: bool,
     /// The invited addresses in a receipt of Fasti 0.1.
     #[serde(skip_serializing)]
     to: Option<Vec<String>>,

@@ -14,6 +14,7 @@ use crate::model::SignatureView;
 use crate::policy::{self, amendments, marks};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
+use crate::replication::replica::erasures::is_erased;
 use crate::replication::statement::{EDIT, Statement};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
@@ -136,6 +137,22 @@ pub(crate) fn erasures(log: &Replica, calendars: &CalendarState, uid: &str) -> V
 
 pub(crate) fn was_erased(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
     !erasures(log, calendars, uid).is_empty()
+}
+
+/// The first edit that remains of an event whose `seen` edits were erased.
+pub(crate) fn restart_after(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    seen: &[EntryHash],
+) -> Option<EntryHash> {
+    let (graph, subject) = (log.graph(), calendars.documents().about(uid));
+    let are_erased = |entries: &[Index]| is_erased(graph, calendars, &subject, entries);
+    if !are_erased(&Vec::from_iter(seen.iter().filter_map(|hash| graph.index(hash)))) {
+        return None;
+    }
+    let first = edits(log, calendars, uid).into_iter().find(|at| !are_erased(&[*at]))?;
+    Some(graph.node(first).hash)
 }
 
 /// The number of events that an entry erases.

@@ -138,7 +138,12 @@ fn apply_copy(
             return Ok(vec![entry]);
         }
         sequential @ Interpretation::Edit(_) => {
+            let returns =
+                history::was_erased(tx.log(), tx.calendars(), uid) && tx.event(uid).is_err();
             let written = events::apply(tx, uid, sequential)?;
+            if returns {
+                tx.alarm(format!("event {uid:?} was erased, and a new or restored subscription has imported it again"));
+            }
             events::log_diagnostics(tx, &written);
         }
     }

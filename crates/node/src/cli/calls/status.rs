@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use fasti_api::{Backups, path_segment};
 use fasti_core::command::{
-    DatedPolicy, Deliveries, DeliveryView, MemberView, OfficeReach, PrivateVisibility, ReachView,
-    StatusView, SystemReach, SystemStatus, SystemView,
+    DatedPolicy, Deliveries, MemberView, OfficeReach, PrivateVisibility, ReachView, StatusView,
+    SystemReach, SystemStatus, SystemView,
 };
-use fasti_core::policy::{part_family, published_amendments};
+use fasti_core::policy::published_amendments;
 use jiff::Timestamp;
 
 use super::keep::kept;
@@ -172,11 +172,11 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
     let dated: Option<DatedPolicy> = dated.as_ref().map(read).transpose()?;
     let title =
         dated.as_ref().map(|dated| super::policy::title(&dated.policy, dated.terms.as_ref()));
-    let mut dead_here: Vec<DeliveryView> = match status.deliveries.dead {
-        0 => Vec::new(),
-        _ => client.all("/v1/deliveries?status=dead&limit=1000", "deliveries")?,
-    };
-    dead_here.retain(|delivery| part_family(&delivery.uid) == part_family(&reach.uid));
+    let dead = answer["policy"]["dead"].as_array().into_iter().flatten();
+    let dead_here: Vec<&str> = dead
+        .filter(|dead| dead["certain"] == true)
+        .filter_map(|dead| dead["system"].as_str())
+        .collect();
     let mut out = String::new();
     let _ = writeln!(
         out,
@@ -219,12 +219,8 @@ fn is_confirmed_offline(office: &OfficeReach, status: &StatusView) -> bool {
             .any(|member| member.office == office.office && !member.this && !member.connected)
 }
 
-/// `dead_here` has this office's dead deliveries of the policy. Other offices report only a count for each system.
-fn office_rows(
-    office: &OfficeReach,
-    status: &StatusView,
-    dead_here: &[DeliveryView],
-) -> Vec<[Cell; 4]> {
+/// `dead_here` names this office's systems with a dead delivery of the policy. Other offices report only a count for each system.
+fn office_rows(office: &OfficeReach, status: &StatusView, dead_here: &[&str]) -> Vec<[Cell; 4]> {
     let is_own = office.office == status.office;
     let holds = match office.holds {
         true => styled("yes", GREEN),
@@ -237,7 +233,7 @@ fn office_rows(
     let mut first = Some((name, holds));
     let row = |system: &SystemReach| {
         let (name, holds) = first.take().unwrap_or((cell(""), cell("")));
-        let is_dead = is_own && dead_here.iter().any(|delivery| delivery.system == system.name);
+        let is_dead = is_own && dead_here.contains(&system.name.as_str());
         let counts = dead_counts(status, office.office, &system.name).filter(|_| !is_own);
         let queued = since(system.since);
         let confirmed = match (system.status, counts) {

@@ -1,0 +1,57 @@
+//! The offices and systems that have a policy, and the systems that need a replay.
+
+use fasti_core::OfficeId;
+use fasti_core::command::{DeadSystems, Reach, ReachView, StatusView, SystemStatus};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::http::problem::Problem;
+use crate::state::AppState;
+
+/// The offices and external systems that have the current version of a policy.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Reach")]
+pub(super) struct PolicyReach {
+    #[serde(flatten)]
+    view: ReachView,
+    /// The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay.
+    dead: Vec<DeadSystem>,
+}
+
+/// A system with a dead delivery.
+#[derive(Serialize, JsonSchema)]
+struct DeadSystem {
+    /// Its office's public key.
+    office: OfficeId,
+    /// The system's name.
+    system: String,
+    /// False if the dead delivery may be another event's, because other offices report only counts.
+    certain: bool,
+}
+
+pub(super) async fn read(
+    app: &AppState,
+    policy: String,
+    status: &StatusView,
+) -> Result<PolicyReach, Problem> {
+    let view = app.handle.ask(Reach { policy }).await?;
+    let dead_here = app.handle.ask(DeadSystems { uid: view.uid.clone() }).await?;
+    let mut dead = Vec::new();
+    for reach in &view.offices {
+        let office = reach.office;
+        for system in reach.systems.iter().filter(|system| system.status != SystemStatus::Confirmed)
+        {
+            let certain = if office == status.office {
+                dead_here.contains(&system.name).then_some(true)
+            } else {
+                let mut failing = status.systems.iter().filter(|counts| counts.dead > 0);
+                failing
+                    .find(|counts| counts.office == office && counts.name == system.name)
+                    .map(|_| false)
+            };
+            let system = system.name.clone();
+            dead.extend(certain.map(|certain| DeadSystem { office, system, certain }));
+        }
+    }
+    Ok(PolicyReach { view, dead })
+}

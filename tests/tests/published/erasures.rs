@@ -1,0 +1,108 @@
+//! Erasure and expiry of a feed's events.
+
+use fasti_tests::{Cluster, Node, fasti, has, wait_for};
+use serde_json::json;
+
+use super::{Server, titles};
+
+fn follow(node: &Node, server: &Server) {
+    node.call(&["system", "add", "clinic", &server.url, "--option", "look_every_s=1"]).unwrap();
+}
+
+#[track_caller]
+fn wait_for_titles(node: &Node, expected: &[&str]) {
+    let waited = wait_for("the feed's events", || Ok(titles(node) == expected));
+    assert!(waited.is_ok(), "{:?}", titles(node));
+}
+
+fn count(node: &Node) -> usize {
+    node.api().get("/v1/events").unwrap()["events"].as_array().unwrap().len()
+}
+
+fn uid(node: &Node, title: &str) -> String {
+    let list = node.api().get("/v1/events").unwrap();
+    let mut events = list["events"].as_array().unwrap().iter();
+    events.find(|view| view["event"]["title"] == title).unwrap()["uid"].as_str().unwrap().into()
+}
+
+#[test]
+fn erased_and_expired_events_leave_no_text_and_do_not_return() {
+    let (server, cluster) = (Server::start(), Cluster::of(&fasti(), &["Core", "Denver"]).unwrap());
+    let [core, denver] = &cluster.nodes[..] else { unreachable!() };
+    let publish = |note: &str| {
+        let event = |uid: &str, year: u16, title: &str| {
+            format!(
+                "BEGIN:VEVENT\n{uid}DTSTART:{year}0704T090000Z\nSUMMARY:{title}\nDESCRIPTION:{note}\nEND:VEVENT\n"
+            )
+        };
+        let events = [
+            event("UID:1\n", 2016, "Hip surgery"),
+            event("", 2016, "Eye surgery"),
+            event("UID:2\n", 2036, "Knee surgery"),
+            event("UID:3\n", 2036, note),
+        ];
+        server.answer_with(format!("BEGIN:VCALENDAR\n{}END:VCALENDAR\n", events.concat()));
+    };
+    publish("Open");
+    follow(denver, &server);
+    wait_for("all events", || Ok(count(core) == 4)).unwrap();
+    assert!(has(denver.dir(), "surgery"));
+    core.call(&["event", "erase", &uid(core, "Knee surgery"), "--yes"]).unwrap();
+    core.call(&["retention", "clinic", "1y", "--yes"]).unwrap();
+    wait_for("the text to be gone", || Ok(!has(denver.dir(), "surgery"))).unwrap();
+    for note in ["Closed", "Open again"] {
+        publish(note);
+        wait_for_titles(core, &[note]);
+    }
+    assert_eq!(count(denver), 1);
+    assert!(!has(denver.dir(), "surgery"));
+}
+
+#[test]
+fn an_event_follows_its_feed_after_its_history_is_erased() {
+    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+    let node = &cluster.nodes[0];
+    server.publish(&[("1", "Fair"), ("2", "Parade")]);
+    follow(node, &server);
+    wait_for_titles(node, &["Fair", "Parade"]);
+    let (fair, parade) = (uid(node, "Fair"), uid(node, "Parade"));
+    node.call(&["event", "erase", "--past", &fair, &parade, "--yes"]).unwrap();
+    let path = format!("/v1/events/{fair}");
+    node.api().send("PATCH", &path, &json!({ "description": "Stall 4" })).unwrap();
+    server.publish(&[("1", "County fair")]);
+    wait_for_titles(node, &["County fair"]);
+    assert_eq!(node.api().get(&path).unwrap()["description"], "Stall 4");
+    assert_eq!(node.api().get("/v1/conflicts").unwrap()["conflicts"], json!([]));
+}
+
+#[test]
+fn an_erased_event_that_is_put_back_follows_its_feed_again() {
+    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+    let node = &cluster.nodes[0];
+    server.publish(&[("1", "Harvest fair")]);
+    follow(node, &server);
+    wait_for_titles(node, &["Harvest fair"]);
+    let fair = uid(node, "Harvest fair");
+    let path = format!("/v1/events/{fair}");
+    let saved = node.api().get(&path).unwrap();
+    node.call(&["event", "erase", &fair, "--yes"]).unwrap();
+    wait_for("the text to be gone", || Ok(!has(node.dir(), "Harvest"))).unwrap();
+    node.api().send("PUT", &path, &saved).unwrap();
+    server.publish(&[("1", "County fair")]);
+    wait_for_titles(node, &["County fair"]);
+}
+
+#[test]
+fn a_new_subscription_warns_when_it_imports_an_erased_event() {
+    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+    let node = &cluster.nodes[0];
+    server.publish(&[("1", "Fair")]);
+    follow(node, &server);
+    wait_for_titles(node, &["Fair"]);
+    node.call(&["event", "erase", &uid(node, "Fair"), "--yes"]).unwrap();
+    node.call(&["system", "remove", "clinic"]).unwrap();
+    follow(node, &server);
+    wait_for_titles(node, &["Fair"]);
+    wait_for("the warning", || Ok(std::fs::read_to_string(node.log())?.contains("was erased")))
+        .unwrap();
+}
