@@ -226,7 +226,7 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
         match text(event, "fasti:uid") {
             uid if current.contains(&uid) => drop(taken.insert(uid)),
             uid if uid.ends_with(NO_UID) => {
-                former.entry(feed_identity(event)).or_default().push(uid)
+                former.entry(feed_identity(event)).or_default().push(uid);
             }
             _ => {}
         }

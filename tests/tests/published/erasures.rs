@@ -4,6 +4,7 @@ use fasti_tests::{Cluster, Node, fasti, has, wait_for};
 use serde_json::json;
 
 use super::{Server, titles};
+use crate::compat::Release;
 
 fn follow(node: &Node, server: &Server) {
     node.call(&["system", "add", "clinic", &server.url, "--option", "look_every_s=1"]).unwrap();
@@ -105,4 +106,34 @@ fn a_new_subscription_warns_when_it_imports_an_erased_event() {
     wait_for_titles(node, &["Fair"]);
     wait_for("the warning", || Ok(std::fs::read_to_string(node.log())?.contains("was erased")))
         .unwrap();
+}
+
+#[test]
+#[ignore = "needs the releases' binaries; run .ci/compat"]
+fn an_upgrade_removes_the_text_that_a_previous_release_left() {
+    for release in Release::all() {
+        let mut cluster = Cluster::found(&release.binary(), "Denver").unwrap();
+        let (server, old) = (Server::start(), &mut cluster.nodes[0]);
+        let uids = Vec::from_iter((0..300).map(|number| number.to_string()));
+        let mut events = Vec::from_iter(uids.iter().map(|uid| (uid.as_str(), "Hip surgery")));
+        server.publish(&events);
+        follow(old, &server);
+        let stored = || {
+            let list = old.api().get("/v1/events?limit=1000").unwrap();
+            Vec::from_iter(
+                list["events"].as_array().unwrap().iter().map(|view| view["uid"].clone()),
+            )
+        };
+        wait_for("all events", || Ok(stored().len() == events.len())).unwrap();
+        old.api().send("POST", "/v1/erasures", &json!({ "events": stored() })).unwrap();
+        wait_for("the queue", || Ok(old.api().get("/v1/status")?["deliveries"]["pending"] == 0))
+            .unwrap();
+        old.stop().unwrap();
+        events.push(("new", "Fair"));
+        server.publish(&events);
+        let mut node = Node::new(&fasti(), "Denver", old.dir());
+        node.start().unwrap();
+        wait_for_titles(&node, &["Fair"]);
+        wait_for("the text to be gone", || Ok(!has(node.dir(), "surgery"))).unwrap();
+    }
 }

@@ -3,6 +3,7 @@
 //! ```text
 //! Table::Meta   "base/" row hash (16)                               -> a delivered record, shared by all its deliveries
 //!               "base/" row hash (16) subscription (8) version (8)  -> one system's record after its write-backs
+//!               the same, and "a"                                   -> that record's amendments
 //! Token, in hex         row hash (16) subscription (8) version (8) checksum (4)
 //! ```
 //!
@@ -16,7 +17,7 @@ use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
 use crate::model::systems::{Delivery, Subscription, SubscriptionId};
 use crate::policy::BASE;
-use crate::policy::write_back::{Base, Copies, Salt};
+use crate::policy::write_back::{Base, Copies, Salt, Schedule};
 use crate::replication::replica::Replica;
 use crate::replication::replica::erasures::is_erased;
 use crate::state::CalendarState;
@@ -52,7 +53,7 @@ pub(super) fn issue(
     let row = history::heads(log, calendars, uid).first().and_then(|entry| {
         let salt = Salt(log.graph().body(log.graph().index(entry)?)?.salt);
         let base = Base::new(salt, current.delivered(subscription.into(), &delivery.kind));
-        postcard::to_stdvec(&(entry, base, Copies::of(salt, &delivery.event))).ok()
+        postcard::to_stdvec(&(entry, &base, Copies::of(salt, &delivery.event), &base.schedule)).ok()
     });
     let hash = Sha256::digest(row.as_deref().unwrap_or_default());
     let token = Token {
@@ -103,11 +104,22 @@ impl Token {
         let (graph, about) = (log.graph(), calendars.documents().about(uid));
         let read = || {
             let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
-            // The digests of the read-only copies may follow.
-            let (entry, delivered): (EntryHash, Base) = postcard::from_bytes(&row).ok()?;
+            // The digests of the read-only copies and of the amendments may follow.
+            let ((entry, mut delivered), rest): ((EntryHash, Base), _) =
+                postcard::take_from_bytes(&row).ok()?;
+            if let Ok((_, schedule)) = postcard::from_bytes::<(Copies, Schedule)>(rest) {
+                delivered.schedule = schedule;
+            }
             let at =
                 graph.index(&entry).filter(|at| !is_erased(graph, calendars, &about, &[*at]))?;
-            let held = pages.read_as(Table::Meta, &self.key()).unwrap_or_else(|| delivered.clone());
+            let held = pages.read_as(Table::Meta, &self.key()).map_or_else(
+                || delivered.clone(),
+                |mut held: Base| {
+                    held.schedule =
+                        pages.read_as(Table::Meta, &self.schedule_key()).unwrap_or_default();
+                    held
+                },
+            );
             Some((Salt(graph.body(at)?.salt), [delivered, held]))
         };
         read().ok_or_else(|| {
@@ -128,6 +140,7 @@ impl Token {
 
     pub(super) fn store_held(self, pages: &mut Pages, held: &Base) {
         pages.put_as(Table::Meta, &self.key(), held);
+        pages.put_as(Table::Meta, &self.schedule_key(), &held.schedule);
     }
 
     fn bytes(self) -> Vec<u8> {
@@ -136,6 +149,10 @@ impl Token {
 
     fn key(self) -> Vec<u8> {
         [ROWS, &self.bytes()].concat()
+    }
+
+    fn schedule_key(self) -> Vec<u8> {
+        [&self.key()[..], b"a"].concat()
     }
 
     fn text(self, uid: &str) -> String {

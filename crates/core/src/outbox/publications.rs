@@ -88,10 +88,11 @@ impl Outbox {
                 && self.pages.read(Table::Confirmed, &key(token.subscription, &uid)).is_none();
         let loaded = token.load(tx.log(), tx.calendars(), &self.pages, &uid);
         let mut result = loaded.and_then(|(salt, bases)| {
+            let [delivered, before] = &bases;
+            let mut ignored =
+                before.warnings(salt, delivered, request, tx.event(&uid)?.event.object());
             let (mut written, held) = write_back::write_back(tx, request, salt, bases.each_ref())?;
             held.iter().for_each(|held| token.store_held(&mut self.pages, held));
-            let [delivered, before] = &bases;
-            let mut ignored = before.ignored(salt, delivered, request);
             if let Some(copies) = token.copies(&self.pages) {
                 ignored.extend(copies.edited(salt, request));
             }

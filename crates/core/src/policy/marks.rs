@@ -11,6 +11,7 @@ use super::amendments::{ORIGINAL, locate, path_in};
 use super::fields::DEADLINES;
 use super::text;
 use crate::events::event::{self, AMENDMENTS, FieldEdits, Flat, Leaf};
+use crate::events::overwrite;
 
 /// An edit that writes this field awaits approval.
 pub(crate) const REVIEW_PATH: &str = "fasti:policy/fasti:review";
@@ -72,6 +73,11 @@ pub(crate) fn store(stored: &Flat, edits: &mut FieldEdits) {
             // A new amendment inherits nothing from a removed one.
             let stale = under(stored, &prefix).filter(|path| !after.contains_key(*path));
             edits.extend(stale.map(|path| (path.clone(), None)));
+            // A write-back that has not seen the removal leaves it to be decided.
+            let removal = path_in(day, REMOVED);
+            if edits.contains_key(&overwrite::mark(&removal)) {
+                edits.remove(&removal);
+            }
             EDITED
         } else {
             edits.retain(|path, _| !path.starts_with(&prefix));
@@ -95,7 +101,8 @@ fn amendment_of(path: &str) -> Option<(Date, &str)> {
         .filter(|(day, _)| *day != ORIGINAL)
 }
 
-fn marked(fields: &Flat, mark: &str) -> BTreeSet<Date> {
+/// The amendments that have a mark.
+pub(crate) fn marked(fields: &Flat, mark: &str) -> BTreeSet<Date> {
     let marks = under(fields, AMENDMENTS).filter(|path| path.ends_with(mark));
     marks
         .filter_map(|path| amendment_of(path))

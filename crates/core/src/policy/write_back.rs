@@ -2,6 +2,8 @@
 
 mod copies;
 mod fingerprint;
+mod schedule;
+mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,6 +14,7 @@ use serde_json::{Value, json};
 pub(crate) use self::copies::Copies;
 pub(crate) use self::fingerprint::Salt;
 use self::fingerprint::{Digest, Fingerprint};
+pub(crate) use self::schedule::Schedule;
 use super::fields::{AMENDMENTS, END, FROM, ID, REVIEW, START, Scope, Term};
 use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, parse_day, published};
 use crate::base::error::{CommandError, Object, invalid};
@@ -37,6 +40,9 @@ pub(crate) struct Base {
     own_end: Option<Fingerprint>,
     /// The days that earlier write-backs of this delivery gave as `fasti:from`.
     amended: BTreeSet<String>,
+    /// Stored separately. It is empty for a delivery of release 0.3.0, so every amendment then counts as unseen.
+    #[serde(skip)]
+    pub(crate) schedule: Schedule,
 }
 
 /// The facts about a delivery that a [`Base`] records.
@@ -81,12 +87,14 @@ impl Base {
             is_ended,
             own_end: uncut.map(|event| Fingerprint::of(salt, &last_day(event))),
             amended: BTreeSet::new(),
+            schedule: Schedule::of(salt, terms),
         }
     }
 
     /// Whether both describe the same record.
     pub(crate) fn matches(&self, other: &Self) -> bool {
-        (&self.fields, self.is_ended) == (&other.fields, other.is_ended)
+        (&self.fields, &self.schedule, self.is_ended)
+            == (&other.fields, &other.schedule, other.is_ended)
     }
 
     /// Compares a returned record with this base, which began as `delivered`. `None` for an echo.
@@ -99,10 +107,8 @@ impl Base {
     ) -> Result<Option<WriteBack>, CommandError> {
         let record = delivered.record(salt, request)?;
         let mut changes = self.fields.changes(salt, &record);
-        // No record has amendments, so a comparison would drop the nulls that remove them.
-        let listed = record.get(AMENDMENTS.name).and_then(Value::as_object);
-        if let Some(listed) = listed.filter(|listed| !listed.is_empty()) {
-            changes.insert(AMENDMENTS.name.into(), listed.clone().into());
+        if let Some(Value::Object(listed)) = record.get(AMENDMENTS.name) {
+            set_amendments(&mut changes, self.schedule.changes(salt, listed));
         }
         let kind = self.kind_of(request.kind, &changes, working_copy);
         let has_changes = changes.keys().any(|name| name != FROM.name && name != REVIEW.name);
@@ -122,8 +128,12 @@ impl Base {
         if self.own_end == Some(Fingerprint::of(salt, &last_day(working_copy))) {
             collisions.shift_remove(END.name);
         }
+        let (amended, current) = (amendments_in(&changes), Schedule::of(salt, working_copy));
+        let unseen = self.schedule.differences(salt, &current, &current.changes(salt, &amended));
+        set_amendments(&mut collisions, unseen);
 
         let (mut after, mut held) = (self.clone(), changes.clone());
+        after.schedule.apply(salt, &amended);
         held.retain(|name, _| Term::named(name).is_none_or(Term::is_delivered));
         after.fields.apply(salt, &held);
         after.amended.extend(from_day(&changes).map(|day| day.to_string()));
@@ -149,69 +159,6 @@ impl Base {
     /// Whether the system reinstated the record `before`, although its `subscribed` version is still canceled.
     pub(crate) fn failed_to_reinstate(&self, before: &Self, subscribed: &Self) -> bool {
         before.is_ended && !self.is_ended && subscribed.is_ended
-    }
-
-    /// A warning for each difference from this base that a write-back cannot apply.
-    pub(crate) fn ignored(
-        &self,
-        salt: Salt,
-        delivered: &Self,
-        request: &PolicyEvent,
-    ) -> Vec<String> {
-        let Ok(record) = delivered.record(salt, request) else { return Vec::new() };
-        let (changes, mut warnings) = (self.fields.changes(salt, &record), Vec::new());
-        for (name, value) in &record {
-            let problem = match changes.get(name) {
-                Some(Value::Null) if name == START.name || name == "title" => "cannot be cleared",
-                Some(_) if name == END.name && self.own_end.is_some() => {
-                    "was set by a successor, which still applies. The new value changes the policy's own last day, for all offices"
-                }
-                _ if self.fields.omits_key(salt, name, value) => {
-                    "keeps the keys that this write-back omits; to remove a key, set it to null"
-                }
-                _ => continue,
-            };
-            warnings.push(format!("{name:?} {problem}"));
-        }
-        let has_end = self.fields.has(salt, END.name) || changes.contains_key(END.name);
-        if request.kind == PolicyKind::End && request.kind.as_str() != self.kind && !has_end {
-            warnings.push("this policy_end has no end_date, so it does not end the policy".into());
-        }
-        warnings
-    }
-
-    /// A warning for the fields of a dated write-back that were not written, although the policy has other values on that day.
-    /// A stale record looks the same as one that means to return to its base.
-    pub(crate) fn unamended(
-        &self,
-        salt: Salt,
-        delivered: &Self,
-        request: &PolicyEvent,
-        working_copy: &Object,
-    ) -> Option<String> {
-        let record = delivered.record(salt, request).ok()?;
-        let Some(from) = from_day(&record) else {
-            return self.remaining_amendment(&record, working_copy);
-        };
-        let mut terms = Fingerprint::of(salt, &published(&amendments::on(working_copy, from))?);
-        terms.apply(salt, &self.fields.changes(salt, &record));
-        let mut ignored = terms.changes(salt, &record);
-        ignored.retain(|name, _| Term::named(name).is_none_or(|term| term.scope == Scope::Dated));
-        let names = Vec::from_iter(ignored.keys().map(|name| format!("{name:?}"))).join(", ");
-        (!ignored.is_empty()).then(|| format!(
-            "not amended from {from}, because the system's record already had these values: {names}. To set them from that day, publish them without a base"
-        ))
-    }
-
-    /// A warning for an undated write-back after a dated one. It may mean to undo the amendment, to advance it, or neither.
-    fn remaining_amendment(&self, record: &Object, working_copy: &Object) -> Option<String> {
-        let has = |all: Option<&Value>, day: &str| all.is_some_and(|all| all.get(day).is_some());
-        let day = self.amended.iter().find(|day| {
-            has(AMENDMENTS.value(working_copy), day) && !has(record.get(AMENDMENTS.name), day)
-        })?;
-        Some(format!(
-            "an earlier write-back of this delivery made an amendment from {day}. It stays, and its values do not apply before that day. To remove it, send \"fasti:amendments\": {{\"{day}\": null}}. To apply them today, edit a newer delivery"
-        ))
     }
 
     /// The policy's fields in a request. A CloudEvent's data has most of them twice, and the system may have edited either.
@@ -284,6 +231,29 @@ fn keep_days_in_order(changes: &mut Object, record: &Object, working_copy: &Obje
             changes.extend(record.get(name).map(|day| (name.to_owned(), day.clone())));
         }
     }
+}
+
+/// The amendments that a write-back lists or dates, as a value of `fasti:amendments`.
+fn amendments_in(changes: &Object) -> Object {
+    let listed = changes.get(AMENDMENTS.name).and_then(Value::as_object);
+    let mut all = listed.cloned().unwrap_or_default();
+    if let Some(from) = from_day(changes)
+        && let Value::Object(fields) = all.entry(from.to_string()).or_insert_with(|| json!({}))
+    {
+        fields.extend(changes.clone().into_iter().filter(|(name, _)| is_dated(name)));
+    }
+    all
+}
+
+fn set_amendments(fields: &mut Object, listed: Object) {
+    match listed.is_empty() {
+        true => fields.shift_remove(AMENDMENTS.name),
+        false => fields.insert(AMENDMENTS.name.into(), listed.into()),
+    };
+}
+
+fn is_dated(name: &str) -> bool {
+    Term::named(name).is_none_or(|term| term.scope == Scope::Dated)
 }
 
 fn from_day(fields: &Object) -> Option<Date> {

@@ -367,3 +367,85 @@ fn an_undated_write_back_after_a_dated_one_warns_that_the_amendment_stays() {
         assert_eq!((&stored["limit"], stored["amendments"].get("2090-03-01")), (&json!(50), None));
     }
 }
+
+/// A network whose policy has the limit 50, and 60 from this day, and the delivery of that version.
+fn amended(day: &str) -> (Network, Delivery) {
+    let (mut network, _) = delivered(json!({"limit": 50}));
+    let all = network.run([update(json!({"fasti:amendments": {day: {"limit": 60, "cap": null}}}))]);
+    (network, all.into_iter().find(|delivery| delivery.uid == "policy-A").unwrap())
+}
+
+fn listed(fields: &Value) -> Value {
+    json!({"fasti:amendments": {"2090-03-01": fields}})
+}
+
+#[test]
+fn stale_amendments_change_only_what_the_system_edited() {
+    let (mut network, base) = amended("2090-03-01");
+    network.run([update(listed(&json!({"limit": 70, "cap": 1})))]);
+    network.write_back(&base, json!({"fasti:amendments": published_amendments(&base.event)}));
+    for note in ["a", "b"] {
+        let fields = json!({"limit": 60, "cap": null, "note": note});
+        assert_eq!(network.write_back(&base, listed(&fields)).warnings, [""; 0]);
+        network.world.restart(network.branch);
+    }
+    let expected = json!({"limit": 70, "cap": 1, "note": "b"});
+    assert_eq!(network.stored()["amendments"]["2090-03-01"], expected);
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn a_collision_in_an_amendment_is_a_conflict() {
+    for changes in [listed(&json!({"limit": 80})), json!({"limit": 80, "fasti:from": "2090-03-01"})]
+    {
+        let (mut network, base) = amended("2090-03-01");
+        network.run([update(listed(&json!({"limit": 70})))]);
+        assert!(network.write_back(&base, changes).warnings.concat().contains("conflict"));
+        assert_eq!(network.disputed(), json!([[80, 70]]));
+        network.keep(json!(70));
+        assert_eq!(network.stored()["amendments"]["2090-03-01"]["limit"], 70);
+    }
+}
+
+#[test]
+fn removing_an_amendment_warns_only_if_it_changed_since_the_base() {
+    for limit in [60, 70] {
+        let (mut network, base) = amended("2090-03-01");
+        network.run([update(json!({"fasti:amendments": {"2090-03-01": {"limit": limit}}}))]);
+        let warnings = network.write_back(&base, listed(&Value::Null)).warnings.concat();
+        assert_eq!(warnings.contains("lacked"), limit == 70, "{warnings}");
+        assert_eq!(network.stored()["amendments"], json!({}));
+    }
+}
+
+#[test]
+fn an_edit_of_a_removed_amendment_conflicts_with_the_removal() {
+    for (choice, expected) in
+        [("remove", json!({})), ("keep", json!({"2022-01-01": {"limit": 90}}))]
+    {
+        let (mut network, base) = amended("2022-01-01");
+        network.run([update(json!({"fasti:amendments": {"2022-01-01": null}}))]);
+        for limit in [80, 90] {
+            let written = network.write_back(&base, json!({"limit": limit}));
+            assert!(written.warnings.concat().contains("conflict"), "{written:?}");
+        }
+        network.world.settle();
+        let conflicts = network.world.conflicts(network.other);
+        let offices = Vec::from_iter(conflicts[0].values.iter().map(|side| side.office));
+        assert!(offices.contains(&network.core) && offices.contains(&network.branch));
+        network.keep(json!(choice));
+        assert_eq!(network.stored()["amendments"], expected);
+    }
+}
+
+#[test]
+fn another_day_for_a_written_change_gets_a_warning_and_a_delivery() {
+    for first in [json!({"limit": 7}), json!({"limit": 7, "fasti:from": "2090-03-01"})] {
+        let (mut network, base) = delivered(json!({"limit": 50}));
+        network.write_back(&base, first);
+        network.run([]);
+        let written = network.write_back(&base, json!({"limit": 7, "fasti:from": "2090-04-01"}));
+        assert!(written.warnings.concat().contains("not amended from 2090-04-01"), "{written:?}");
+        assert_eq!(network.run([]).len(), 1);
+    }
+}

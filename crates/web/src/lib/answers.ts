@@ -650,6 +650,15 @@ export interface components {
          * @enum {string}
          */
         DateOrder: "dmy" | "mdy" | "ymd";
+        /** @description A system with a dead delivery. */
+        DeadSystem: {
+            /** @description Its office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The system's name. */
+            system: string;
+            /** @description False if the dead delivery may be another event's, because other offices report only counts. */
+            certain: boolean;
+        };
         /**
          * @description A decision about a policy.
          *
@@ -2993,6 +3002,8 @@ export interface components {
             systems: number;
             /** @description All members. */
             offices: components["schemas"]["OfficeReach"][];
+            /** @description The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay. */
+            dead: components["schemas"]["DeadSystem"][];
         };
         /** @description An office's record that it has implemented a policy version. */
         RecordedSignOff: {
@@ -4073,6 +4084,7 @@ export type ConflictsMessage = components['schemas']['ConflictsMessage'];
 export type CredentialList = components['schemas']['CredentialList'];
 export type Credentials = components['schemas']['Credentials'];
 export type DateOrder = components['schemas']['DateOrder'];
+export type DeadSystem = components['schemas']['DeadSystem'];
 export type Decision = components['schemas']['Decision'];
 export type Delivery = components['schemas']['Delivery'];
 export type DeliveryAttempt = components['schemas']['DeliveryAttempt'];

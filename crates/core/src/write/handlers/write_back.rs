@@ -21,14 +21,12 @@ pub(crate) fn write_back(
 ) -> Result<(Written, Option<Base>), CommandError> {
     let (uid, first_new) = (request.uid(), tx.log().graph().len());
     let current = tx.event(&uid)?;
-    let warnings = Vec::from_iter(held.unamended(salt, delivered, request, current.event.object()));
     let Some(changes) = held.compare(salt, delivered, request, current.event.object())? else {
         let nothing = Change::Fields(FieldEdits::new());
         let written = events::write(tx, &uid, nothing, &Condition::Always)?;
-        return Ok((Written { pending: false, warnings, ..written }, None));
+        return Ok((Written { pending: false, warnings: Vec::new(), ..written }, None));
     };
     let mut written = events::publish_as(tx, &changes.publication, Change::WriteBack(&changes))?;
-    written.warnings.extend(warnings);
     let graph = tx.log().graph();
     let new = (first_new..graph.len()).filter_map(|at| edit_of(graph, at));
     if new.flat_map(|edit| edit.fields).any(|(path, _)| overwrite::is_mark(&path)) {

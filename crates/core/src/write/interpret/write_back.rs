@@ -41,6 +41,18 @@ pub(super) fn edits(
         }
     };
     unseen.retain(|path, _| edits.contains_key(path) && !is_derived(path));
+    // A removed amendment's values are hidden, so an edit of it conflicts with the removal itself.
+    let stored = calendars.local_fields(log.graph(), target.uid());
+    for day in marks::marked(&stored, marks::REMOVED) {
+        let prefix = amendments::path_in(day, "");
+        let is_within = |path: &String| path.starts_with(&prefix);
+        let is_hidden = marks::under(target.fields(), &prefix).next().is_none();
+        let collides = match is_hidden {
+            true => unseen.extract_if(.., |path, _| is_within(path)).count() > 0,
+            false => edits.iter().any(|(path, leaf)| is_within(path) && leaf.is_some()),
+        };
+        unseen.extend(collides.then(|| (amendments::path_in(day, marks::REMOVED), None)));
+    }
     edits.extend(unseen.keys().map(|path| (overwrite::mark(path), None)));
     Ok(edits)
 }
