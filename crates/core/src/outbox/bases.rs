@@ -108,14 +108,14 @@ impl Token {
             let ((entry, mut delivered), rest): ((EntryHash, Base), _) =
                 postcard::take_from_bytes(&row).ok()?;
             if let Ok((_, schedule)) = postcard::from_bytes::<(Copies, Schedule)>(rest) {
-                delivered.schedule = schedule;
+                (delivered.listed, delivered.schedule) = (schedule.clone(), schedule);
             }
             let at =
                 graph.index(&entry).filter(|at| !is_erased(graph, calendars, &about, &[*at]))?;
             let held = pages.read_as(Table::Meta, &self.key()).map_or_else(
                 || delivered.clone(),
                 |mut held: Base| {
-                    held.schedule =
+                    (held.schedule, held.listed) =
                         pages.read_as(Table::Meta, &self.schedule_key()).unwrap_or_default();
                     held
                 },
@@ -140,7 +140,7 @@ impl Token {
 
     pub(super) fn store_held(self, pages: &mut Pages, held: &Base) {
         pages.put_as(Table::Meta, &self.key(), held);
-        pages.put_as(Table::Meta, &self.schedule_key(), &held.schedule);
+        pages.put_as(Table::Meta, &self.schedule_key(), &(&held.schedule, &held.listed));
     }
 
     fn bytes(self) -> Vec<u8> {

@@ -40,9 +40,13 @@ pub(crate) struct Base {
     own_end: Option<Fingerprint>,
     /// The days that earlier write-backs of this delivery gave as `fasti:from`.
     amended: BTreeSet<String>,
-    /// Stored separately. It is empty for a delivery of release 0.3.0, so every amendment then counts as unseen.
+    /// The amendments that the system has seen or made. Stored separately.
+    /// It is empty for a delivery of release 0.3.0, so every amendment then counts as unseen.
     #[serde(skip)]
     pub(crate) schedule: Schedule,
+    /// The same without the changes made with `fasti:from`, which the system's `fasti:amendments` need not repeat.
+    #[serde(skip)]
+    pub(crate) listed: Schedule,
 }
 
 /// The facts about a delivery that a [`Base`] records.
@@ -80,6 +84,7 @@ impl Base {
                 periods.entry(salt.digest(name)).or_default().push(from.to_string());
             }
         }
+        let schedule = Schedule::of(salt, terms);
         Self {
             fields: Fingerprint::of(salt, &published(terms).unwrap_or_default()),
             periods,
@@ -87,14 +92,15 @@ impl Base {
             is_ended,
             own_end: uncut.map(|event| Fingerprint::of(salt, &last_day(event))),
             amended: BTreeSet::new(),
-            schedule: Schedule::of(salt, terms),
+            listed: schedule.clone(),
+            schedule,
         }
     }
 
     /// Whether both describe the same record.
     pub(crate) fn matches(&self, other: &Self) -> bool {
-        (&self.fields, &self.schedule, self.is_ended)
-            == (&other.fields, &other.schedule, other.is_ended)
+        (&self.fields, self.is_ended) == (&other.fields, other.is_ended)
+            && self.schedule.matches(&other.schedule)
     }
 
     /// Compares a returned record with this base, which began as `delivered`. `None` for an echo.
@@ -107,8 +113,9 @@ impl Base {
     ) -> Result<Option<WriteBack>, CommandError> {
         let record = delivered.record(salt, request)?;
         let mut changes = self.fields.changes(salt, &record);
-        if let Some(Value::Object(listed)) = record.get(AMENDMENTS.name) {
-            set_amendments(&mut changes, self.schedule.changes(salt, listed));
+        let listed = self.listed_changes(salt, &record);
+        if record.get(AMENDMENTS.name).is_some_and(Value::is_object) {
+            set_amendments(&mut changes, listed.clone());
         }
         let kind = self.kind_of(request.kind, &changes, working_copy);
         let has_changes = changes.keys().any(|name| name != FROM.name && name != REVIEW.name);
@@ -134,6 +141,7 @@ impl Base {
 
         let (mut after, mut held) = (self.clone(), changes.clone());
         after.schedule.apply(salt, &amended);
+        after.listed.apply(salt, &listed);
         held.retain(|name, _| Term::named(name).is_none_or(Term::is_delivered));
         after.fields.apply(salt, &held);
         after.amended.extend(from_day(&changes).map(|day| day.to_string()));
@@ -159,6 +167,14 @@ impl Base {
     /// Whether the system reinstated the record `before`, although its `subscribed` version is still canceled.
     pub(crate) fn failed_to_reinstate(&self, before: &Self, subscribed: &Self) -> bool {
         before.is_ended && !self.is_ended && subscribed.is_ended
+    }
+
+    /// The part of a record's `fasti:amendments` that the system changed.
+    fn listed_changes(&self, salt: Salt, record: &Object) -> Object {
+        let Some(Value::Object(listed)) = record.get(AMENDMENTS.name) else { return Object::new() };
+        let mut changes = self.listed.changes(salt, listed);
+        changes.retain(|day, fields| !(fields.is_null() && self.schedule.has_removed(day)));
+        changes
     }
 
     /// The policy's fields in a request. A CloudEvent's data has most of them twice, and the system may have edited either.

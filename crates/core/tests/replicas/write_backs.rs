@@ -449,3 +449,31 @@ fn another_day_for_a_written_change_gets_a_warning_and_a_delivery() {
         assert_eq!(network.run([]).len(), 1);
     }
 }
+
+#[test]
+fn a_retried_change_to_an_amendment_writes_nothing() {
+    let mut dated = listed(&json!({"limit": 60, "cap": null}));
+    (dated["fasti:from"], dated["limit"]) = (json!("2090-03-01"), json!(90));
+    for changes in [dated, listed(&json!({"limit": 90, "cap": null})), listed(&Value::Null)] {
+        let (mut network, base) = amended("2090-03-01");
+        network.write_back(&base, changes.clone());
+        let written = network.stored();
+        assert_eq!(network.write_back(&base, changes.clone()).warnings, [""; 0]);
+        assert_eq!(network.stored(), written);
+        network.run([update(listed(&json!({"limit": 88})))]);
+        assert!(!network.write_back(&base, changes).warnings.concat().contains("removed"));
+        assert_eq!(network.stored()["amendments"]["2090-03-01"]["limit"], 88);
+    }
+}
+
+#[test]
+fn an_omitted_amendment_or_field_stays_with_a_warning_and_a_delivery() {
+    let day = |day: &str| json!({day: {"limit": 60}});
+    for list in [Value::Null, json!({}), day("2090-03-01"), day("2090-04-01")] {
+        let (mut network, base) = amended("2090-03-01");
+        let written = network.write_back(&base, json!({"fasti:amendments": list}));
+        assert!(written.warnings.concat().contains("omits"), "{list}: {written:?}");
+        assert!(network.run([]).iter().any(|delivery| delivery.uid == "policy-A"));
+        assert_eq!(network.stored()["amendments"]["2090-03-01"], json!({"limit": 60, "cap": null}));
+    }
+}

@@ -56,8 +56,13 @@ impl Fingerprint {
         else {
             return false;
         };
-        given.keys().filter(|key| known.has(salt, key)).count() < known.0.len()
-            || given.iter().any(|(key, inner)| known.omits_key(salt, key, inner))
+        known.is_partly_omitted(salt, given)
+    }
+
+    /// Whether `given` omits a key, at any depth.
+    pub(super) fn is_partly_omitted(&self, salt: Salt, given: &Object) -> bool {
+        given.keys().filter(|key| self.has(salt, key)).count() < self.0.len()
+            || given.iter().any(|(key, inner)| self.omits_key(salt, key, inner))
     }
 
     /// Applies a merge patch for a payload.

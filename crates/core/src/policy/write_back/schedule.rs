@@ -9,7 +9,7 @@ use super::fingerprint::{Fingerprint, Salt};
 use crate::base::error::Object;
 use crate::policy::published_amendments;
 
-/// Each amendment's fields, by day. Stored with postcard.
+/// Each amendment's fields, by day. An amendment that the system removed has none. Stored with postcard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Schedule(BTreeMap<String, Fingerprint>);
 
@@ -28,7 +28,7 @@ impl Schedule {
                 Some(fields) => {
                     self.0.entry(day.clone()).or_default().apply(salt, &boxed_nulls(fields));
                 }
-                None => drop(self.0.remove(day)),
+                None => drop(self.0.insert(day.clone(), Fingerprint::default())),
             }
         }
     }
@@ -57,6 +57,25 @@ impl Schedule {
     /// Whether `current` has an amendment from this day that is new or different.
     pub(super) fn lacks(&self, current: &Self, day: &str) -> bool {
         current.0.get(day).is_some_and(|fields| self.0.get(day) != Some(fields))
+    }
+
+    pub(super) fn has_removed(&self, day: &str) -> bool {
+        self.0.get(day) == Some(&Fingerprint::default())
+    }
+
+    pub(super) fn matches(&self, other: &Self) -> bool {
+        self.remaining().eq(other.remaining())
+    }
+
+    /// Whether `listed` omits an amendment, or a key at any depth.
+    pub(super) fn is_partly_omitted(&self, salt: Salt, listed: &Value) -> bool {
+        self.remaining().any(|(day, known)| {
+            listed[day].as_object().is_none_or(|given| known.is_partly_omitted(salt, given))
+        })
+    }
+
+    fn remaining(&self) -> impl Iterator<Item = (&String, &Fingerprint)> {
+        self.0.iter().filter(|(day, _)| !self.has_removed(day))
     }
 }
 

@@ -4,7 +4,7 @@ use jiff::civil::Date;
 use serde_json::Value;
 
 use super::fingerprint::{Fingerprint, Salt};
-use super::{Base, Schedule, amendments_in, from_day, is_dated};
+use super::{Base, Schedule, from_day, is_dated};
 use crate::base::error::Object;
 use crate::policy::fields::{AMENDMENTS, END, START};
 use crate::policy::{PolicyEvent, PolicyKind, amendments, published};
@@ -29,6 +29,12 @@ impl Base {
                 _ if self.fields.omits_key(salt, name, value) => {
                     "keeps the keys that this write-back omits; to remove a key, set it to null"
                 }
+                _ if name == AMENDMENTS.name
+                    && !has_removal(value)
+                    && self.listed.is_partly_omitted(salt, value) =>
+                {
+                    "keeps the amendments and fields that this write-back omits; to remove an amendment, set its day to null"
+                }
                 _ => continue,
             };
             warnings.push(format!("{name:?} {problem}"));
@@ -37,15 +43,16 @@ impl Base {
         if request.kind == PolicyKind::End && request.kind.as_str() != self.kind && !has_end {
             warnings.push("this policy_end has no end_date, so it does not end the policy".into());
         }
+        let listed = self.listed_changes(salt, &record);
         match from_day(&record) {
-            None => warnings.extend(self.remaining_amendment(&record, working_copy)),
+            None => warnings.extend(self.remaining_amendment(&listed, working_copy)),
             Some(from) => {
                 warnings.extend(self.unamended(salt, &record, from, working_copy));
                 warnings.extend(self.redated(salt, delivered, &record, from));
             }
         }
         let current = Schedule::of(salt, working_copy);
-        for (day, fields) in amendments_in(&record) {
+        for (day, fields) in listed {
             if fields.is_null() && self.schedule.lacks(&current, &day) {
                 warnings.push(format!("removed the amendment from {day} with changes that this record lacked; the policy's history has them"));
             }
@@ -85,15 +92,20 @@ impl Base {
     }
 
     /// A warning for an undated write-back after a dated one. It may mean to undo the amendment, to advance it, or neither.
-    fn remaining_amendment(&self, record: &Object, working_copy: &Object) -> Option<String> {
-        let has = |all: Option<&Value>, day: &str| all.is_some_and(|all| all.get(day).is_some());
+    fn remaining_amendment(&self, changed: &Object, working_copy: &Object) -> Option<String> {
+        let all = AMENDMENTS.value(working_copy)?;
         let day = self.amended.iter().find(|day| {
-            has(AMENDMENTS.value(working_copy), day) && !has(record.get(AMENDMENTS.name), day)
+            all.get(day).is_some() && !changed.contains_key(*day) && !self.schedule.has_removed(day)
         })?;
         Some(format!(
             "an earlier write-back of this delivery made an amendment from {day}. It stays, and its values do not apply before that day. To remove it, send \"fasti:amendments\": {{\"{day}\": null}}. To apply them today, edit a newer delivery"
         ))
     }
+}
+
+/// A sender that removes an amendment with null does not expect an omission to do that.
+fn has_removal(listed: &Value) -> bool {
+    listed.as_object().is_some_and(|days| days.values().any(Value::is_null))
 }
 
 /// `None` if no field can be amended.
