@@ -290,6 +290,16 @@ fn status_shows_dead_deliveries_at_every_office() {
     assert_eq!(dead(texas, "A"), json!([{ "office": office, "system": "HR", "certain": true }]));
     assert_eq!(dead(ohio, "A"), json!([{ "office": office, "system": "HR", "certain": false }]));
     assert_eq!(dead(texas, "B"), json!([]));
+    let script = "import sys, sync_engine; print(sync_engine.SyncEngine().delivery_status(sys.argv[1]).systems[0].dead)";
+    for (node, policy, expected) in
+        [(&*texas, "A", "True\n"), (ohio, "A", "None\n"), (texas, "B", "False\n")]
+    {
+        let mut python = Command::new("python3");
+        python.current_dir(fasti_tests::tests_dir().join("../examples/python"));
+        let output =
+            python.env("FASTI_DIR", node.dir()).args(["-Bc", script, policy]).output().unwrap();
+        assert_eq!(output.stdout, expected.as_bytes(), "{output:?}");
+    }
 }
 
 #[test]

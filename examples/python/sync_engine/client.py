@@ -380,11 +380,20 @@ class SyncEngine:
     def delivery_status(self, policy_id: str) -> DeliveryStatus:
         """Returns the status, at all offices, of the newest version that this node has."""
         path = f"/v1/status?policy={quote(policy_id, safe='')}"
-        offices = self._transport.request("GET", path)["policy"]["offices"]
-        offices.sort(key=lambda office: office["name"])
+        policy = self._transport.request("GET", path)["policy"]
+        offices = sorted(policy["offices"], key=lambda office: office["name"])
+        dead = {
+            (item["office"], item["system"]): item["certain"] or None
+            for item in policy.get("dead", ())
+        }
         return DeliveryStatus(
             systems=tuple(
-                SystemStatus(office["name"], system["name"], system["status"])
+                SystemStatus(
+                    office["name"],
+                    system["name"],
+                    system["status"],
+                    dead.get((office["office"], system["name"]), False),
+                )
                 for office in offices
                 for system in office["systems"]
             ),

@@ -35,6 +35,8 @@ class SystemStatus:
     office: str
     name: str
     status: Literal["confirmed", "pending", "unknown"]
+    dead: bool | None = field(default=False, compare=False)
+    """Whether the delivery needs a replay. None if only the system's office knows."""
 
 
 @dataclass(frozen=True)
