@@ -13,6 +13,8 @@ use crate::error::{DeliveryError, ImportError};
 pub(crate) enum Refusal {
     /// Because of what it is.
     Permanent(DeliveryError),
+    /// Until a rule about this event ends, such as a legal hold. Other events must not wait for that.
+    Blocked(DeliveryError),
     /// For the time being.
     Temporary(DeliveryError),
 }
@@ -29,6 +31,9 @@ pub(crate) async fn import(
         Ok(taken) => Ok(taken),
         Err(error @ (CommandError::Invalid { .. } | CommandError::TooLarge { .. })) => {
             Err(Refusal::Permanent(ImportError::Rejected(Box::new(error)).into()))
+        }
+        Err(error @ CommandError::NotAllowed(_)) => {
+            Err(Refusal::Blocked(ImportError::Rejected(Box::new(error)).into()))
         }
         Err(error) => Err(Refusal::Temporary(ImportError::Rejected(Box::new(error)).into())),
     }

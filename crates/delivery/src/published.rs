@@ -304,25 +304,25 @@ impl Follower {
         // An event that cannot be read is still published, so it keeps its last readable version.
         let unreadable = summary.unreadable.iter().map(|uid| uid_beside(uid, self.calendar()));
         let gone = self.gone(&known, &events.keys().cloned().chain(unreadable).collect())?;
-        let (mut waits, mut refused) = (false, None);
-        for (uid, event) in &events {
-            if known.get(uid).is_some_and(|known| known.is_erased() || known.event == *event) {
-                continue;
-            }
-            match self.import(uid, Some(event), known.get(uid)).await {
+        let (mut waits, mut is_blocked, mut refused) = (false, false, None);
+        let mut changes =
+            Vec::from_iter(events.iter().map(|(uid, event)| (uid.as_str(), Some(event))));
+        changes.retain(|(uid, event)| {
+            known.get(*uid).is_none_or(|known| !known.is_erased() && Some(&known.event) != *event)
+        });
+        changes.extend(gone.into_iter().map(|uid| (uid, None)));
+        for (uid, event) in changes {
+            let outcome = self.import(uid, event, known.get(uid)).await;
+            is_blocked |= matches!(outcome, Err(Refusal::Blocked(_)));
+            match outcome {
                 Ok(taken) => waits |= !taken,
-                Err(Refusal::Permanent(error)) => refused = Some((uid.to_owned(), Box::new(error))),
+                Err(Refusal::Permanent(error) | Refusal::Blocked(error)) => {
+                    refused = Some((uid.to_owned(), Box::new(error)));
+                }
                 Err(Refusal::Temporary(error)) => return Err(error),
             }
         }
-        for uid in gone {
-            match self.import(uid, None, known.get(uid)).await {
-                Ok(taken) => waits |= !taken,
-                Err(Refusal::Permanent(error)) => refused = Some((uid.to_owned(), Box::new(error))),
-                Err(Refusal::Temporary(error)) => return Err(error),
-            }
-        }
-        if !waits {
+        if !waits && !is_blocked {
             self.version = version;
         }
         refused.map_or(Ok(waits), |(uid, error)| Err(ImportError::Event { uid, error }.into()))

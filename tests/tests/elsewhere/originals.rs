@@ -402,6 +402,23 @@ fn erased_and_expired_events_leave_the_sync_state() {
 }
 
 #[test]
+fn an_edit_that_a_legal_hold_refuses_delays_no_other() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, ann) = (&cluster.nodes[0], with_event("CLASS:PRIVATE\n"));
+    ann.add("other.ics", text_of("other", "Lunch", hour(20, 9), ""));
+    connect(node, "Ann", &ann, &["--option", "private=true"]);
+    node.call(&["retention", "--event", "e", "--hold", "case 2"]).unwrap();
+    replace(&ann, "Budget", "Audit");
+    warns(node, "Ann", "legal hold", true);
+    ann.edit("other.ics", |_| None).unwrap();
+    becomes(node, || event(node, "other")["status"] == "cancelled", true);
+    assert_eq!(event(node, "e")["title"], "Budget");
+    node.call(&["retention", "--event", "e", "--release", "--yes"]).unwrap();
+    becomes(node, || event(node, "e")["title"] == "Audit", true);
+    warns(node, "Ann", "legal hold", false);
+}
+
+#[test]
 fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
     for is_busy_first in [false, true] {
         let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();

@@ -26,7 +26,7 @@ fn an_erased_meeting_is_canceled_and_leaves_no_address() {
 
 #[test]
 #[ignore = "needs libfaketime"]
-fn an_expired_meeting_sends_no_cancellation_and_leaves_no_address() {
+fn an_expired_or_erased_past_meeting_sends_no_mail_and_leaves_no_address() {
     let clock = tempfile::NamedTempFile::new().unwrap();
     fs::write(clock.path(), "+0").unwrap();
     let program = fasti()
@@ -36,14 +36,17 @@ fn an_expired_meeting_sends_no_cancellation_and_leaves_no_address() {
     let mut cluster = Cluster::found(&program, "Denver").unwrap();
     let node = &mut cluster.nodes[0];
     let sink = add_mail(node, &[]);
-    node.api().send("PUT", "/v1/events/meeting", &event(&[GUEST])).unwrap();
+    for path in ["/v1/events/expired", "/v1/events/erased"] {
+        node.api().send("PUT", path, &event(&[GUEST])).unwrap();
+    }
     drain(node);
     node.stop().unwrap();
     fs::write(clock.path(), "+11y").unwrap();
     node.start().unwrap();
+    node.call(&["event", "erase", "erased", "--yes"]).unwrap();
     node.call(&["retention", "default", "1y", "--yes"]).unwrap();
     wait_for("the expiry", || Ok(node.api().get("/v1/events")?["events"][0].is_null())).unwrap();
     drain(node);
-    assert_eq!(sink.invitations_to(GUEST).len(), 1);
+    assert_eq!(sink.invitations_to(GUEST).len(), 2);
     wait_for("the address to be gone", || Ok(!has(node.dir(), GUEST))).unwrap();
 }

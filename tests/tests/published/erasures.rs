@@ -137,3 +137,56 @@ fn an_upgrade_removes_the_text_that_a_previous_release_left() {
         wait_for("the text to be gone", || Ok(!has(node.dir(), "surgery"))).unwrap();
     }
 }
+
+#[test]
+fn a_change_in_the_feed_does_not_bring_back_an_erased_person() {
+    let (server, cluster) = (Server::start(), Cluster::of(&fasti(), &["Core", "Denver"]).unwrap());
+    let [core, denver] = &cluster.nodes[..] else { unreachable!() };
+    let publish = |status: &str| {
+        server.answer_with(format!(
+            "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTART:20360704T090000Z\nSUMMARY:{status}\n\
+             DESCRIPTION:Pat Roe has {status}\nORGANIZER:mailto:host@example.org\n\
+             ATTENDEE;CN=Pat Roe;PARTSTAT={status}:mailto:pat@example.org\n\
+             ATTENDEE;CN=Al Poe;PARTSTAT={status}:mailto:al@example.org\nEND:VEVENT\nEND:VCALENDAR\n"
+        ));
+    };
+    publish("TENTATIVE");
+    follow(denver, &server);
+    wait_for_titles(core, &["TENTATIVE"]);
+    let path = format!("/v1/events/{}", uid(core, "TENTATIVE"));
+    core.api().send("PATCH", &path, &json!({ "description": "Redacted" })).unwrap();
+    core.call(&["event", "erase", "--person", "pat@example.org", "--yes"]).unwrap();
+    cluster.wait_until_equal().unwrap();
+    for status in ["DECLINED", "ACCEPTED"] {
+        publish(status);
+        wait_for_titles(core, &[status]);
+        let event = core.api().get(&path).unwrap();
+        let text = event.to_string();
+        assert!(!text.contains("pat@") && !text.contains("Pat Roe"), "{text}");
+        let guests = event["participants"].as_object().unwrap().values();
+        let responded =
+            guests.filter(|guest| guest["participationStatus"] == status.to_lowercase());
+        assert_eq!(Vec::from_iter(responded.map(|guest| &guest["name"])), ["Al Poe"]);
+    }
+    assert!(std::fs::read_to_string(denver.log()).unwrap().contains("may have erased text"));
+}
+
+#[test]
+fn a_held_private_event_delays_no_other() {
+    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+    let node = &cluster.nodes[0];
+    server.publish(&[("1", "Fair"), ("2", "Parade"), ("3", "Race")]);
+    let options = ["--option", "look_every_s=1", "--option", "busy=true"];
+    node.call(&[&["system", "add", "clinic", &server.url][..], &options].concat()).unwrap();
+    wait_for_titles(node, &["Fair", "Parade", "Race"]);
+    let fair = uid(node, "Fair");
+    node.call(&["retention", "--event", &fair, "--hold", "case 2"]).unwrap();
+    server.publish(&[("1", "County fair"), ("2", "March")]);
+    wait_for_titles(node, &["Fair", "March"]);
+    wait_for("the warning", || {
+        Ok(node.call(&["system", "show", "clinic"])?.contains("legal hold"))
+    })
+    .unwrap();
+    node.call(&["retention", "--event", &fair, "--release", "--yes"]).unwrap();
+    wait_for_titles(node, &["County fair", "March"]);
+}

@@ -180,7 +180,7 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
     }
     let kinds = [
         (feeds, "a feed subscription keeps the text that it imported"),
-        (mail, "a mail subscription keeps the addresses of the guests that it invited"),
+        (mail, "a mail subscription keeps the addresses of the organizer and the invited guests"),
     ];
     let warnings =
         kinds.into_iter().filter(|(names, _)| !names.is_empty()).map(|(mut names, kept)| {

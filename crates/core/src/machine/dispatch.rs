@@ -499,15 +499,8 @@ impl Dispatcher<'_> {
     fn import(&mut self, mut edit: ImportEdit) -> Result<bool, CommandError> {
         let redelivers =
             edit.before.as_mut().and_then(|(before, _)| before.shift_remove(REDELIVER)).is_some();
-        let (id, uid) = (edit.subscription, &edit.uid);
+        let (id, uid) = (edit.subscription, &edit.uid.clone());
         let subscription = self.outbox.subscription(&id.to_string())?;
-        // Other systems get a new common version with the delivery that follows an erasure.
-        if let Some((_, seen)) = &mut edit.before
-            && subscription.target.is_import_only()
-            && let Some(first) = history::restart_after(self.log, self.calendars, uid, seen)
-        {
-            *seen = vec![first];
-        }
         let actor = Actor::system(&subscription.name);
         let is_stand_in =
             rules::meetings::is_edit_of_stand_in(self.log, self.calendars, &subscription, &edit);
@@ -530,6 +523,9 @@ impl Dispatcher<'_> {
             };
         let source = actor.name().filter(|_| is_source).map(Tag::of);
         let tx = &mut self.transaction(actor);
+        if subscription.target.is_import_only() {
+            import::rebase_on_erasure(tx, &mut edit)?;
+        }
         // The system has only applied one of Fasti's own writes, perhaps of an event that is gone.
         let is_echo = redelivers
             && edit.before.clone().is_some_and(|(mut before, _)| {

@@ -113,6 +113,13 @@ impl<'a> Plan<'a> {
     ///
     /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
     pub(super) fn messages(&self, receipt: &mut Receipt, names_organizer: bool) -> Vec<Message> {
+        if !self.is_canceled() {
+            receipt.end = end(&self.delivery.event);
+        } else if !self.delivery.event.contains_key("start")
+            && receipt.end.is_some_and(|end| end < self.now.as_second())
+        {
+            return Vec::new();
+        }
         let groups = if self.is_canceled() { Groups::new() } else { self.groups() };
         self.ask_again(receipt);
         let mut messages = self.cancellations(&groups, receipt);
@@ -339,6 +346,9 @@ impl<'a> Plan<'a> {
 }
 
 pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {
-    let series = Series::new(Arc::new(event.clone()));
-    series.is_ok_and(|series| series.last_second().is_some_and(|last| last < now.as_second()))
+    end(event).is_some_and(|end| end < now.as_second())
+}
+
+fn end(event: &Object) -> Option<i64> {
+    Series::new(Arc::new(event.clone())).ok()?.last_second()
 }

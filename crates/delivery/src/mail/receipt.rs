@@ -36,6 +36,8 @@ pub(super) struct Receipt {
     pub(super) unrecorded_until: i64,
     /// The version of the last replay, so that its retries send only the rest.
     pub(super) replay: u64,
+    /// The end of the event as its guests know it, in Unix seconds. An erased event has no times.
+    pub(super) end: Option<i64>,
     /// The event was erased, with its organizer's address, and has had no message since.
     #[serde(rename = "fasti:erased", skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_erased: bool,

@@ -339,6 +339,11 @@ impl Replies {
                 tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply");
                 Ok(Fate::Done)
             }
+            Err(Refusal::Blocked(error)) => {
+                let (system, reason) = (&self.subscription.name, error.to_string());
+                tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply yet");
+                Ok(Fate::Later)
+            }
             Err(Refusal::Temporary(reason)) => Err(reason),
         }
     }

@@ -87,6 +87,8 @@ pub(crate) struct Importer {
     burst: Burst,
     /// Whether only the burst's deletions are pending.
     is_waiting: bool,
+    /// The reason for an item that this poll had to leave pending.
+    blocked: Option<DeliveryError>,
 }
 
 impl Importer {
@@ -113,12 +115,13 @@ impl Importer {
             found_copies: BTreeMap::new(),
             burst: Burst::default(),
             is_waiting: false,
+            blocked: None,
         }
     }
 
     pub(crate) async fn run(mut self) {
         loop {
-            let result = self.poll().await;
+            let result = self.poll().await.and(self.blocked.take().map_or(Ok(()), Err));
             let default = if result.is_ok() {
                 self.mirror.remote.interval(self.token.as_deref())
             } else {
@@ -282,6 +285,7 @@ impl Importer {
                 let etag = self.pending.remove(&href).flatten();
                 self.refused.insert(href, (etag, reason));
             }
+            Err(Refusal::Blocked(reason)) => self.blocked = Some(reason),
             Err(Refusal::Temporary(reason)) => return Err(reason),
         }
         Ok(())

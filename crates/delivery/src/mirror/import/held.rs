@@ -33,7 +33,7 @@ impl Importer {
                 let error = match outcome {
                     Ok(true) => continue,
                     Ok(false) => ImportError::DeliveryInProgress.into(),
-                    Err(Refusal::Permanent(error)) => error,
+                    Err(Refusal::Permanent(error) | Refusal::Blocked(error)) => error,
                     Err(Refusal::Temporary(error)) => return Err(error),
                 };
                 failure = Some(ImportError::StillHeld { uid: uid.clone(), error: Box::new(error) });
