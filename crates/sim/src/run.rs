@@ -243,7 +243,8 @@ impl Life {
 
     /// Waits until every office knows that the systems of all have confirmed all. In large networks some speak for all.
     fn tell_all(&mut self) -> Result<(), Broken> {
-        const PATIENCE: u64 = 600 * SECOND;
+        // Above 30 offices, only an edit's author is told at once. The others wait for a round, which healing allows for.
+        let patience = self.world.scenario.heal_seconds.max(600) * SECOND;
         let began = self.world.now;
         let stride = self.world.offices.len().div_ceil(64);
         loop {
@@ -260,7 +261,7 @@ impl Life {
             self.run_until(now + 5 * SECOND)?;
             match self.oracles.unaware.first() {
                 None => break,
-                Some((at, uid)) if self.world.now > began + PATIENCE => {
+                Some((at, uid)) if self.world.now > began + patience => {
                     return broken(format!("office {at} was not told that all confirmed {uid}"));
                 }
                 Some(_) => {}
