@@ -232,3 +232,19 @@ fn oversized_attachments_never_cost_a_feed_its_event() {
     publish("Above every level", &["QUFB", "QkJC", "Q0ND", "RERE"].map(|data| (data, 200_000)));
     assert_eq!(links_of("Above every level"), ["note"; 4]);
 }
+
+#[test]
+fn guests_that_a_feed_adds_later_get_no_mail() {
+    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+    let (node, sink) = (&cluster.nodes[0], fasti_tests::mocks::SmtpSink::start().unwrap());
+    server.publish(&[("1", "Draft")]);
+    node.call(&["system", "add", "Mail", &sink.url(), "--option", "from=d@example.org"]).unwrap();
+    node.call(&["system", "add", "News", &server.url, "--option", "look_every_s=1"]).unwrap();
+    wait_for("the event", || Ok(titles(node) == ["Draft"])).unwrap();
+    let guests = "Fair\r\nORGANIZER:mailto:host@example.org\r\nATTENDEE:mailto:bob@example.org";
+    server.publish(&[("1", guests)]);
+    wait_for("its guests", || Ok(titles(node) == ["Fair"])).unwrap();
+    wait_for("the queue", || Ok(node.api().get("/v1/status")?["deliveries"]["pending"] == 0))
+        .unwrap();
+    assert_eq!(sink.invitations_to("bob@example.org"), [""; 0]);
+}

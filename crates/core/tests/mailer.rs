@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use fasti_core::OfficeId;
+use fasti_core::command::Erase;
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use serde_json::{Value, json};
 
@@ -59,6 +60,19 @@ fn the_creating_office_mails_if_it_can_and_otherwise_the_oldest_subscription() {
             assert_eq!(senders(&mut world), [ids[sender]]);
         }
     }
+}
+
+#[test]
+fn an_admin_who_erases_history_does_not_take_over_a_meeting() {
+    let (mut world, ids) = World::of(2);
+    add_attendee_mail(&mut world, ids[0]);
+    add_attendee_mail(&mut world, ids[1]);
+    world.put(ids[1], "meeting", meeting());
+    assert_eq!(senders(&mut world), [ids[1]]);
+    world.ask(ids[0], Erase { uids: ["meeting".into()].into(), keep: true }).unwrap();
+    assert!(!senders(&mut world).contains(&ids[0]));
+    world.patch(ids[0], "meeting", json!({ "title": "Plans" }));
+    assert_eq!(senders(&mut world), [ids[1]]);
 }
 
 #[test]

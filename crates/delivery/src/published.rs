@@ -242,6 +242,14 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
     }
 }
 
+/// Whether the series or one of its occurrences has participants.
+fn has_guests(event: &Object) -> bool {
+    let overrides =
+        event.get("recurrenceOverrides").and_then(Value::as_object).into_iter().flatten();
+    let parts = overrides.filter_map(|(_, patch)| patch.as_object()).chain([event]);
+    parts.flat_map(Object::keys).any(|path| path.starts_with("participants"))
+}
+
 /// Follows one calendar, until it is dropped.
 pub(crate) struct Follower {
     published: Arc<Published>,
@@ -397,10 +405,17 @@ impl Follower {
         if event.is_none() {
             Status::cancel(&mut receipt);
         }
+        // The publisher invites its own guests.
+        let mut event = event.cloned();
+        if let Some(event) = event.as_mut().filter(|event| has_guests(event))
+            && known.is_none_or(|known| !has_guests(&known.event))
+        {
+            event.insert("fasti:invite".into(), json!(false));
+        }
         let said = ImportEdit {
             subscription: self.subscription.id,
             uid: uid.to_owned(),
-            event: event.cloned(),
+            event,
             before: known.map(|it| (it.event.clone(), it.heads.clone())),
             calendar: None,
             receipt: serde_json::to_vec(&receipt).unwrap_or_default(),

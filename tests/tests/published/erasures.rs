@@ -140,18 +140,24 @@ fn an_upgrade_removes_the_text_that_a_previous_release_left() {
 
 #[test]
 fn a_change_in_the_feed_does_not_bring_back_an_erased_person() {
+    for (class, follower) in [("PUBLIC", 1), ("PRIVATE", 0), ("CONFIDENTIAL", 0)] {
+        check_erased_person(class, follower);
+    }
+}
+
+fn check_erased_person(class: &str, follower: usize) {
     let (server, cluster) = (Server::start(), Cluster::of(&fasti(), &["Core", "Denver"]).unwrap());
-    let [core, denver] = &cluster.nodes[..] else { unreachable!() };
+    let (core, follower) = (&cluster.nodes[0], &cluster.nodes[follower]);
     let publish = |status: &str| {
         server.answer_with(format!(
             "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTART:20360704T090000Z\nSUMMARY:{status}\n\
-             DESCRIPTION:Pat Roe has {status}\nORGANIZER:mailto:host@example.org\n\
+             CLASS:{class}\nDESCRIPTION:Pat Roe has {status}\nORGANIZER:mailto:host@example.org\n\
              ATTENDEE;CN=Pat Roe;PARTSTAT={status}:mailto:pat@example.org\n\
              ATTENDEE;CN=Al Poe;PARTSTAT={status}:mailto:al@example.org\nEND:VEVENT\nEND:VCALENDAR\n"
         ));
     };
     publish("TENTATIVE");
-    follow(denver, &server);
+    follow(follower, &server);
     wait_for_titles(core, &["TENTATIVE"]);
     let path = format!("/v1/events/{}", uid(core, "TENTATIVE"));
     core.api().send("PATCH", &path, &json!({ "description": "Redacted" })).unwrap();
@@ -168,7 +174,7 @@ fn a_change_in_the_feed_does_not_bring_back_an_erased_person() {
             guests.filter(|guest| guest["participationStatus"] == status.to_lowercase());
         assert_eq!(Vec::from_iter(responded.map(|guest| &guest["name"])), ["Al Poe"]);
     }
-    assert!(std::fs::read_to_string(denver.log()).unwrap().contains("may have erased text"));
+    assert!(std::fs::read_to_string(follower.log()).unwrap().contains("may have erased text"));
 }
 
 #[test]

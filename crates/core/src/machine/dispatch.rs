@@ -524,7 +524,7 @@ impl Dispatcher<'_> {
         let source = actor.name().filter(|_| is_source).map(Tag::of);
         let tx = &mut self.transaction(actor);
         if subscription.target.is_import_only() {
-            import::rebase_on_erasure(tx, &mut edit)?;
+            import::keep_redactions(tx, &mut edit, !subscription.target.is_calendar())?;
         }
         // The system has only applied one of Fasti's own writes, perhaps of an event that is gone.
         let is_echo = redelivers

@@ -141,8 +141,7 @@ impl Mailers {
             return if is_hidden { self.turn_of_hidden(current) } else { Turn::Send };
         }
         let graph = log.graph();
-        let first = calendars.documents().created(graph, uid);
-        let first = first.and_then(|author| graph.index_by_prefix(&author));
+        let first = history::first_edit(log, calendars, uid);
         let creator = first.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
         let created = first.map_or(i64::MIN, |at| graph.node(at).time);
 

@@ -139,6 +139,16 @@ pub(crate) fn was_erased(log: &Replica, calendars: &CalendarState, uid: &str) ->
     !erasures(log, calendars, uid).is_empty()
 }
 
+/// The edit that created an event, even if it was erased: every office keeps its author and time.
+pub(crate) fn first_edit(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Index> {
+    let graph = log.graph();
+    if !was_erased(log, calendars, uid) {
+        return graph.index_by_prefix(&calendars.documents().created(graph, uid)?);
+    }
+    let all = entries(calendars, uid).into_iter().filter(|at| graph.node(*at).kind == EDIT);
+    all.min_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
+}
+
 /// The first edit that remains of an event whose `seen` edits were erased.
 pub(crate) fn restart_after(
     log: &Replica,

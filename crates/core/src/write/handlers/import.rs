@@ -1,13 +1,13 @@
 //! The command that applies an external system's copy of an event.
 
 mod copies;
-mod erased;
+mod redactions;
 
 use fasti_calendar::ical;
 use serde_json::json;
 
 use self::copies::Scope;
-pub(crate) use self::erased::rebase_on_erasure;
+pub(crate) use self::redactions::keep_redactions;
 use super::{attachments, claims, events};
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::{EntryHash, Incarnation, ResourceId};

@@ -1,4 +1,4 @@
-//! Edits from a source that is only read, of an event that has outlived an erasure.
+//! Edits from a source that is only read, of an event that may have been redacted.
 //!
 //! Other systems get the redacted event as a new common version. This source still has everything that was erased.
 
@@ -15,13 +15,17 @@ use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
 /// Bases an edit on the event's remaining history, without its changes to the text and participants that were edited in Fasti.
-pub(crate) fn rebase_on_erasure(
+pub(crate) fn keep_redactions(
     tx: &mut Transaction<'_>,
     edit: &mut ImportEdit,
+    is_feed: bool,
 ) -> Result<(), CommandError> {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
     let Some((before, seen)) = &mut edit.before else { return Ok(()) };
-    if !history::was_erased(log, calendars, uid) || calendars.event(log, uid).is_none() {
+    // Private details have no history that shows an erasure, and a feed can make them public afterward.
+    let keeps_text = history::was_erased(log, calendars, uid)
+        || edit.owner.invitee().is_none() && calendars.private().contains(uid);
+    if !(keeps_text || is_feed) || calendars.event(log, uid).is_none() {
         return Ok(());
     }
     if let Some(first) = history::restart_after(log, calendars, uid, seen) {
@@ -40,7 +44,8 @@ pub(crate) fn rebase_on_erasure(
             || path == "sequence"
             || says_when(path) && !path.starts_with(OVERRIDES);
         removed.iter().any(|guest| event::is_kept(path) || unescaped.contains(guest))
-            || !is_time
+            || keeps_text
+                && !is_time
                 && !is_response(path)
                 && old.get(path).is_some_and(|leaf| stored.get(path) != Some(leaf))
     };
