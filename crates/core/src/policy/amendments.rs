@@ -63,6 +63,17 @@ pub(crate) fn on(event: &Object, day: Date) -> Object {
     result
 }
 
+/// The event without the amendments from these days.
+pub(crate) fn without(event: &Object, days: impl Iterator<Item = Date>) -> Object {
+    let removals = Object::from_iter(days.map(|day| (day.to_string(), Value::Null)));
+    let mut result = event.clone();
+    merge(
+        &mut result,
+        &Object::from_iter([(Policy::FIELD.into(), json!({ AMENDMENTS.member: removals }))]),
+    );
+    result
+}
+
 /// Turns edits of a day's terms into edits of the periods that supply each field on that day.
 pub(crate) fn correct(event: &Object, edits: FieldEdits, day: Date) -> FieldEdits {
     let begun = begun(event, day);

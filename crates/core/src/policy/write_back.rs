@@ -112,7 +112,7 @@ impl Base {
         working_copy: &Object,
     ) -> Result<Option<WriteBack>, CommandError> {
         let record = delivered.record(salt, request)?;
-        let mut changes = self.fields.changes(salt, &record);
+        let mut changes = self.field_changes(salt, delivered, &record);
         let listed = self.listed_changes(salt, &record);
         if record.get(AMENDMENTS.name).is_some_and(Value::is_object) {
             set_amendments(&mut changes, listed.clone());
@@ -135,6 +135,11 @@ impl Base {
         if self.own_end == Some(Fingerprint::of(salt, &last_day(working_copy))) {
             collisions.shift_remove(END.name);
         }
+        // The system's own removal of an amendment is not a change that it missed.
+        collisions.retain(|name, _| {
+            let period = self.periods.get(&salt.digest(name)).and_then(|days| days.last());
+            period.is_none_or(|day| !self.schedule.has_removed(day))
+        });
         let (amended, current) = (amendments_in(&changes), Schedule::of(salt, working_copy));
         let unseen = self.schedule.differences(salt, &current, &current.changes(salt, &amended));
         set_amendments(&mut collisions, unseen);
@@ -167,6 +172,27 @@ impl Base {
     /// Whether the system reinstated the record `before`, although its `subscribed` version is still canceled.
     pub(crate) fn failed_to_reinstate(&self, before: &Self, subscribed: &Self) -> bool {
         before.is_ended && !self.is_ended && subscribed.is_ended
+    }
+
+    /// The fields that the system changed. A dated record also takes over its earlier changes from the amendments that it removes.
+    fn field_changes(&self, salt: Salt, delivered: &Self, record: &Object) -> Object {
+        let (mut changes, listed) =
+            (self.fields.changes(salt, record), self.listed_changes(salt, record));
+        if from_day(record).is_some() {
+            let is_moved = |name: &str| {
+                listed
+                    .iter()
+                    .any(|(day, fields)| fields.is_null() && self.schedule.sets(salt, day, name))
+            };
+            changes.extend(
+                delivered
+                    .fields
+                    .changes(salt, record)
+                    .into_iter()
+                    .filter(|(name, _)| is_moved(name)),
+            );
+        }
+        changes
     }
 
     /// The part of a record's `fasti:amendments` that the system changed.
@@ -221,7 +247,7 @@ impl Base {
         let mut kept = json!({});
         for name in changes.keys() {
             let days = self.periods.get(&salt.digest(name)).map_or(&[][..], Vec::as_slice);
-            for day in days {
+            for day in days.iter().filter(|day| !self.schedule.has_removed(day)) {
                 let value = AMENDMENTS.value(working_copy).and_then(|all| all.get(day)?.get(name));
                 // A change to an amendment that was removed since must not reach an earlier period.
                 if value.is_some() || days.last() == Some(day) {

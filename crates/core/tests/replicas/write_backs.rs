@@ -477,3 +477,45 @@ fn an_omitted_amendment_or_field_stays_with_a_warning_and_a_delivery() {
         assert_eq!(network.stored()["amendments"]["2090-03-01"], json!({"limit": 60, "cap": null}));
     }
 }
+
+#[test]
+fn a_correction_outlasts_the_removal_of_the_amendment_in_force() {
+    let removal = json!({"fasti:amendments": {"2022-01-01": null}});
+    let both = json!({"limit": 65, "fasti:amendments": {"2022-01-01": null}});
+    for write_backs in [&[][..], &[&both], &[&removal, &both]] {
+        let (mut network, base) = amended("2022-01-01");
+        if write_backs.is_empty() {
+            network.write([update(both.clone())]);
+        }
+        for changes in write_backs {
+            network.write_back(&base, (*changes).clone());
+        }
+        let stored = network.stored();
+        assert_eq!(
+            json!([stored["limit"], stored["amendments"], network.disputed()]),
+            json!([65, {}, []])
+        );
+    }
+}
+
+#[test]
+fn two_values_for_one_period_are_refused() {
+    let (mut network, base) = amended("2022-01-01");
+    let changes = json!({"limit": 65, "fasti:amendments": {"2022-01-01": {"limit": 80}}});
+    let error = network.send("policy_update", &base, changes).unwrap_err().to_string();
+    assert!(error.contains("limit") && error.contains("2022-01-01"), "{error}");
+}
+
+#[test]
+fn another_day_and_a_removal_move_an_amendment() {
+    let (mut network, base) = delivered(json!({"limit": 50}));
+    network.write_back(&base, json!({"limit": 90, "fasti:from": "2090-03-01"}));
+    let moved =
+        json!({"limit": 90, "fasti:from": "2090-10-01", "fasti:amendments": {"2090-03-01": null}});
+    for _ in 0..2 {
+        assert!(
+            !network.write_back(&base, moved.clone()).warnings.concat().contains("not amended")
+        );
+        assert_eq!(network.stored()["amendments"], json!({"2090-10-01": {"limit": 90}}));
+    }
+}

@@ -59,6 +59,10 @@ impl Schedule {
         current.0.get(day).is_some_and(|fields| self.0.get(day) != Some(fields))
     }
 
+    pub(super) fn sets(&self, salt: Salt, day: &str, name: &str) -> bool {
+        self.0.get(day).is_some_and(|fields| fields.has(salt, name))
+    }
+
     pub(super) fn has_removed(&self, day: &str) -> bool {
         self.0.get(day) == Some(&Fingerprint::default())
     }

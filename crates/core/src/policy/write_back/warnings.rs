@@ -19,7 +19,7 @@ impl Base {
         working_copy: &Object,
     ) -> Vec<String> {
         let Ok(record) = delivered.record(salt, request) else { return Vec::new() };
-        let (changes, mut warnings) = (self.fields.changes(salt, &record), Vec::new());
+        let (changes, mut warnings) = (self.field_changes(salt, delivered, &record), Vec::new());
         for (name, value) in &record {
             let problem = match changes.get(name) {
                 Some(Value::Null) if name == START.name || name == "title" => "cannot be cleared",
@@ -47,7 +47,7 @@ impl Base {
         match from_day(&record) {
             None => warnings.extend(self.remaining_amendment(&listed, working_copy)),
             Some(from) => {
-                warnings.extend(self.unamended(salt, &record, from, working_copy));
+                warnings.extend(unamended(salt, &record, &changes, from, working_copy));
                 warnings.extend(self.redated(salt, delivered, &record, from));
             }
         }
@@ -60,34 +60,17 @@ impl Base {
         warnings
     }
 
-    /// A warning for the fields of a dated write-back that were not written, although the policy has other values on that day.
-    /// A stale record looks the same as one that means to return to its base.
-    fn unamended(
-        &self,
-        salt: Salt,
-        record: &Object,
-        from: Date,
-        working_copy: &Object,
-    ) -> Option<String> {
-        let mut terms = Fingerprint::of(salt, &published(&amendments::on(working_copy, from))?);
-        terms.apply(salt, &self.fields.changes(salt, record));
-        let names = dated_names(&terms.changes(salt, record))?;
-        Some(format!(
-            "not amended from {from}, because the system's record already had these values: {names}. To set them from that day, publish them without a base"
-        ))
-    }
-
     /// A warning for the changes that an earlier write-back made from another day, or from none.
     /// The record may mean to move them, or only still have them.
     fn redated(&self, salt: Salt, delivered: &Self, record: &Object, from: Date) -> Option<String> {
         let (mut earlier, new) =
-            (delivered.fields.changes(salt, record), self.fields.changes(salt, record));
+            (delivered.fields.changes(salt, record), self.field_changes(salt, delivered, record));
         earlier.retain(|name, _| !new.contains_key(name));
         let listed = Object::from_iter([(from.to_string(), earlier.into())]);
         let names =
             dated_names(self.schedule.changes(salt, &listed).values().next()?.as_object()?)?;
         Some(format!(
-            "not amended from {from}, because an earlier write-back of this delivery made these changes from another day or from none: {names}. They stay there. To move them, undo them and use fasti:amendments"
+            "not amended from {from}, because an earlier write-back of this delivery made these changes from another day or from none: {names}. They were not moved. To move them, use fasti:amendments and undo the earlier change"
         ))
     }
 
@@ -101,6 +84,23 @@ impl Base {
             "an earlier write-back of this delivery made an amendment from {day}. It stays, and its values do not apply before that day. To remove it, send \"fasti:amendments\": {{\"{day}\": null}}. To apply them today, edit a newer delivery"
         ))
     }
+}
+
+/// A warning for the fields of a dated write-back that were not written, although the policy has other values on that day.
+/// A stale record looks the same as one that means to return to its base.
+fn unamended(
+    salt: Salt,
+    record: &Object,
+    changes: &Object,
+    from: Date,
+    working_copy: &Object,
+) -> Option<String> {
+    let mut terms = Fingerprint::of(salt, &published(&amendments::on(working_copy, from))?);
+    terms.apply(salt, changes);
+    let names = dated_names(&terms.changes(salt, record))?;
+    Some(format!(
+        "not amended from {from}, because the system's record already had these values: {names}. To set them from that day, publish them without a base"
+    ))
 }
 
 /// A sender that removes an amendment with null does not expect an omission to do that.

@@ -42,7 +42,10 @@ pub(super) fn edits(
             let before = event::flatten(&shown)?;
             let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;
             let edits = terms::resolve(log, calendars, &before, edits)?;
-            event::carried_over(fields, &amendments::correct(event, edits, day))
+            // A correction must not disappear with an amendment that this publication removes.
+            let removed = amendments.iter().filter(|(_, fields)| fields.is_none());
+            let remaining = amendments::without(event, removed.map(|(day, _)| *day));
+            event::carried_over(fields, &amendments::correct(&remaining, edits, day))
         }
     };
     if let Some(stay) = stay {
@@ -77,7 +80,20 @@ pub(super) fn edits(
             }
         }
     }
-    edits.extend(terms::resolve(log, calendars, fields, event::carried_over(fields, &dated))?);
+    for (path, leaf) in terms::resolve(log, calendars, fields, event::carried_over(fields, &dated))?
+    {
+        if let Some((day, name)) = amendments::locate(&path)
+            && edits
+                .get(&path)
+                .is_some_and(|other| other.is_some() && leaf.is_some() && *other != leaf)
+        {
+            let problem = format!(
+                "has another value in the amendment from {day}, which is in force; change only one"
+            );
+            return Err(invalid(name, problem));
+        }
+        edits.insert(path, leaf);
+    }
     let is_draft = || Scope::now(log, calendars).adoption(target.uid()).basis == Basis::Draft;
     if review == Some(DRAFT) && present.is_some() && !is_draft() {
         return Err(invalid(
