@@ -125,7 +125,9 @@ fn an_upgrade_removes_the_text_that_a_previous_release_left() {
             )
         };
         wait_for("all events", || Ok(stored().len() == events.len())).unwrap();
-        old.api().send("POST", "/v1/erasures", &json!({ "events": stored() })).unwrap();
+        for batch in stored().chunks(256) {
+            old.api().send("POST", "/v1/erasures", &json!({ "events": batch })).unwrap();
+        }
         wait_for("the queue", || Ok(old.api().get("/v1/status")?["deliveries"]["pending"] == 0))
             .unwrap();
         old.stop().unwrap();
