@@ -44,7 +44,13 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await duties.getByRole('button', { name: 'Dismiss' }).click();
   await expect(duties).toHaveCount(1);
   await expect(duties.getByRole('link')).toHaveAttribute('href', '#/policies/MEALS/sign-off/original');
+  // The page opens from the cache, whose version may be outdated.
+  let release!: () => void;
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await dana.page.route('**/v1/policies/MEALS', (route) => released.then(() => route.continue()));
   await duties.getByRole('link').click();
+  await expect(dana.button('Sign off')).toBeDisabled();
+  release();
   await dana.button('Sign off').click();
   await dana.choose('Sign off');
   await dana.button('Retract sign-off').waitFor();

@@ -128,7 +128,7 @@
     <aside>
       {#if number === undefined}
         <Approvals {policy} isFresh={read.askedAt > 0} isReadOnly={draft.now !== null} />
-        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} {request} />{/if}
+        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} {request} isFresh={read.askedAt > 0} />{/if}
         {#if report.value}<Reach {policy} />{/if}
         {#if !needsRevision && !draft.now && (duties.value || duties.problem)}{@render rejections(policy)}{/if}
       {/if}

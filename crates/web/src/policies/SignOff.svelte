@@ -20,8 +20,8 @@
   import { requestsOf } from './progress';
   import { attempt } from './requests';
 
-  /** `request` is the one that the address names. */
-  let { policy, report, request }: { policy: Policy; report: Read<PolicyReport | undefined>; request: string | undefined } = $props();
+  /** `request` is the one that the address names. `isFresh` is false while the policy comes from the browser's cache. */
+  let { policy, report, request, isFresh }: { policy: Policy; report: Read<PolicyReport | undefined>; request: string | undefined; isFresh: boolean } = $props();
   const id = $props.id();
 
   const has = (office: OfficeDuties, ...states: DutyState[]) => office.duties.some(({ state }) => states.includes(state));
@@ -110,7 +110,7 @@
           {/if}
           <label for="{id}-note">{t.signOff.note}</label>
           <textarea id="{id}-note" rows="2" bind:value={note.now} readonly={isBusy}></textarea>
-          <button disabled={isBusy}>{t.signOff.signOff}</button>
+          <button disabled={isBusy || !isFresh}>{t.signOff.signOff}</button>
         </form>
       {:else if policy.terms?.standing === 'not_applicable'}
         <p class="quiet">{t.signOff.notHere}</p>
