@@ -6,7 +6,7 @@ use fasti_core::outbox::{Delivery, Filter};
 use fasti_core::policy::{PolicyEvent, published_amendments, published_fields};
 use serde_json::{Value, json};
 
-use super::{Network, WEBHOOK, approve, publish, supersede, update, withdraw};
+use super::{Network, WEBHOOK, approve, publish, reject, supersede, update, withdraw};
 use crate::common::records::{heal, isolate, stores};
 
 const TWO_WAY: &str = r#"{"format":"plain","effective":true,"two_way":true}"#;
@@ -240,6 +240,22 @@ fn a_pending_change_gets_the_approved_version_back_without_looping() {
     assert_eq!(network.world.status(network.branch).deliveries.pending, 1);
     assert_eq!(network.world.ask(network.branch, SyncLoops).unwrap(), ["A"]);
     assert_eq!(network.calls([approve()])[0][1]["budget"], 2);
+}
+
+/// The system lost the first response, and stores its record unless the second one has `pending`.
+#[test]
+fn a_retry_reports_a_pending_change_and_is_corrected_after_its_rejection() {
+    let (mut network, _) = delivered(json!({"budget": 1}));
+    let base = network.run([approve()]).remove(0);
+    for _ in 0..2 {
+        assert!(network.write_back(&base, json!({"budget": 2})).pending);
+        let correction = network.run([]).remove(0);
+        assert!(!network.write_back(&correction, json!({})).pending);
+    }
+    network.run([reject()]);
+    assert!(!network.write_back(&base, json!({"budget": 2})).pending);
+    assert_eq!(network.calls([])[0][1]["budget"], 1);
+    assert_eq!(network.stored()["budget"], 1);
 }
 
 #[test]

@@ -24,6 +24,10 @@ pub(crate) fn write_back(
     let Some(changes) = held.compare(salt, delivered, request, current.event.object())? else {
         let nothing = Change::Fields(FieldEdits::new());
         let written = events::write(tx, &uid, nothing, &Condition::Always)?;
+        if !held.matches(delivered) {
+            // A retry: the system may have lost the response to its edit.
+            return Ok((written, Some(held.clone())));
+        }
         return Ok((Written { pending: false, warnings: Vec::new(), ..written }, None));
     };
     let mut written = events::publish_as(tx, &changes.publication, Change::WriteBack(&changes))?;
