@@ -26,6 +26,14 @@ pub(crate) fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) ->
     })
 }
 
+fn after_last_day(timeline: &Timeline, from: Date) -> Option<String> {
+    timeline.last.filter(|last| *last < from).map(|last| {
+        format!(
+            "the amendment from {from} binds no office, because the policy ends on {last}; unless you remove it, the ended policy shows its values from that day on, also in systems"
+        )
+    })
+}
+
 /// `before` and `after` are the working copy.
 pub(crate) fn on_edit(
     before: &Object,
@@ -54,11 +62,7 @@ pub(crate) fn on_edit(
                 label(name)
             ));
         }
-        if let Some(last) = timeline.last.filter(|last| *last < period) {
-            warnings.insert(format!(
-                "the amendment from {period} has no effect, because the policy ends on {last}"
-            ));
-        }
+        warnings.extend(after_last_day(&timeline, period));
         let was_set = || amendments::values(before, &MEETING).any(|(day, _)| day == period);
         if name == MEETING.name && period.max(timeline.first) < today && was_set() {
             warnings.insert(format!(
@@ -68,7 +72,11 @@ pub(crate) fn on_edit(
         }
     }
     warnings.extend(on_removal(before, after));
-    warnings.extend(on_delay(Timeline::of(before).first, timeline.first, after));
+    let previous = Timeline::of(before);
+    warnings.extend(on_delay(previous.first, timeline.first, after));
+    if previous.last != timeline.last {
+        warnings.extend(all.keys().find_map(|day| after_last_day(&timeline, *day)));
+    }
     let changes_stay =
         edits.keys().any(|path| locate(path).is_some_and(|(_, name)| name == SUSPENDED.name));
     for request in Request::all(after).iter().filter(|_| changes_stay) {

@@ -2,6 +2,7 @@
 
 mod copies;
 mod fingerprint;
+mod periods;
 mod schedule;
 mod warnings;
 
@@ -14,11 +15,11 @@ use serde_json::{Value, json};
 pub(crate) use self::copies::Copies;
 pub(crate) use self::fingerprint::Salt;
 use self::fingerprint::{Digest, Fingerprint};
+use self::periods::Periods;
 pub(crate) use self::schedule::Schedule;
 use super::fields::{AMENDMENTS, END, FROM, ID, REVIEW, START, Scope, Term};
 use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, parse_day, published};
 use crate::base::error::{CommandError, Object, invalid};
-use crate::events::policy_terms::Policy;
 use crate::events::status::Status;
 
 /// The member of a delivered CloudEvent's data that has the whole payload.
@@ -67,8 +68,7 @@ pub(crate) struct WriteBack {
     pub(crate) publication: PolicyEvent,
     /// Has those among them that also changed in Fasti, to another value.
     pub(crate) collisions: PolicyEvent,
-    /// The working copy with only the amendments that supplied the changed fields in the base.
-    pub(crate) periods: Object,
+    pub(crate) periods: Periods,
     /// Whether the system has changed this delivery before.
     pub(crate) is_repeat: bool,
     /// The system's record from now on.
@@ -127,9 +127,9 @@ impl Base {
             return Err(invalid(BASE, problem));
         }
         keep_days_in_order(&mut changes, &record, working_copy);
-        let periods = self.periods_of(salt, &changes, working_copy);
-        let current = published(&amendments::on(&periods, Date::MAX)).unwrap_or_default();
-        let current = Fingerprint::of(salt, &current);
+        let periods = self.periods_of(salt, &changes);
+        let current = published(&amendments::on(&periods.select(working_copy), Date::MAX));
+        let current = Fingerprint::of(salt, &current.unwrap_or_default());
         let mut collisions =
             self.fields.differences(salt, &current, &current.changes(salt, &changes));
         if self.own_end == Some(Fingerprint::of(salt, &last_day(working_copy))) {
@@ -242,24 +242,15 @@ impl Base {
         if is_meant { sent } else { PolicyKind::Update }
     }
 
-    /// See [`WriteBack::periods`].
-    fn periods_of(&self, salt: Salt, changes: &Object, working_copy: &Object) -> Object {
-        let mut kept = json!({});
+    fn periods_of(&self, salt: Salt, changes: &Object) -> Periods {
+        let mut periods = Periods::default();
         for name in changes.keys() {
             let days = self.periods.get(&salt.digest(name)).map_or(&[][..], Vec::as_slice);
             for day in days.iter().filter(|day| !self.schedule.has_removed(day)) {
-                let value = AMENDMENTS.value(working_copy).and_then(|all| all.get(day)?.get(name));
-                // A change to an amendment that was removed since must not reach an earlier period.
-                if value.is_some() || days.last() == Some(day) {
-                    kept[day][name] = value.cloned().unwrap_or_default();
-                }
+                periods.add(day, name, days.last() == Some(day));
             }
         }
-        let mut event = working_copy.clone();
-        if let Some(Value::Object(policy)) = event.get_mut(Policy::FIELD) {
-            policy.insert(AMENDMENTS.member.into(), kept);
-        }
-        event
+        periods
     }
 }
 

@@ -1,5 +1,7 @@
 //! Systems that publish the records that they were delivered.
 
+mod publishers;
+
 use fasti_core::CommandError;
 use fasti_core::command::{Erase, Resolve, SyncLoops, Written};
 use fasti_core::outbox::{Delivery, Filter};
@@ -256,6 +258,17 @@ fn a_retry_reports_a_pending_change_and_is_corrected_after_its_rejection() {
     assert!(!network.write_back(&base, json!({"budget": 2})).pending);
     assert_eq!(network.calls([])[0][1]["budget"], 1);
     assert_eq!(network.stored()["budget"], 1);
+}
+
+#[test]
+fn an_amendment_after_the_last_day_warns_that_systems_receive_it() {
+    let amend = json!({"fasti:amendments": {"2031-01-01": {"budget": 2}}});
+    let end = json!({"end_date": "2030-12-31"});
+    for [first, second] in [[&amend, &end], [&end, &amend]] {
+        let (mut network, base) = delivered(first.clone());
+        let warnings = network.write_back(&base, second.clone()).warnings.concat();
+        assert!(warnings.contains("from 2031-01-01 binds no office"), "{warnings}");
+    }
 }
 
 #[test]

@@ -48,17 +48,22 @@ pub(super) fn adopt<'a>(
         return Err(only(Who::ApprovingOffices, ACTION));
     }
     log.levels().require(log.graph(), Feature { name: "publisher tokens", ..TIMELINES })?;
-    let interpretation = tx.interpret(&uid, change(), &publication.condition)?;
-    check_public(calendars, &uid)?;
 
     let adoption = Scope::now(log, calendars).adoption(&uid);
     let working = tx.event(&uid).ok().map(|copy| content(copy.event.object()));
+    let without_pending = adoption.content.as_ref().filter(|previous| {
+        working.as_ref().is_some_and(|working| !is_same(&content(previous), working))
+    });
+    let edit = match (change(), without_pending) {
+        (Change::Publish(publication), Some(adopted)) => Change::Adopt { publication, adopted },
+        (change, _) => change,
+    };
+    let interpretation = tx.interpret(&uid, edit, &publication.condition)?;
+    check_public(calendars, &uid)?;
     let edited = result(&uid, &interpretation)?;
-    let adopted = match adoption.content.as_ref().zip(working.as_ref()) {
-        Some((previous, working)) if !is_same(&content(previous), working) => {
-            result(&uid, &tx.predict(&uid, change(), previous)?)?
-        }
-        _ => edited.clone(),
+    let adopted = match without_pending {
+        Some(previous) => result(&uid, &tx.predict(&uid, change(), previous)?)?,
+        None => edited.clone(),
     };
     // The edit cannot be taken back, so the approval must be known to fit first.
     let (size, max) = (adopted.len() + uid.len() + ENTRY_OVERHEAD, log.capacity().bytes);

@@ -29,6 +29,11 @@ use crate::state::rules::adoption::{Basis, Scope};
 pub(crate) enum Change<'a> {
     /// A publication about a policy.
     Publish(&'a PolicyEvent),
+    /// A publisher token's publication, while the working copy differs from the adopted version.
+    Adopt {
+        publication: &'a PolicyEvent,
+        adopted: &'a Object,
+    },
     /// A spreadsheet's row about a policy.
     PolicyRow {
         publication: &'a PolicyEvent,
@@ -104,6 +109,10 @@ pub(super) fn resolve(
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
             publication::edits(log, calendars, target, publication, None)
+        }
+        Change::Adopt { publication, adopted } => {
+            check_condition(condition, target.current())?;
+            publication::publisher_edits(log, calendars, target, publication, adopted)
         }
         Change::WriteBack(changes) => {
             check_condition(condition, target.current())?;

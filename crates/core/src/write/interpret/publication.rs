@@ -26,6 +26,38 @@ pub(super) fn edits(
     publication: &PolicyEvent,
     periods: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
+    edits_in(log, calendars, target, publication, periods, periods.is_some())
+}
+
+/// Corrects the periods that supply each field in the `adopted` version, whichever amendments a pending change adds or removes.
+pub(super) fn publisher_edits(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    publication: &PolicyEvent,
+    adopted: &Object,
+) -> Result<FieldEdits, CommandError> {
+    let mut fields = target.fields().clone();
+    fields.retain(|path, _| !path.starts_with(event::AMENDMENTS));
+    let begun = amendments::begun(adopted, calendars.today());
+    for (path, leaf) in event::flatten(adopted)? {
+        if amendments::locate(&path).is_some_and(|(day, _)| begun.contains_key(&day)) {
+            let leaf = target.fields().get(&path).cloned().unwrap_or(leaf);
+            fields.insert(path, leaf);
+        }
+    }
+    edits_in(log, calendars, target, publication, Some(&event::unflatten(&fields)), false)
+}
+
+/// `is_record` says that the publication comes from a whole record, even if it lacks the first day.
+fn edits_in(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    publication: &PolicyEvent,
+    periods: Option<&Object>,
+    is_record: bool,
+) -> Result<FieldEdits, CommandError> {
     let (fields, present) = (target.fields(), target.current().map(|copy| copy.event.object()));
     let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
     let amended = present.filter(|event| AMENDMENTS.value(event).is_some());
@@ -53,7 +85,7 @@ pub(super) fn edits(
         let current =
             amended.and_then(|event| SUSPENDED.value(&amendments::on(event, today)).cloned());
         // Whole records repeat the delivered stay. Storing it would add an amendment on each day that they are published.
-        let is_record = periods.is_some() || publication.start.is_some() && amendments.is_empty();
+        let is_record = is_record || publication.start.is_some() && amendments.is_empty();
         if !is_record || current.unwrap_or(json!(false)) != stay {
             amendments
                 .entry(today)

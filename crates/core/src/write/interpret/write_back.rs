@@ -18,7 +18,8 @@ pub(super) fn edits(
     write_back: &WriteBack,
 ) -> Result<FieldEdits, CommandError> {
     let WriteBack { publication, collisions, periods, is_repeat, .. } = write_back;
-    let edits_of = |fields| publication::edits(log, calendars, target, fields, Some(periods));
+    let periods = target.current().map(|copy| periods.select(copy.event.object()));
+    let edits_of = |fields| publication::edits(log, calendars, target, fields, periods.as_ref());
     let mut edits = edits_of(publication)?;
     // One day alone may be out of order.
     let mut undated = collisions.clone();

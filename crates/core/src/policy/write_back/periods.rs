@@ -1,0 +1,40 @@
+//! The amendments that supplied a write-back's changed fields in its base.
+
+use serde_json::{Value, json};
+
+use crate::base::error::Object;
+use crate::events::policy_terms::Policy;
+use crate::policy::fields::AMENDMENTS;
+
+#[derive(Default)]
+pub(crate) struct Periods(Vec<AmendedField>);
+
+struct AmendedField {
+    day: String,
+    name: String,
+    /// Whether no later amendment had set the field.
+    is_latest: bool,
+}
+
+impl Periods {
+    pub(super) fn add(&mut self, day: &str, name: &str, is_latest: bool) {
+        self.0.push(AmendedField { day: day.into(), name: name.into(), is_latest });
+    }
+
+    /// A version of the policy with only these amendments.
+    pub(crate) fn select(&self, version: &Object) -> Object {
+        let mut kept = json!({});
+        for AmendedField { day, name, is_latest } in &self.0 {
+            let value = AMENDMENTS.value(version).and_then(|all| all.get(day)?.get(name));
+            // A change to an amendment that was removed since must not reach an earlier period.
+            if value.is_some() || *is_latest {
+                kept[day][name] = value.cloned().unwrap_or_default();
+            }
+        }
+        let mut event = version.clone();
+        if let Some(Value::Object(policy)) = event.get_mut(Policy::FIELD) {
+            policy.insert(AMENDMENTS.member.into(), kept);
+        }
+        event
+    }
+}
