@@ -138,6 +138,8 @@ pub(crate) struct Outbox {
     review_after: Option<String>,
     /// Where the search for erased events' receipts continues. `None` once it is done.
     receipt_scan: Option<Vec<u8>>,
+    /// Whether this step removed a subscription whose state may name an erased person.
+    has_dropped_text: bool,
 }
 
 impl Outbox {
@@ -146,6 +148,7 @@ impl Outbox {
         let mut outbox = Self {
             review_after: upgrade::cursor(&pages),
             receipt_scan: erased::scan_start(&pages),
+            has_dropped_text: false,
             confirmations: Confirmations::default(),
             corrections: BTreeMap::new(),
             loops: loops::Loops::default(),

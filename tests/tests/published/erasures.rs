@@ -198,3 +198,36 @@ fn a_held_private_event_delays_no_other() {
     node.call(&["retention", "--event", &fair, "--release", "--yes"]).unwrap();
     wait_for_titles(node, &["County fair", "March"]);
 }
+
+#[test]
+fn an_erased_guest_of_one_occurrence_stays_erased_and_leaves_the_disk_with_the_feed() {
+    for class in ["PUBLIC", "PRIVATE"] {
+        let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+        let node = &cluster.nodes[0];
+        let publish = |title: &str, status: &str| {
+            let shared = format!(
+                "BEGIN:VEVENT\nUID:1\nCLASS:{class}\nSUMMARY:{title}\n\
+                 ATTENDEE;CN=Al Poe{status}:mailto:al@example.org"
+            );
+            server.answer_with(format!(
+                "BEGIN:VCALENDAR\n{shared}\nDTSTART:20360704T090000Z\nRRULE:FREQ=DAILY;COUNT=5\nEND:VEVENT\n\
+                 {shared}\nDTSTART:20360705T090000Z\nRECURRENCE-ID:20360705T090000Z\n\
+                 ATTENDEE;CN=Pat Roe{status}:mailto:pat@example.org\nEND:VEVENT\nEND:VCALENDAR\n"
+            ));
+        };
+        publish("Clinic", "");
+        follow(node, &server);
+        wait_for_titles(node, &["Clinic"]);
+        node.call(&["event", "erase", "--person", "pat@example.org", "--yes"]).unwrap();
+        publish("Ward", ";PARTSTAT=DECLINED");
+        wait_for_titles(node, &["Ward"]);
+        let event = node.api().get(&format!("/v1/events/{}", uid(node, "Ward"))).unwrap();
+        let text = event.to_string();
+        assert!(!text.contains("pat@") && !text.contains("Pat Roe"), "{text}");
+        assert_eq!(text.matches("\"declined\"").count(), 1, "{text}");
+
+        assert!(has(node.dir(), "pat@example"));
+        node.call(&["subscription", "remove", "clinic"]).unwrap();
+        wait_for("the address to be gone", || Ok(!has(node.dir(), "pat@example"))).unwrap();
+    }
+}

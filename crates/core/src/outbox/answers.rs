@@ -164,6 +164,8 @@ impl Outbox {
             // Its outstanding deliveries may have held back confirmations.
             line.slots.keys().for_each(|uid| self.confirmations.recheck(uid));
             self.release_refresh_token(&line.subscription.target);
+            self.has_dropped_text |=
+                line.subscription.target.kind().is_some_and(super::erased::stores_text);
         }
         self.writes.push(Row::Unsubscribed(id));
         Ok(())

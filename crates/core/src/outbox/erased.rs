@@ -39,6 +39,11 @@ pub fn feed_identity(event: &Object) -> String {
     )
 }
 
+/// Whether a subscription's state has events' text or addresses.
+pub(super) fn stores_text(kind: TargetKind) -> bool {
+    kind == TargetKind::Feed || kind.capabilities().is_calendar
+}
+
 /// The first key to check for older releases' receipts. `None` if that is done.
 pub(super) fn scan_start(pages: &Pages) -> Option<Vec<u8>> {
     pages.read(Table::Meta, SCANNED).is_none().then(Vec::new)
@@ -63,7 +68,7 @@ impl Outbox {
             // A cancellation that is still queued needs the receipt.
             if let Some(line) = self.lines.get(&id).filter(|line| !line.slots.contains_key(uid))
                 && let Some(kind) = line.subscription.target.kind()
-                && (kind == TargetKind::Feed || kind.capabilities().is_calendar)
+                && stores_text(kind)
                 && (history::was_erased(log, calendars, uid)
                     || history::has_expired(log, calendars, uid))
                 && calendars.event(log, uid).is_none()
@@ -74,7 +79,7 @@ impl Outbox {
                 redacted.extend(row.map(|row| Row::Agreed(id, uid.clone(), row)));
             }
         }
-        let has_removed = !redacted.is_empty();
+        let has_removed = std::mem::take(&mut self.has_dropped_text) || !redacted.is_empty();
         self.writes.extend(redacted);
         has_removed
     }

@@ -2,15 +2,14 @@
 //!
 //! Other systems get the redacted event as a new common version. This source still has everything that was erased.
 
-use serde_json::Value;
+use std::collections::BTreeSet;
 
 use crate::base::error::CommandError;
-use crate::events::event;
+use crate::events::event::{self, Flat};
 use crate::events::overrides::OVERRIDES;
 use crate::events::place::says_when;
 use crate::events::responses::is_response;
 use crate::model::ImportEdit;
-use crate::policy::marks::under;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
@@ -22,9 +21,10 @@ pub(crate) fn keep_redactions(
 ) -> Result<(), CommandError> {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
     let Some((before, seen)) = &mut edit.before else { return Ok(()) };
+    let was_erased = history::was_erased(log, calendars, uid);
     // Private details have no history that shows an erasure, and a feed can make them public afterward.
-    let keeps_text = history::was_erased(log, calendars, uid)
-        || edit.owner.invitee().is_none() && calendars.private().contains(uid);
+    let keeps_text =
+        was_erased || edit.owner.invitee().is_none() && calendars.private().contains(uid);
     if !(keeps_text || is_feed) || calendars.event(log, uid).is_none() {
         return Ok(());
     }
@@ -34,16 +34,14 @@ pub(crate) fn keep_redactions(
     let Some(after) = &mut edit.event else { return Ok(()) };
     let (old, mut new) = (event::flatten(before)?, event::flatten(after)?);
     let stored = calendars.local_fields(log.graph(), uid);
-    let guests = before.get("participants").and_then(Value::as_object).into_iter().flatten();
-    let mut removed = Vec::from_iter(guests.map(|(id, _)| format!("participants/{id}/")));
-    removed.retain(|guest| under(&stored, guest).next().is_none());
+    let removed = &guests(&old) - &guests(&stored);
     let may_be_erased = |path: &String| {
-        // An override has a participant's path in one escaped key.
-        let unescaped = format!("{path}/").replace("~1", "/");
         let is_time = path == "updated"
             || path == "sequence"
             || says_when(path) && !path.starts_with(OVERRIDES);
-        removed.iter().any(|guest| event::is_kept(path) || unescaped.contains(guest))
+        // The original iCalendar lines repeat all participants and text.
+        event::is_kept(path) && (was_erased || !removed.is_empty())
+            || guest_field(path).is_some_and(|(id, _)| removed.contains(&id))
             || keeps_text
                 && !is_time
                 && !is_response(path)
@@ -65,4 +63,19 @@ pub(crate) fn keep_redactions(
         ));
     }
     Ok(())
+}
+
+/// The IDs of the participants that the series or any occurrence names.
+fn guests(fields: &Flat) -> BTreeSet<String> {
+    let all = fields.keys().filter_map(|path| guest_field(path));
+    let named = all.filter(|(_, field)| ["name", "email", "sendTo"].contains(&field.as_str()));
+    named.map(|(id, _)| id).collect()
+}
+
+/// The participant's ID and field in a path. The field is empty for the whole participant.
+fn guest_field(path: &str) -> Option<(String, String)> {
+    // An override has a participant's path in one escaped key.
+    let path = path.replace("~1", "/");
+    let mut keys = path.split('/').skip_while(|key| *key != "participants").skip(1);
+    Some((keys.next()?.into(), keys.next().unwrap_or_default().into()))
 }
