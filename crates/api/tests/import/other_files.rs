@@ -112,3 +112,21 @@ fn a_row_without_a_uid_or_a_source_warns_when_it_changes_an_event() {
     }
     assert_warns(&clinics(&node, "", "Location", "South"), "by position");
 }
+
+#[test]
+fn two_lists_that_number_their_rows_keep_their_own_events() {
+    for second in ["Book sale,2027-06-14", "Cleanup,2028-06-13"] {
+        let node = TestNode::start();
+        let send = |source: &str, row: &str| {
+            let file = format!("UID,Title,Date,Private\n21,{row}");
+            import(&node, &format!("events?source={source}"), file.as_bytes())
+        };
+        send("parks", "Cleanup,2027-06-14,Yes");
+        assert_warns(&send("library", &format!("{second},")), "both are kept");
+        assert_eq!(member(&node, "/privacy"), json!(["private", "private"]));
+        assert_eq!(send("library", "Reading,2029-01-01,")["changed"], 1);
+        assert_eq!(send("parks-v2", "Cleanup,2027-06-14,Yes")["changed"], 0);
+        assert_eq!(send("parks-v3&overwrite=true", "Cleanup,2027-06-15,Yes")["changed"], 1);
+        assert_eq!(member(&node, "/title"), json!(["Cleanup", "Reading"]));
+    }
+}

@@ -86,8 +86,12 @@ impl Placement<'_> {
         let beside = beside.filter(|uid| needs_copy || to.working_copy(uid).is_some());
         let uid = beside.as_ref().unwrap_or(&own).clone();
         check_visible(&uid)?;
-        if self.overwrite || is_unrelated(&uid) != Some(true) {
-            return Ok((uid, beside.map(|_| own), privacy.unwrap_or(Privacy::Public)));
+        let privacy = privacy.unwrap_or(Privacy::Public);
+        let is_taken = to.working_copy(&uid).is_some_and(|stored| {
+            merge::is_unrelated(stored.object(), self.incoming, is_list && self.is_numbered())
+        });
+        if self.overwrite || !is_taken {
+            return Ok((uid, beside.map(|_| own), privacy));
         }
         let other = fingerprint(&[&uid, self.text("title"), self.text("start")]);
         check_visible(&other)?;
@@ -97,7 +101,12 @@ impl Placement<'_> {
                 stored.title()
             ));
         }
-        Ok((other, None, Privacy::Public))
+        Ok((other, None, privacy))
+    }
+
+    /// Each list numbers its rows from 1, so a number needs both the title and the start to match another list's.
+    fn is_numbered(&self) -> bool {
+        self.text("uid").bytes().all(|byte| byte.is_ascii_digit())
     }
 
     /// Whether the file's reader generated the UID.
@@ -140,8 +149,7 @@ impl Placement<'_> {
         if meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), key).is_err() {
             return Ok(scoped);
         }
-        // Each office numbers its rows from 1, so a number needs both the title and the start to match.
-        let is_number = key.bytes().all(|byte| byte.is_ascii_digit());
+        let is_number = self.is_numbered();
         if !merge::is_unrelated(stored.object(), self.incoming, is_number)
             || self.overwrite && (!is_number || stored.title() == self.text("title"))
         {
