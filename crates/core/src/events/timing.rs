@@ -127,6 +127,25 @@ pub(crate) fn follows(earlier: &Object, later: &Object) -> bool {
     is_over().unwrap_or(false)
 }
 
+/// Whether a series with the same pattern starts during an occurrence that an earlier one would have without its end.
+pub(crate) fn resumes(earlier: &Object, later: &Object) -> bool {
+    let overlaps = || {
+        let mut endless = earlier.clone();
+        for rule in endless.get_mut(RULES)?.as_array_mut()? {
+            rule.as_object_mut()?.retain(|name, _| name != "until" && name != "count");
+        }
+        let schedule = Schedule::of(later);
+        let (zone, (start, end)) =
+            (schedule.zone().unwrap_or_else(Zone::utc), schedule.local_span()?);
+        let (start, end) = (zone.to_timestamp(start)?, zone.to_timestamp(end)?);
+        let end = end.max(Timestamp::from_second(start.as_second() + 1).ok()?);
+        Some(
+            !without_exceptions(&endless)?.occurrences(start..end, &zone, 1).occurrences.is_empty(),
+        )
+    };
+    pattern(earlier) == pattern(later) && overlaps().unwrap_or(false)
+}
+
 fn without_exceptions(event: &Object) -> Option<Series> {
     let mut rules = times(event, None);
     rules.extend(event.get(RULES).map(|value| (RULES.to_owned(), value.clone())));

@@ -88,3 +88,23 @@ fn splits_in_a_synced_calendar_keep_their_time_in_any_order() {
         assert_eq!(held, [2, 2, 2, 2, 0], "{order:?}");
     }
 }
+
+#[test]
+fn an_unrelated_new_series_is_no_half_of_a_split() {
+    for order in [["gym", "old", "new"], ["old", "gym", "new"], ["old", "new", "gym"]] {
+        let mut offices = offices();
+        offices.plan(1, "old", "01T0900", 60, &weekly(4));
+        offices.plan(2, "rival", "22T0900", 60, HALL);
+        for uid in order {
+            match uid {
+                "gym" => offices.plan(1, uid, "15T1800", 60, "RRULE:FREQ=WEEKLY"),
+                "old" => offices.plan(1, uid, "01T0900", 60, &weekly(2)),
+                _ => offices.plan(1, uid, "15T0900", 60, &weekly(2)),
+            }
+        }
+        let held = ["old", "new", "rival", "gym"].map(|uid| offices.held(uid).len());
+        assert_eq!(held, [2, 2, 0, 0], "{order:?}");
+        let gym = offices.world.event(offices.all[0], "gym").unwrap().event;
+        assert_eq!(gym.get("relatedTo"), None, "{order:?}");
+    }
+}

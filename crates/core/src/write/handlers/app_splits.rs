@@ -107,7 +107,7 @@ fn is_continuation(tx: &Transaction<'_>, first: &str, next: &str) -> bool {
     !is_linked
         && first.calendar() == next_event.calendar()
         && timing::follows(old, new)
-        && (first.title() == next_event.title() || timing::pattern(old) == timing::pattern(new))
+        && (first.title() == next_event.title() || timing::resumes(old, new))
 }
 
 fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
