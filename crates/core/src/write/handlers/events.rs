@@ -41,7 +41,16 @@ pub(super) fn publish_as(
     let uid = publication.uid();
     let mut warnings = publication.warnings.clone();
     if let Some(before) = (!publication.terms.is_empty()).then(|| tx.event(&uid).ok()).flatten() {
-        warnings.extend(advice::on_publication(publication, before.event.object()));
+        let mut advice = advice::on_publication(publication, before.event.object());
+        // A publisher also changes the adopted version.
+        if !advice.is_empty()
+            && publisher::adopts(tx, publication)
+            && let Some(adopted) = Scope::now(tx.log(), tx.calendars()).adoption(&uid).content
+        {
+            let other = advice::on_publication(publication, &adopted);
+            advice.retain(|warning| other.contains(warning));
+        }
+        warnings.extend(advice);
     }
     let has_stay =
         matches!(change, Change::Publish(_)) && publication.terms.contains_key(SUSPENDED.member);

@@ -19,6 +19,7 @@ use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
 
 const ACTION: &str = "adopt policies with a publisher token";
+const BLOCKED: &str = "the cause is a pending change, so reject that or publish its fields too";
 
 /// Whether a publication is to be adopted. A publisher neither overrules a withdrawal nor releases another author's draft.
 pub(super) fn adopts(tx: &Transaction<'_>, publication: &PolicyEvent) -> bool {
@@ -58,13 +59,16 @@ pub(super) fn adopt<'a>(
         (Change::Publish(publication), Some(adopted)) => Change::Adopt { publication, adopted },
         (change, _) => change,
     };
-    let interpretation = tx.interpret(&uid, edit, &publication.condition)?;
-    check_public(calendars, &uid)?;
-    let edited = result(&uid, &interpretation)?;
-    let adopted = match without_pending {
-        Some(previous) => result(&uid, &tx.predict(&uid, change(), previous)?)?,
-        None => edited.clone(),
+    let prediction = without_pending.map(|previous| tx.predict(&uid, change(), previous));
+    let interpretation = match (tx.interpret(&uid, edit, &publication.condition), &prediction) {
+        (Err(CommandError::Invalid { path, problem }), Some(Ok(_))) => {
+            return Err(CommandError::Invalid { path, problem: format!("{problem}; {BLOCKED}") });
+        }
+        (interpretation, _) => interpretation?,
     };
+    check_public(calendars, &uid)?;
+    let (edited, prediction) = (result(&uid, &interpretation)?, prediction.transpose()?);
+    let adopted = result(&uid, prediction.as_ref().unwrap_or(&interpretation))?;
     // The edit cannot be taken back, so the approval must be known to fit first.
     let (size, max) = (adopted.len() + uid.len() + ENTRY_OVERHEAD, log.capacity().bytes);
     if size > max {
@@ -83,6 +87,17 @@ pub(super) fn adopt<'a>(
         }
         _ => (history::last_entry(log, calendars, &uid), Vec::new()),
     };
+    if let Some(prediction) = prediction {
+        let certain = match prediction {
+            Interpretation::Edit(edit) => edit.effect().warnings.clone(),
+            _ => Vec::new(),
+        };
+        warnings.retain(|warning| !certain.contains(warning) && !is_same(&adopted, &edited));
+        let possible = warnings
+            .iter()
+            .map(|warning| format!("if the pending changes are approved, {warning}"));
+        warnings = certain.into_iter().chain(possible).collect();
+    }
     if !is_same(&adopted, &edited) {
         warnings.push(
             "this publication is adopted; other changes to the policy still await approval".into(),
@@ -96,6 +111,16 @@ pub(super) fn adopt<'a>(
         claims::follow_change(tx, &uid, before.as_ref(), &after)?;
     }
     Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, working.is_none()) })
+}
+
+/// Whether the adopted version already has a change.
+pub(super) fn is_adopted(tx: &Transaction<'_>, uid: &str, change: Change<'_>) -> bool {
+    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
+    !adoption.is_revoked
+        && adoption.content.is_some_and(|adopted| {
+            let after = tx.predict(uid, change, &adopted).and_then(|edit| result(uid, &edit));
+            after.is_ok_and(|after| is_same(&content(&adopted), &after))
+        })
 }
 
 /// The content that a change leaves.

@@ -1,6 +1,6 @@
 //! Applies a publication that returns a delivery's base.
 
-use super::events;
+use super::{events, publisher};
 use crate::base::error::{CommandError, Condition, Written};
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
@@ -24,11 +24,17 @@ pub(crate) fn write_back(
     let Some(changes) = held.compare(salt, delivered, request, current.event.object())? else {
         let nothing = Change::Fields(FieldEdits::new());
         let written = events::write(tx, &uid, nothing, &Condition::Always)?;
-        if !held.matches(delivered) {
-            // A retry: the system may have lost the response to its edit.
-            return Ok((written, Some(held.clone())));
+        // The system may have lost the response to its edit.
+        let retried = (!held.matches(delivered)).then(|| held.clone());
+        if written.pending
+            && retried.is_some()
+            && let Ok(Some(edit)) =
+                delivered.compare(salt, delivered, request, current.event.object())
+            && !publisher::is_adopted(tx, &uid, Change::WriteBack(&edit))
+        {
+            return Ok((written, retried));
         }
-        return Ok((Written { pending: false, warnings: Vec::new(), ..written }, None));
+        return Ok((Written { pending: false, warnings: Vec::new(), ..written }, retried));
     };
     let mut written = events::publish_as(tx, &changes.publication, Change::WriteBack(&changes))?;
     let graph = tx.log().graph();

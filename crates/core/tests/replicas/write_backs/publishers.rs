@@ -1,8 +1,9 @@
 //! A publisher token's changes while another office's change is pending.
 
-use fasti_core::Command;
-use fasti_core::command::{Person, PersonRole};
+use fasti_core::command::{Person, PersonRole, Request as _, Written};
 use fasti_core::outbox::{Delivery, Filter};
+use fasti_core::policy::PolicyEvent;
+use fasti_core::{Command, CommandError};
 use serde_json::{Value, json};
 
 use super::{Network, TWO_WAY, WEBHOOK, approve, publish, update};
@@ -67,4 +68,38 @@ fn a_correction_stays_in_an_amendment_whose_removal_is_pending() {
     assert_eq!(network.calls([as_publisher(update(json!({"limit": 80})))])[0][1]["limit"], 80);
     let stored = network.stored();
     assert_eq!(json!([stored["limit"], stored["amendments"]]), json!([50, {DAY: {"limit": 80}}]));
+}
+
+fn send(network: &mut Network, fields: Value) -> Result<Written, CommandError> {
+    let [reply] = network.world.ask_at_once(network.core, [as_publisher(update(fields))]);
+    PolicyEvent::from_reply(reply)
+}
+
+#[test]
+fn responses_tell_pending_changes_from_adopted_ones() {
+    let amend = |fields: Value| json!({"fasti:amendments": {"2090-01-01": fields}});
+    let overrides =
+        r#"the amendment from 2090-01-01 overrides this change to "limit" from that day on"#;
+    let (mut network, _) = pending(json!({}), update(amend(json!({"limit": 99}))));
+    let warnings = send(&mut network, json!({"limit": 55})).unwrap().warnings;
+    assert_eq!(warnings[0], format!("if the pending changes are approved, {overrides}"));
+
+    let (mut network, _) =
+        pending(json!({"2090-01-01": {"limit": 99}}), update(amend(Value::Null)));
+    assert_eq!(send(&mut network, json!({"limit": 55})).unwrap().warnings[0], overrides);
+    assert_eq!(send(&mut network, amend(Value::Null)).unwrap().warnings, [""; 0]);
+
+    let (mut network, _) = pending(json!({}), update(json!({"end_date": "2030-01-01"})));
+    let error = send(&mut network, json!({"start_date": "2031-01-01"})).unwrap_err();
+    assert!(error.to_string().contains("pending change"), "{error}");
+}
+
+#[test]
+fn a_retry_of_an_adopted_write_back_is_not_pending() {
+    let (mut network, base) = pending(json!({}), update(json!({"cap": 2})));
+    let mut record = json!(base.payload);
+    record["limit"] = json!(60);
+    for _ in 0..2 {
+        assert!(!send(&mut network, record.clone()).unwrap().pending);
+    }
 }
