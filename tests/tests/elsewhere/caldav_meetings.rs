@@ -232,3 +232,78 @@ fn a_declined_day_moves_to_the_new_room_of_its_series() {
         becomes(node, || ["annex@", "hall@", "DECLINED"].map(count), [2, 0, 1]);
     }
 }
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_move_resets_responses_when_fasti_mails_the_invitations() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let bob = Calendar::new(node, "Bob", &["--option", "address=bob@example.org"], None);
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(PEOPLE));
+    bob.shows("Budget");
+    write(node, "PATCH", "m", json!({ "fasti:invite": true }));
+    delivers_all(node);
+    for (day, is_paused) in [(0, false), (1, true)] {
+        if is_paused {
+            node.call(&["system", "pause", "Ann"]).unwrap();
+        }
+        bob.replace("NEEDS-ACTION", "ACCEPTED");
+        becomes(node, || event(node, "m").to_string().contains("\"accepted\""), true);
+        if !is_paused {
+            ann.shows("ACCEPTED");
+        }
+        ann.replace(&date(day), &date(day + 1));
+        if is_paused {
+            node.call(&["system", "resume", "Ann"]).unwrap();
+        }
+        bob.shows(&date(day + 1));
+        assert!(!ann.text().contains("ACCEPTED") && !bob.text().contains("ACCEPTED"), "{day}");
+    }
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_response_in_a_plain_copy_does_not_count_for_a_new_time() {
+    let guest = PEOPLE.split_once('\n').unwrap().1;
+    for (people, options) in [(PEOPLE, &[][..]), (guest, &["--option", "address=bob@example.org"])]
+    {
+        let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+        let node = &cluster.nodes[0];
+        let bob = Calendar::new(node, "Bob", options, None);
+        let text = text_of("m", "Budget", hour(0, 9), people);
+        fasti_tests::Dav::of(node, "ann@example.org").unwrap().write("m.ics", &text).unwrap();
+        bob.shows("Budget");
+        node.call(&["system", "pause", "Bob"]).unwrap();
+        write(node, "PATCH", "m", json!({ "start": hour(1, 9).strftime("%FT%T").to_string() }));
+        bob.replace("NEEDS-ACTION", "ACCEPTED");
+        node.call(&["system", "resume", "Bob"]).unwrap();
+        bob.shows(&date(1));
+        assert!(!bob.text().contains("ACCEPTED"), "{people}");
+        bob.replace("NEEDS-ACTION", "ACCEPTED");
+        becomes(node, || event(node, "m").to_string().contains("\"accepted\""), true);
+    }
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_moved_occurrence_restores_a_deleted_series() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let lines = format!("{PEOPLE}RRULE:FREQ=DAILY;COUNT=3\n");
+    let bob = Calendar::new(node, "Bob", &["--option", "address=bob@example.org"], None);
+    let ann = Calendar::new(node, "Ann", &["--option", "address=ann@example.org"], Some(&lines));
+    let decline = || {
+        bob.server.delete("m.ics").unwrap();
+        becomes(node, || ann.text().contains("NEEDS-ACTION"), false);
+        write(node, "PATCH", "m", json!({ "description": ann.text().len().to_string() }));
+        delivers_all(node);
+        assert_eq!(bob.text(), "");
+    };
+    bob.shows("Budget");
+    decline();
+    let [id, start] = [9, 14].map(|at| hour(1, at).strftime("%FT%T").to_string());
+    write(node, "PATCH", "m", json!({ "recurrenceOverrides": { id: { "start": start } } }));
+    bob.shows(&format!("{}140000", date(1)));
+    ann.shows("NEEDS-ACTION");
+    decline();
+}

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::address;
-use super::participant::Participant;
+use super::participant::{Participant, Response};
 use crate::base::error::Object;
 use crate::base::person::User;
 
@@ -63,6 +63,17 @@ impl Meeting {
     /// The recurrence IDs of the occurrences that change participants.
     pub(crate) fn occurrences(&self) -> impl Iterator<Item = &str> {
         self.occurrences.keys().map(String::as_str)
+    }
+
+    /// The occurrences that an attendee of the series has not declined, among those with their own participants.
+    pub(crate) fn undeclined<'a>(
+        &'a self,
+        address: &'a str,
+    ) -> impl Iterator<Item = (&'a str, &'a Participant)> {
+        let attends = self.find(None, address).is_some_and(|one| self.is_attendee(one));
+        let own =
+            self.occurrences().filter_map(move |id| Some((id, self.find(Some(id), address)?)));
+        own.filter(move |(_, one)| attends && one.response() != Response::Declined)
     }
 
     /// Whether a participant responds: it is neither the organizer nor a bookable resource.

@@ -3,10 +3,12 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
+use super::meeting::Meeting;
 pub use super::origin::{
     CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER, UNMAILED,
     UNVERIFIED, UNWRITTEN_SINCE, unverified_sources,
 };
+use super::participant::Response;
 use super::personal::Aspect;
 pub use super::personal::keep_personal;
 pub use super::room_label::remove_room_labels;
@@ -38,6 +40,11 @@ pub fn organizer(component: &Component) -> Option<String> {
 /// Whether the app leaves inviting this attendee to the server (section 7.1).
 pub fn is_left_to_server(attendee: &Line) -> bool {
     attendee.param("SCHEDULE-AGENT").is_none_or(|agent| agent.eq_ignore_ascii_case("SERVER"))
+}
+
+/// Whether an attendee of a series has yet to respond to one of its changed occurrences.
+pub fn awaits_occurrence_response(event: &Object, address: &str) -> bool {
+    Meeting::of(event).undeclined(address).any(|(_, one)| one.response() == Response::NeedsAction)
 }
 
 /// The quoted schedule tag of an event that has an organizer. It changes with everything except

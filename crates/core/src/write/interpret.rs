@@ -369,7 +369,7 @@ fn complete_responses(
         return None;
     }
     // A system that sends the invitations also collects the responses.
-    if !(writer.is_from_system && before.contains_key(INVITE)) {
+    if !(writer.is_from_system && before.get(INVITE) == Some(&Leaf::Bool(false))) {
         responses::reset(before, edits, writer.user, !writer.is_from_app);
     }
     let stored = calendars.local_fields(log.graph(), target.uid());

@@ -8,7 +8,7 @@ use fasti_core::command::CopyOwner;
 use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::keep_personal;
+use fasti_core::scheduling::{awaits_occurrence_response, keep_personal};
 use serde_json::Value;
 
 use super::{Mirror, Origin, Receipt, lock, written};
@@ -41,9 +41,10 @@ impl Mirror {
     pub(super) fn has_declined(&self, receipt: &Receipt, event: &Object) -> bool {
         let is_asked = |own: &str| {
             self.writes_invitation(event)
-                && address::participants(event).any(|(address, invitee)| {
-                    address == own && invitee["participationStatus"] != "declined"
-                })
+                && (awaits_occurrence_response(event, own)
+                    || address::participants(event).any(|(address, invitee)| {
+                        address == own && invitee["participationStatus"] != "declined"
+                    }))
         };
         receipt.etag.is_none()
             && !receipt.is_held()

@@ -104,6 +104,12 @@ fn resolve(
     let shown = &effective.as_ref().unwrap_or(current).event;
     let mut wanted = difference(shown, import)?;
     wanted.retain(|path, _| !path.starts_with(UNVERIFIED));
+    if import.owner == CopyOwner::Shared
+        && wanted.keys().any(|path| is_response(path))
+        && answers_earlier_time(log, calendars, current.event.object(), import)
+    {
+        wanted.retain(|path, leaf| leaf.is_none() || !is_response(path));
+    }
     // A resource's response comes from its bookings. Another office may have written it to this calendar.
     let meeting = Meeting::of(shown.object());
     let is_derived = |slot: Slot| {
@@ -199,7 +205,7 @@ fn resolve(
     })
 }
 
-/// Whether the meeting has moved since an invitee's copy was last synced, and the copy does not have the new time.
+/// Whether the meeting has moved since a copy was last synced, and the copy does not have the new time.
 fn answers_earlier_time(
     log: &Replica,
     calendars: &CalendarState,

@@ -3,10 +3,10 @@
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, ImportEdit};
-use fasti_core::domain::{Privacy, Status, is_invited_elsewhere};
+use fasti_core::domain::{Privacy, Status};
 use fasti_core::query::Reader;
 use fasti_core::scheduling::{
-    CopyFacts, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
+    CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
 };
 use serde_json::json;
 
@@ -73,7 +73,7 @@ impl Importer {
                 rules != before.get("recurrenceRules") && rules != here.get("recurrenceRules")
             });
             let keeps_responses =
-                self.mirror.remote.takes_invitations() && is_invited_elsewhere(&here);
+                self.mirror.remote.takes_invitations() && here.contains_key(INVITE);
             let unwritten = lock(&self.mirror.unwritten).since(uid);
             for version in event.iter_mut().chain([before]) {
                 version.extend(keeps_responses.then(|| (KEEPS_RESPONSES.to_owned(), json!(true))));

@@ -12,10 +12,11 @@ use super::responses::{Responses, participant_of};
 use crate::base::error::{CommandError, Object};
 use crate::events::address;
 use crate::events::event::{self, FieldEdits, Leaf};
+use crate::events::meeting::Meeting;
 use crate::events::origin::{COPIES, EXTERNAL, is_external_meeting};
 use crate::events::participant::Response;
 use crate::events::privacy::Privacy;
-use crate::events::responses::is_response;
+use crate::events::responses::{Slot, is_response};
 use crate::events::status::Status;
 use crate::events::{overrides, time_fields, timing};
 use crate::model::{CopyOwner, ImportEdit};
@@ -77,6 +78,13 @@ pub(super) fn edits(
         let before = import.before.as_ref().map(|(copy, _)| Responses::of(Some(copy), address));
         let after = Responses::of(import.event.as_ref(), address);
         edits.extend(after.edits(before.as_ref(), &fields, address)?);
+        if import.event.is_none() {
+            // Deleting a series also declines the occurrences that have a response of their own.
+            let fields = event::edited(fields, &edits);
+            for (id, attendee) in Meeting::of(&event::unflatten(&fields)).undeclined(address) {
+                edits.extend(Slot::new(Some(id), attendee.id()).set(&fields, Response::Declined));
+            }
+        }
     }
     Ok(edits)
 }
