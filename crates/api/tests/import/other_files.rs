@@ -127,6 +127,8 @@ fn two_lists_that_number_their_rows_keep_their_own_events() {
         assert_eq!(send("library", "Reading,2029-01-01,")["changed"], 1);
         assert_eq!(send("parks-v2", "Cleanup,2027-06-14,Yes")["changed"], 0);
         assert_eq!(send("parks-v3&overwrite=true", "Cleanup,2027-06-15,Yes")["changed"], 1);
-        assert_eq!(member(&node, "/title"), json!(["Cleanup", "Reading"]));
+        let mut titles: Vec<String> = serde_json::from_value(member(&node, "/title")).unwrap();
+        titles.sort();
+        assert_eq!(titles, ["Cleanup", "Reading"]);
     }
 }
