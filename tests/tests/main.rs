@@ -55,6 +55,8 @@ mod peer_addresses;
 #[path = "policy_model/main.rs"]
 mod policy_model;
 mod policy_sheets;
+#[cfg(target_os = "linux")]
+mod ports;
 mod private;
 mod publish_subscribe;
 mod published;

@@ -3,6 +3,7 @@
 
 mod api;
 mod node;
+mod ports;
 mod system;
 
 use std::path::{Path, PathBuf};

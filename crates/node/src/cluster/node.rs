@@ -7,8 +7,9 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
+use tokio::net::TcpSocket;
 
-use super::Api;
+use super::{Api, ports};
 use crate::folder::NodeFile;
 
 /// How to start `fasti`: a program, which some set apart by an environment variable when they start
@@ -122,6 +123,7 @@ pub struct Node {
     run: Vec<String>,
     /// Once it has run, it runs again at the same addresses.
     listen: Vec<String>,
+    reservations: Vec<TcpSocket>,
     process: Option<Child>,
     api: Option<Api>,
 }
@@ -136,6 +138,7 @@ impl Node {
             dir: dir.into(),
             run: vec!["--http".into(), "127.0.0.1:0".into()],
             listen: vec![fasti.listen.clone()],
+            reservations: Vec::new(),
             process: None,
             api: None,
         }
@@ -213,6 +216,8 @@ impl Node {
             std::thread::sleep(Duration::from_millis(2));
         };
         self.listen = file.listen.iter().map(|address| without_peer(address)).collect();
+        self.reservations =
+            self.listen.iter().filter_map(|address| ports::reserve_multiaddr(address)).collect();
         let api = Api::new(&file)?;
         self.process = Some(process);
         if self.office.is_empty() {

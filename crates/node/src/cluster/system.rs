@@ -1,7 +1,7 @@
 //! An external system: it takes deliveries as a good receiver does, and fails as often as it is told to.
 
 use std::collections::BTreeMap;
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -14,7 +14,10 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::routing::post;
 use fasti_webhook::{Message, News, Receiver, Secret, confirm};
 use serde_json::Value;
+use tokio::net::TcpSocket;
 use tokio::sync::oneshot;
+
+use super::ports;
 
 /// What a system holds, and what came.
 #[derive(Clone, Debug, Default)]
@@ -48,6 +51,7 @@ pub struct System {
     secret: String,
     inner: Arc<Mutex<Inner>>,
     running: Option<Running>,
+    _reservation: Option<TcpSocket>,
 }
 
 struct Running {
@@ -61,14 +65,22 @@ impl System {
     /// # Errors
     /// Whatever the system says.
     pub fn start(failing: u64) -> anyhow::Result<Self> {
-        let listener = TcpListener::bind("127.0.0.1:0")?;
+        let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let reservation = ports::reserve(any_port);
+        let address = reservation.as_ref().map_or(Ok(any_port), TcpSocket::local_addr)?;
+        let listener = TcpListener::bind(address)?;
         let url = format!("http://{}/fasti", listener.local_addr()?);
         let secret = Secret::new([7; 32]);
         let text = secret.to_text();
         let receiver = Receiver::new([secret]);
         let inner = Inner { receiver, failing, rng: 1, taken: Taken::default() };
-        let mut system =
-            Self { url, secret: text, inner: Arc::new(Mutex::new(inner)), running: None };
+        let mut system = Self {
+            url,
+            secret: text,
+            inner: Arc::new(Mutex::new(inner)),
+            running: None,
+            _reservation: reservation,
+        };
         system.serve(listener)?;
         Ok(system)
     }
