@@ -1,7 +1,7 @@
 //! Dovecot's IMAP and submission services, which accept only OAuth access tokens.
 
 use std::fs;
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::{PermissionsExt as _, chown};
 use std::process::{Child, Command, Stdio};
 
@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use tempfile::TempDir;
 
 use crate::mocks::{SmtpSink, TokenServer};
-use crate::wait_for;
+use crate::{free_port, wait_for};
 
 /// The user and group ID of `nobody`.
 const OWNER: u32 = 65534;
@@ -37,8 +37,7 @@ impl OAuthDovecot {
             fs::create_dir(home.path().join(folder))?;
             chown(home.path().join(folder), Some(OWNER), Some(OWNER))?;
         }
-        let listeners = [TcpListener::bind("127.0.0.1:0")?, TcpListener::bind("127.0.0.1:0")?];
-        let (smtp, imap) = (listeners[0].local_addr()?.port(), listeners[1].local_addr()?.port());
+        let (smtp, imap) = (free_port()?, free_port()?);
         let (root, relay, introspection) =
             (home.path().display(), relay.url(), tokens.url("introspect"));
         let relay = relay.rsplit(':').next().unwrap_or_default();
@@ -63,7 +62,6 @@ impl OAuthDovecot {
              service anvil {{\n chroot =\n unix_listener anvil-auth-penalty {{\n mode = 0\n }}\n}}\n"
         );
         fs::write(home.path().join("dovecot.conf"), config)?;
-        drop(listeners);
         let mut command = Command::new("/usr/sbin/dovecot");
         command.arg("-F").arg("-c").arg(home.path().join("dovecot.conf"));
         let process = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn();

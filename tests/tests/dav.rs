@@ -9,11 +9,11 @@ const TALK: &str = "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//Test//EN\nBEGIN:VEVE
 /// An office with one event, whose node has the same address each time.
 fn denver() -> (Cluster, Dav) {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
-    let dav = Dav::of(&cluster.nodes[0], "ann").unwrap();
-    dav.write("a.ics", TALK).unwrap();
     let node = &mut cluster.nodes[0];
-    let http = node.api().address().0.replace("http://", "");
-    node.run_with(&["--http", &http]);
+    node.run_with(&["--http", &format!("127.0.0.1:{}", fasti_tests::free_port().unwrap())]);
+    restart(node);
+    let dav = Dav::of(node, "ann").unwrap();
+    dav.write("a.ics", TALK).unwrap();
     (cluster, dav)
 }
 

@@ -12,7 +12,7 @@ use fasti_node::embed::{
     HttpConfig, InitError, InviteError, JoinError, Multiaddr, Node, PolicyEvent, Role, Since,
     StartError, Ticket, TlsError, TlsFiles,
 };
-use fasti_tests::{Cluster, fasti, says, wait_for};
+use fasti_tests::{Cluster, fasti, free_port, says, wait_for};
 use serde_json::json;
 use tempfile::{TempDir, tempdir};
 
@@ -42,11 +42,12 @@ fn with_http(dir: &Path, address: &str) -> Config {
     config
 }
 
-/// The node's address without its peer ID, to listen at it again.
-fn listen_address(node: &Node) -> Multiaddr {
-    let mut address = node.addresses().remove(0);
-    address.pop();
-    address
+/// A configuration whose ports stay free while the node is down.
+fn with_fixed_ports(dir: &Path) -> Config {
+    let mut config = with_http(dir, &format!("127.0.0.1:{}", free_port().unwrap()));
+    let listen: Multiaddr = format!("/ip4/127.0.0.1/tcp/{}", free_port().unwrap()).parse().unwrap();
+    config.listen = vec![listen];
+    config
 }
 
 fn policy(id: &str) -> PolicyEvent {
@@ -136,9 +137,8 @@ async fn the_fasti_program_joins_and_controls_an_embedded_node() {
 async fn a_node_restarts_on_the_same_directory_and_ports_and_the_stream_resumes() {
     let dir = tempdir().unwrap();
     embed::init(&dir, "Denver").await.unwrap();
-    let first = Node::start(with_http(dir.path(), "127.0.0.1:0")).await.unwrap();
-    let mut config = with_http(dir.path(), first.http_url().unwrap().trim_start_matches("http://"));
-    config.listen = vec![listen_address(&first)];
+    let config = with_fixed_ports(dir.path());
+    let first = Node::start(config.clone()).await.unwrap();
     let mut changes = first.changes(Since::Now).await.unwrap();
     first.publish(policy("A")).await.unwrap();
     assert_eq!(next_edit(&mut changes).await.uids, ["policy-A"]);
@@ -263,7 +263,10 @@ async fn a_failed_start_has_a_typed_error_and_releases_everything() {
 
 #[tokio::test]
 async fn init_and_join_have_typed_errors() {
-    let (dir, denver) = found("Denver").await;
+    let dir = tempdir().unwrap();
+    embed::init(&dir, "Denver").await.unwrap();
+    let config = with_fixed_ports(dir.path());
+    let denver = Node::start(config.clone()).await.unwrap();
     let error = embed::init(&dir, "Denver").await.unwrap_err();
     assert!(matches!(error, InitError::Directory(DirectoryError::AlreadyInitialized(_))));
     let new = tempdir().unwrap();
@@ -274,8 +277,6 @@ async fn init_and_join_have_typed_errors() {
     assert!(matches!(embed::join(&new, &ticket).await, Err(JoinError::Expired)));
     ticket.expires = expires;
 
-    let mut config = Config::loopback(dir.path());
-    config.listen = vec![listen_address(&denver)];
     denver.shutdown().await.unwrap();
     assert!(matches!(embed::join(&new, &ticket).await, Err(JoinError::Unreachable(_))));
     assert!(!embed::is_initialized(&new));

@@ -302,8 +302,10 @@ fn app_passwords_are_added_listed_and_taken_back_and_outlive_restarts() {
 fn whoever_takes_the_port_of_a_node_that_died_is_shown_no_token() {
     let mut cluster = Cluster::found(&fasti(), "Core").unwrap();
     let node = &mut cluster.nodes[0];
-    let (http, _) = node.api().address();
-    let port = http.strip_prefix("http://").unwrap().to_owned();
+    let port = format!("127.0.0.1:{}", fasti_tests::free_port().unwrap());
+    node.stop().unwrap();
+    node.run_with(&["--http", &port]);
+    node.start().unwrap();
     node.kill().unwrap();
     assert!(node.dir().join("node.json").exists());
     let taken = TcpListener::bind(port).unwrap();

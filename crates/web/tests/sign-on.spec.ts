@@ -1,9 +1,10 @@
 // Signing on, with identity providers that others wrote: a person goes there from the page, says who they are, and is back.
 
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
-import { type AddressInfo, createServer as listen } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test, type Page } from '@playwright/test';
@@ -23,13 +24,22 @@ test.afterEach(() => {
   for (const server of serving.splice(0)) server.close();
 });
 
-const freePort = (): Promise<number> =>
-  new Promise((resolve) => {
-    const server = listen().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
+/** Reserves a port below the system-assigned range with a UDP socket, as tests/src/ports.rs does. */
+async function freePort(): Promise<number> {
+  for (let port = 31_000; port < 32_000; port++) {
+    const reservation = createSocket('udp4').unref();
+    try {
+      await once(reservation.bind(port, '127.0.0.1'), 'listening');
+      const probe = createServer().listen(port, '127.0.0.1');
+      await once(probe, 'listening');
+      await once(probe.close(), 'close');
+      return port;
+    } catch {
+      reservation.close();
+    }
+  }
+  throw new Error('no port is free');
+}
 
 async function answers(url: string) {
   await expect(async () => expect((await fetch(url)).status).toBe(200)).toPass({ timeout: 40_000 });

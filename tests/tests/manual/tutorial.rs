@@ -1,7 +1,6 @@
 //! Runs the commands of docs/tutorial.md and checks the results that its text promises.
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
@@ -33,11 +32,12 @@ settle() {
 fn the_tutorial_does_what_it_says() {
     let mut page = fs::read_to_string(super::repository().join("docs/tutorial.md")).unwrap();
     // Fixed ports, unlike port 0, let the restarted nodes find each other.
-    let free = ["18377", "18378", "28377", "28378"]
-        .map(|port| (port, TcpListener::bind("127.0.0.1:0").unwrap()));
-    for (port, listener) in free {
+    let ports = ["18377", "18378", "28377", "28378"];
+    let free = std::iter::repeat_with(|| fasti_tests::free_port().unwrap().to_string())
+        .filter(|free| !ports.contains(&free.as_str()));
+    for (port, free) in ports.into_iter().zip(free) {
         assert!(page.contains(port), "the tutorial no longer uses port {port}");
-        page = page.replace(port, &listener.local_addr().unwrap().port().to_string());
+        page = page.replace(port, &free);
     }
     let blocks = code_blocks(&page, "sh");
     let script =

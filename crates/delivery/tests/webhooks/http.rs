@@ -9,7 +9,6 @@ use fasti_delivery::{Deliverer, Reach};
 use fasti_webhook::{Message, Receiver, Secret, State};
 use hyper::Version;
 use serde_json::json;
-use tokio::net::TcpListener;
 
 use super::sent::{UID, confirmed, deliver, failure, secret, subscription};
 use super::server::{Asked, Server, answer, endless};
@@ -178,9 +177,7 @@ async fn of_a_long_answer_the_beginning_is_read() {
 
 #[tokio::test]
 async fn where_nobody_listens_that_is_said() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}/fasti", listener.local_addr().unwrap());
-    drop(listener);
+    let url = format!("http://127.0.0.1:{}/fasti", crate::common::free_port());
     let (reason, _) = failure(subscription(&url, json!({}))).await;
     assert!(reason.contains("refused"), "{reason}");
 }
