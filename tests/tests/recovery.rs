@@ -1,4 +1,4 @@
-//! The runbook "Recover with only the key" in docs/backup.md.
+//! The runbook "Recover with only the key" in docs/restore.md.
 #![allow(clippy::unwrap_used)]
 
 use std::fs;

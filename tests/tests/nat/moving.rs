@@ -1,4 +1,4 @@
-//! The runbook "An office changes its address" in docs/running.md.
+//! The runbook "An office changes its address" in docs/networking.md.
 
 use fasti_tests::wait_for;
 use serde_json::{Value, json};

@@ -22,7 +22,7 @@ pub(super) const SECOND_PORT: u16 = 8443;
 
 const NAMES: [&str; 5] = ["hub.test", "web.test", "other.test", "link.test", "private.test"];
 
-/// The `hub.test` server is the one in docs/running.md.
+/// The `hub.test` server is the one in docs/networking.md.
 const NGINX: &str = r#"
 daemon off;
 master_process off;
