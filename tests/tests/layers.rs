@@ -81,18 +81,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("core/replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
-    (
-        "core/state",
-        &[
-            "approvals retention settings",
-            "present",
-            "calendars",
-            "rules",
-            "sign_offs",
-            "policy_versions",
-            "derive",
-        ],
-    ),
+    ("core/state", &["approvals retention settings", "present", "calendars", "rules", "derive"]),
     ("core/write", &["interpret", "transaction", "handlers"]),
     (
         "store",

@@ -11,7 +11,6 @@ mod answers;
 mod bases;
 mod concern;
 mod confirmations;
-mod decisions;
 mod delivered;
 mod delivery;
 mod discarded;

@@ -3,11 +3,9 @@
 pub(crate) mod approvals;
 pub(crate) mod calendars;
 pub(crate) mod derive;
-pub(crate) mod policy_versions;
 pub(crate) mod present;
 pub(crate) mod retention;
 pub(crate) mod rules;
 pub(crate) mod settings;
-pub(crate) mod sign_offs;
 
 pub(crate) use calendars::CalendarState;

@@ -3,10 +3,10 @@
 
 use std::cell::OnceCell;
 
-use serde_json::json;
+use jiff::civil::Date;
+use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::decisions::{Decisions, Version};
 use super::finality;
 use super::holding::{Holding, Ruling, Standing};
 use super::progress::Revision;
@@ -16,11 +16,11 @@ use crate::base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use crate::events::event;
 use crate::events::parsed::Event;
 use crate::events::privacy::Privacy;
-use crate::model::PolicyState;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::{
     Delivery, DeliveryState, Filter, Format, Owed, Subscription, TargetKind,
 };
+use crate::model::{PolicyState, PolicyView};
 use crate::policy::timeline::Timeline;
 use crate::policy::write_back::Delivered;
 use crate::policy::{self, PolicyKind, STATUS, amendments, parts, readable, text};
@@ -33,6 +33,8 @@ use crate::state::calendars::dated::Notable;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Audience, Presented, RoomNotes, Versions, present, tombstone};
+use crate::state::rules::adoption::Basis;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{conflicts, effective, history, invitations, meetings, room_status};
 
 /// An event's current state, for any subscription.
@@ -62,11 +64,15 @@ pub(super) struct Current<'a> {
     office: OfficeId,
     /// The time of that edit, by that office's clock.
     changed: i64,
-    /// For a part, its policy's.
-    decisions: Option<Decisions>,
+    /// For a part, its policy's. `None` for an ordinary event without approvals.
+    pub(super) record: Option<PolicyRecord<'a>>,
+    /// The effective version with today's terms, without labels and notes.
+    adopted: OnceCell<Event>,
     /// Whether the last edit changed nothing but the publication type.
     is_retyped: OnceCell<bool>,
-    approved: Approved,
+    approved: OnceCell<Event>,
+    /// Whether subscribers may have received an approval, even one that is void now.
+    was_approved: bool,
     /// Whether the system at hand must drop the event, and gets none of its content.
     pub(super) is_recalled: bool,
 }
@@ -117,15 +123,6 @@ impl<'a> Interest<'a> {
     }
 }
 
-/// The version for subscriptions to approved content.
-struct Approved {
-    /// The last approved content, or a tombstone if there is none.
-    event: Event,
-    in_effect: bool,
-    /// Whether subscribers may have received an approval, even one that is void now.
-    was_granted: bool,
-}
-
 impl<'a> Current<'a> {
     pub(super) fn of(
         log: &'a Replica,
@@ -138,8 +135,10 @@ impl<'a> Current<'a> {
         let is_private = copy.is_some() && calendars.private().contains(uid);
         let source = effective::source(calendars, uid);
         let parent = (source != uid).then(|| calendars.event(log, &source)).flatten();
-        let decisions =
-            parent.as_ref().or(copy.as_ref()).and_then(|copy| Decisions::of(log, calendars, copy));
+        let record = parent
+            .as_ref()
+            .or(copy.as_ref())
+            .and_then(|copy| PolicyRecord::of_policy(log, calendars, copy));
         let restricted = meetings::restricted(calendars, uid).map(|people| {
             let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
             let versions = copy.clone().map(|copy| copy.into_versions().with_access(access));
@@ -151,20 +150,18 @@ impl<'a> Current<'a> {
         if !amendments::all(event.object()).is_empty() {
             event = Event::new(amendments::on(event.object(), calendars.today()));
         }
-        let mut approved = Approved::new(calendars, &source, decisions.as_ref());
-        if source != uid {
-            // A part comes from the approved version whenever there is one, and outlasts its withdrawal.
-            approved.in_effect =
-                decisions.as_ref().is_some_and(|all| all.approved.is_some() && !all.is_proposal);
-            approved.event =
-                if approved.in_effect { event.clone() } else { Event::new(tombstone(uid)) };
-        }
+        let mut statements = calendars
+            .approvals()
+            .policy(&source)
+            .into_iter()
+            .flat_map(|policy| policy.all.values());
+        let was_approved = statements.any(|statement| matches!(statement.what, What::Approved(_)));
         let last = calendars.documents().latest(log.graph(), &source).pop();
         let (office, changed) = last
             .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
         // A pending cancellation is not final: calendars still need to hear when the event settles.
-        let is_over =
-            is_canceled(&event) && decisions.as_ref().is_none_or(|all| all.in_force.is_empty());
+        let is_over = is_canceled(&event)
+            && record.as_ref().is_none_or(|record| record.entries()[0].is_empty());
         let state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
@@ -191,10 +188,12 @@ impl<'a> Current<'a> {
             gone: last.is_none() && !is_private,
             office,
             changed,
-            decisions,
+            record,
+            adopted: OnceCell::new(),
             is_retyped: OnceCell::new(),
             is_recalled: false,
-            approved,
+            approved: OnceCell::new(),
+            was_approved,
         }
     }
 
@@ -212,7 +211,7 @@ impl<'a> Current<'a> {
             calendar: calendar.unwrap_or_default(),
             office: self.office,
             roster: self.log.roster(),
-            approved: decided && self.approved.was_granted,
+            approved: decided && self.was_approved,
             gone: self.gone,
             rooms: &self.rooms,
         }
@@ -250,7 +249,9 @@ impl<'a> Current<'a> {
 
     /// Whether the working copy equals the approved version.
     pub(super) fn is_approved_as_is(&self) -> bool {
-        self.decisions.as_ref().is_some_and(Decisions::is_approved_as_is)
+        self.record.as_ref().filter(|record| record.basis == Basis::Approved).is_some_and(|record| {
+            matches!(record.entries(), [adopted, working] if !adopted.is_empty() && adopted == working)
+        })
     }
 
     /// Whether the last publication changed no field.
@@ -276,42 +277,57 @@ impl<'a> Current<'a> {
         self.is_absent(interest) || self.standing(interest).is_some_and(Standing::is_ended)
     }
 
-    /// The version of the policy that a system follows. `None` for the working copy, and for a part, which has its own days.
-    fn followed(&self, interest: Interest<'_>) -> Option<&Version> {
-        let all = self
-            .decisions
-            .as_ref()
-            .filter(|_| self.source == self.uid && !interest.gets_working_copy())?;
-        if interest.filter.approved { all.approved.as_ref() } else { Some(&all.effective) }
+    /// The timeline that a system follows. `None` for the working copy, and for a part, which has its own days.
+    fn followed(&self, interest: Interest<'_>) -> Option<&Timeline> {
+        let record = self.own_record().filter(|_| !interest.gets_working_copy())?;
+        match interest.filter.approved {
+            true => (record.basis == Basis::Approved).then(|| record.timeline()),
+            false => Some(record.shown_timeline()),
+        }
+    }
+
+    fn cutoff(&self, interest: Interest<'_>) -> Option<Date> {
+        self.followed(interest)?.cutoff(&self.log.origin(), self.calendars.today())
+    }
+
+    /// `None` for a part.
+    fn own_record(&self) -> Option<&PolicyRecord<'a>> {
+        self.record.as_ref().filter(|_| self.source == self.uid)
+    }
+
+    fn review(&self) -> Option<&PolicyView> {
+        self.record.as_ref()?.reviewed()
     }
 
     fn standing(&self, interest: Interest<'_>) -> Option<Standing> {
-        let decisions = self.decisions.as_ref();
         if interest.gets_working_copy() {
-            let is_revoked = decisions.is_some_and(|all| all.is_revoked) && self.source == self.uid;
+            let is_revoked = self.own_record().is_some_and(PolicyRecord::is_withdrawn);
             return (is_revoked && interest.is_plain()).then_some(Standing::Cancelled);
         }
         let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
-        let is_canceled =
-            is_canceled(event) || interest.filter.approved && !self.approved.in_effect;
+        let is_canceled = is_canceled(event) || interest.filter.approved && !self.has_approval();
         // A calendar keeps the days on which the policy did bind.
         let follows_days = is_canceled || interest.is_local && !interest.is_calendar();
-        match self.followed(interest).filter(|_| follows_days).map(|version| version.standing) {
+        let (office, today) = (self.log.origin(), self.calendars.today());
+        let timeline = self.followed(interest).filter(|_| follows_days);
+        match timeline.map(|timeline| timeline.nearest_standing(&office, today)) {
             Some(policy::Standing::Superseded) => Some(Standing::Superseded),
             Some(policy::Standing::Suspended) => Some(Standing::Suspended),
             _ if is_canceled => Some(Standing::Cancelled),
-            _ => decisions.filter(|all| all.is_proposal).map(|_| Standing::Proposed),
+            _ => self
+                .record
+                .as_ref()
+                .filter(|record| record.is_proposal())
+                .map(|_| Standing::Proposed),
         }
     }
 
     pub(super) fn ruling(&self, interest: Interest<'_>) -> Ruling {
-        let decision = self.decisions.as_ref().and_then(|all| match all.state {
-            _ if !interest.gets_working_copy() => {
-                self.followed(interest)?.cutoff.map(|last| last.to_string())
-            }
-            PolicyState::Superseded => Some("superseded".into()),
-            _ if all.is_revoked => Some("revoked".into()),
-            _ => all.rejected.map(|time| time.to_string()),
+        let decision = self.record.as_ref().and_then(|record| match record.reviewed() {
+            _ if !interest.gets_working_copy() => Some(self.cutoff(interest)?.to_string()),
+            Some(view) if view.state == PolicyState::Superseded => Some("superseded".into()),
+            _ if record.is_withdrawn() => Some("revoked".into()),
+            view => Some(view?.rejected.last()?.by.time.to_string()),
         });
         let (status, mut decision) = (self.standing(interest), decision.unwrap_or_default());
         let timeline = self.timeline(interest).filter(|_| !status.is_some_and(Standing::is_ended));
@@ -335,12 +351,8 @@ impl<'a> Current<'a> {
     }
 
     fn timeline(&self, interest: Interest<'_>) -> Option<&Timeline> {
-        let working = self
-            .decisions
-            .as_ref()
-            .filter(|_| interest.gets_working_copy())
-            .map(|all| &all.working_timeline);
-        working.or_else(|| Some(&self.followed(interest)?.timeline))
+        let record = self.record.as_ref().filter(|_| interest.gets_working_copy());
+        record.map(PolicyRecord::working_timeline).or_else(|| self.followed(interest))
     }
 
     /// What a system holds after it accepts this version under a type. `None` for events without versions.
@@ -373,13 +385,13 @@ impl<'a> Current<'a> {
             return Vec::new();
         }
         let edits = calendars.documents().latest(log.graph(), uid);
-        match &self.decisions {
-            Some(all) if all.is_revoked && self.is_ended(interest) => Vec::new(),
-            Some(all) if interest.gets_working_copy() || all.is_approved_as_is() => {
-                [edits, all.of_working_copy.clone()].concat()
+        match self.record.as_ref().map(|record| (record.is_withdrawn(), record.entries())) {
+            Some((true, _)) if self.is_ended(interest) => Vec::new(),
+            Some((_, [_, working])) if interest.gets_working_copy() || self.is_approved_as_is() => {
+                [&edits[..], working].concat()
             }
-            _ if interest.filter.approved && !self.approved.in_effect => Vec::new(),
-            Some(all) if !all.in_force.is_empty() => all.in_force.clone(),
+            _ if interest.filter.approved && !self.has_approval() => Vec::new(),
+            Some((_, [adopted, _])) if !adopted.is_empty() => adopted.clone(),
             _ => edits,
         }
     }
@@ -396,13 +408,12 @@ impl<'a> Current<'a> {
             let sees_approval =
                 !interest.is_plain() || interest.filter.accepts(PolicyKind::Update.as_str());
             let approval =
-                self.decisions.as_ref().filter(|_| sees_approval).and_then(
-                    |all| match sees_pending {
-                        true => all.summary.clone(),
-                        // A proposal to change a published policy changes nothing yet.
-                        false => all.approved.as_ref().map(|_| json!([all.state, all.is_disputed])),
-                    },
-                );
+                self.review().filter(|_| sees_approval).and_then(|view| match sees_pending {
+                    true => Some(summary(view)),
+                    // A proposal to change a published policy changes nothing yet.
+                    false => (self.record.as_ref()?.basis == Basis::Approved)
+                        .then(|| json!([view.state, view.disputed])),
+                });
             json!([self.content(interest), self.ruling(interest), approval, has_conflict, state])
         } else {
             let heads = history::heads(self.log, self.calendars, &self.uid);
@@ -476,7 +487,7 @@ impl<'a> Current<'a> {
             made: owed.made,
             attempt: owed.attempts + 1,
             policy,
-            approval: self.decisions.as_ref().and_then(|all| all.summary.clone()),
+            approval: self.review().map(summary),
             payload,
             event,
             conflict: self.has_conflict(),
@@ -487,7 +498,7 @@ impl<'a> Current<'a> {
     /// What a system's write-backs are compared with, after a delivery of this type.
     pub(super) fn delivered<'b>(&'b self, interest: Interest<'_>, kind: &'b str) -> Delivered<'b> {
         let terms = self.terms_for(interest);
-        let cutoff = self.followed(interest).and_then(|version| version.cutoff);
+        let cutoff = self.cutoff(interest);
         let is_cut = cutoff.is_some() && cutoff == terms.policy().and_then(|policy| policy.end());
         Delivered {
             terms: terms.object(),
@@ -513,7 +524,33 @@ impl<'a> Current<'a> {
     }
 
     pub(super) fn adopted(&self) -> &Event {
-        self.decisions.as_ref().map_or(&self.event, |all| &all.effective.event)
+        let Some(record) = &self.record else { return &self.event };
+        self.adopted.get_or_init(|| {
+            Event::new(with_todays_terms(record, &record.shown(), record.shown_timeline()))
+        })
+    }
+
+    /// The last approved content, even if it was withdrawn, or else a tombstone.
+    fn approved(&self) -> &Event {
+        if self.source != self.uid && self.has_approval() {
+            return &self.event;
+        }
+        self.approved.get_or_init(|| {
+            let record = self.own_record().filter(|record| record.basis == Basis::Approved);
+            let content =
+                record.map(|record| with_todays_terms(record, record.content(), record.timeline()));
+            let versions = content.map(|content| Versions::approved_only(&self.uid, content));
+            version_for(&self.uid, versions, Audience::ApprovedSubscriber)
+        })
+    }
+
+    /// Whether an approval is in effect. A part outlasts its withdrawal.
+    fn has_approval(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| {
+            let has_ended =
+                if self.source == self.uid { record.is_revoked } else { record.is_proposal() };
+            record.basis == Basis::Approved && !has_ended
+        })
     }
 
     /// Whether the event is for other offices, or is a part that its policy no longer has. Only
@@ -524,8 +561,10 @@ impl<'a> Current<'a> {
 
     /// Whether both the working copy and the effective version apply to an office.
     pub(super) fn applies_to(&self, origin: &OfficeIdentity) -> bool {
-        let mut timelines =
-            self.decisions.iter().flat_map(|all| [&all.working_timeline, &all.effective.timeline]);
+        let mut timelines = self
+            .record
+            .iter()
+            .flat_map(|record| [record.working_timeline(), record.shown_timeline()]);
         timelines.all(|timeline| {
             !timeline.is_draft && timeline.covers_nearest(origin, self.calendars.today())
         })
@@ -559,8 +598,15 @@ impl<'a> Current<'a> {
         }
         let Self { log, calendars, uid, .. } = self;
         let effective = || {
-            let versions =
-                calendars.event(log, uid).map(|copy| effective::versions(log, calendars, copy));
+            let versions = match self.own_record() {
+                Some(record) => Some(effective::with_working(
+                    effective::of_record(record),
+                    record.working().clone(),
+                )),
+                None => {
+                    calendars.event(log, uid).map(|copy| effective::versions(log, calendars, copy))
+                }
+            };
             match versions {
                 Some(versions) => {
                     Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
@@ -570,10 +616,10 @@ impl<'a> Current<'a> {
         };
         if parts::is_part(uid) {
             self.effective.get_or_init(effective).as_ref()?;
-        } else if shows_effective && !filter.approved && self.decisions.is_some() {
+        } else if shows_effective && !filter.approved && self.record.is_some() {
             return self.effective.get_or_init(effective).as_ref();
         }
-        Some(if filter.approved { &self.approved.event } else { &self.event })
+        Some(if filter.approved { self.approved() } else { &self.event })
     }
 
     /// Whether the policy is a draft, or this office is outside its audience today.
@@ -582,7 +628,7 @@ impl<'a> Current<'a> {
             true => !timeline.ever_covers(&self.log.origin()),
             false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
         };
-        self.decisions.as_ref().is_some_and(|all| all.effective.timeline.is_draft)
+        self.record.as_ref().is_some_and(|record| record.shown_timeline().is_draft)
             || interest.is_local
                 && self.source == self.uid
                 && self.timeline(interest).is_some_and(is_outside)
@@ -600,30 +646,36 @@ impl<'a> Current<'a> {
     }
 
     pub(super) fn is_policy(&self) -> bool {
-        kind_of(&self.event).or_else(|| kind_of(&self.approved.event)).is_some()
+        kind_of(&self.event).or_else(|| kind_of(self.approved())).is_some()
     }
 
     /// A change that only awaits approval does not count: `approval.changed` reports it.
     fn has_conflict(&self) -> bool {
         self.finality == DeliveryState::Displaced
-            || self.decisions.as_ref().is_some_and(|all| all.is_disputed)
+            || self.review().is_some_and(|view| view.disputed)
             || conflicts::has_conflicting_edits(self.log, self.calendars, &self.uid)
     }
 }
 
-impl Approved {
-    fn new(calendars: &CalendarState, uid: &str, decisions: Option<&Decisions>) -> Self {
-        let policy = calendars.approvals().policy(uid);
-        let mut statements = policy.into_iter().flat_map(|policy| policy.all.values());
-        let was_granted = statements.any(|statement| matches!(statement.what, What::Approved(_)));
-        let version = decisions.and_then(|all| all.approved.as_ref());
-        let in_effect =
-            version.is_some() && decisions.is_some_and(|all| !all.is_revoked && !all.is_proposal);
-        let versions =
-            version.map(|version| Versions::approved_only(uid, version.event.object().clone()));
-        let event = version_for(uid, versions, Audience::ApprovedSubscriber);
-        Self { event, in_effect, was_granted }
+/// A version with today's terms, ending before a successor starts at this office.
+fn with_todays_terms(record: &PolicyRecord<'_>, content: &Object, timeline: &Timeline) -> Object {
+    let mut event = amendments::on(content, record.today);
+    if let Some(last) = timeline.cutoff(&record.scope.log.origin(), record.today) {
+        policy::end_by(&mut event, last);
     }
+    event
+}
+
+/// A delivery's `approval` member.
+fn summary(view: &PolicyView) -> Value {
+    let mut summary = json!({ "state": view.state, "changed": view.changed });
+    if view.disputed {
+        summary["disputed"] = json!(true);
+    }
+    if let Some(by) = &view.superseded_by {
+        summary["superseded_by"] = json!(by);
+    }
+    summary
 }
 
 fn version_for(uid: &str, versions: Option<Versions>, audience: Audience) -> Event {

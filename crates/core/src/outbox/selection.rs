@@ -277,14 +277,16 @@ impl<'a> Selector<'a> {
 
     pub(super) fn matching(&self, interest: Interest<'_>) -> impl Iterator<Item = &Transition> {
         let filter = interest.filter;
-        let Current { log, calendars, uid, .. } = self.current;
+        let Current { log, calendars, uid, record, .. } = self.current;
         let mut all = self.edits.get_or_init(|| transitions::of_edits(log, calendars, uid));
-        if filter.approved {
-            all =
-                self.decisions.get_or_init(|| transitions::of_decisions(log, calendars, uid, all));
-        } else if interest.shows_effective {
-            all =
-                self.effective.get_or_init(|| transitions::of_effective(log, calendars, uid, all));
+        match record {
+            Some(record) if filter.approved => {
+                all = self.decisions.get_or_init(|| transitions::of_decisions(record, all));
+            }
+            Some(record) if interest.shows_effective => {
+                all = self.effective.get_or_init(|| transitions::of_effective(record, all));
+            }
+            _ => {}
         }
         let facts = self.current.facts(interest, self.decided);
         all.iter().filter(move |found| {

@@ -16,8 +16,9 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::{Basis, approvals_in};
 use crate::state::rules::history::{self, only_sets_type};
+use crate::state::rules::record::PolicyRecord;
 
 /// One change of a policy.
 #[derive(Clone, Copy, Debug)]
@@ -76,17 +77,12 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
 }
 
 /// The transitions of the approved version. An approval covers the edits since the previous one.
-pub(super) fn of_decisions(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    edits: &[Transition],
-) -> Vec<Transition> {
-    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.said);
+pub(super) fn of_decisions(record: &PolicyRecord<'_>, edits: &[Transition]) -> Vec<Transition> {
+    let log = record.scope.log;
     let mut previous: Option<Index> = None;
     let mut repeated_end: Option<&Transition> = None;
     let mut transitions = Vec::new();
-    for (&at, statement) in statements {
+    for (&at, statement) in &record.statements.said {
         let covered = edits.iter().filter(|edit| log.graph().is_ancestor(edit.at, &[at]));
         let office = covered.clone().next_back().map_or(statement.by, |edit| edit.office);
         match &statement.what {
@@ -131,30 +127,19 @@ pub(super) fn of_decisions(
 }
 
 /// The transitions of the effective version: edits until the first approval, and decisions after it.
-pub(super) fn of_effective(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    edits: &[Transition],
-) -> Vec<Transition> {
+pub(super) fn of_effective(record: &PolicyRecord<'_>, edits: &[Transition]) -> Vec<Transition> {
     let follows_approval = |found: &Transition| {
-        let mut statements =
-            calendars.approvals().policy(uid).into_iter().flat_map(|all| &all.said);
-        statements.any(|(at, statement)| {
-            matches!(statement.what, What::Approved(_))
-                && *at != found.at
-                && log.graph().is_ancestor(*at, &[found.at])
-        })
+        approvals_in(&record.statements)
+            .any(|at| at != found.at && record.scope.precedes(at, found.at))
     };
-    let decisions = of_decisions(log, calendars, uid, edits).into_iter();
-    let adoption = Scope::now(log, calendars).adoption(uid);
+    let decisions = of_decisions(record, edits).into_iter();
     let is_pending = |edit: &Transition| {
         follows_approval(edit)
-            || adoption.basis == Basis::Published && adoption.awaiting.contains(&edit.at)
+            || record.basis == Basis::Published && record.awaiting.contains(&edit.at)
     };
     // The first approval adopts the edits that awaited it.
     let is_news = |found: &Transition| {
-        follows_approval(found) || !adoption.awaiting.is_empty() && found.kind != PolicyKind::Start
+        follows_approval(found) || !record.awaiting.is_empty() && found.kind != PolicyKind::Start
     };
     edits
         .iter()

@@ -199,6 +199,11 @@ impl Timeline {
         Some(run?[0].from)
     }
 
+    /// The last day before [`Self::superseded_from`].
+    pub(crate) fn cutoff(&self, office: &OfficeIdentity, day: Date) -> Option<Date> {
+        self.superseded_from(office, day)?.yesterday().ok()
+    }
+
     /// The day of the latest amendment that has changed the terms since the first day.
     pub(crate) fn amended_on(&self, day: Date) -> Option<Date> {
         self.amendments.range(..=day).next_back().copied().filter(|from| *from > self.first)

@@ -19,19 +19,16 @@ mod review;
 
 use std::collections::BTreeSet;
 
-use self::compliance::Audit;
 pub(crate) use self::excerpt::{receipt_proof, signed_runs};
 use self::gather::gather;
 use self::offices::Offices;
 use crate::base::error::CommandError;
 use crate::base::ids::{EntryHash, OfficeId};
-use crate::events::event;
-use crate::events::parsed::Event;
 use crate::events::status::Status;
 use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::model::evidence::{Evidence, Question};
 use crate::model::{
-    AsOf, DatedReport, DraftSummary, ErasedView, EventView, PolicyReport, PolicyState, PolicyView,
+    AsOf, DatedReport, DraftSummary, ErasedView, PolicyReport, PolicyState, PolicyView,
     ReportDetail, ReportView, SignatureView,
 };
 use crate::policy::{self, Standing};
@@ -42,12 +39,9 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::approvals::Ignoring;
-use crate::state::policy_versions::{Listing, PolicyVersions};
-use crate::state::present::{Audience, Content, Versions, present};
 use crate::state::rules::adoption::{Basis, Scope};
-use crate::state::rules::history;
-use crate::state::rules::policies::{self, Subject};
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::{history, policies};
 
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
 /// gives us to check must not fill our memory.
@@ -273,22 +267,20 @@ fn describe(
             && edits.iter().all(|at| has(*at))
             && !calendars.private().contains(uid)
             && !calendars.awaits_merge(log, uid);
-        let stored = is_stored.then(|| calendars.projection().working_copy(uid)).flatten();
-        let Some((etag, event)) =
-            stored.map(|copy| (copy.etag, copy.event)).or_else(|| event_at(scope, uid))
-        else {
-            continue;
-        };
-        let adopted = Adopted::of(scope, uid, event.object(), day);
-        let subject = Subject { uid, event: &event, etag: &etag, ignoring };
-        let mut policy = policies::describe(scope, subject, &adopted.adoption);
-        if adopted.adoption.basis == Basis::Draft {
+        let mut record = PolicyRecord::at(scope, uid, day);
+        (record.ignoring, record.is_brief) = (ignoring, !is_full);
+        if let Some(copy) = is_stored.then(|| calendars.projection().working_copy(uid)).flatten() {
+            record = record.with_working(copy);
+        }
+        let Some(record) = record.existing() else { continue };
+        let policy = record.view();
+        if record.basis == Basis::Draft {
             if !is_full
                 && !calendars.private().contains(uid)
                 && !Status::has_cancellation(&policy.content)
             {
                 let text = policy::text::of(&policy.content).unwrap_or_default().to_owned();
-                let PolicyView { policy, title, state, .. } = policy;
+                let PolicyView { policy, title, state, .. } = record.into_view();
                 drafts.push(DraftSummary { policy, title, state, text });
             }
             continue;
@@ -297,9 +289,7 @@ fn describe(
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
         let under = approval.map_or(cut.heads.clone(), |at| log.graph().node(at).parents.to_vec());
-        let is_stored_form = legacy.is_some() || question.has_rules_of_0_2();
-        let mut written =
-            if is_full { authors::written(scope, uid, &under, is_stored_form) } else { Vec::new() };
+        let mut written = if is_full { authors::written(&record, &under) } else { Vec::new() };
         let content = approved.map_or(&policy.content, |version| &version.content);
         let entry =
             is_full.then(|| approval.or_else(|| last_edit(log, calendars, cut, uid))).flatten();
@@ -310,12 +300,7 @@ fn describe(
         let (mut versions, mut omitted_versions, mut audit) = (Vec::new(), 0, None);
         if legacy.is_none() {
             let is_0_2 = question.has_rules_of_0_2();
-            let listing = match is_full {
-                _ if is_0_2 => Listing::Release02,
-                true => Listing::All,
-                false => Listing::Newest(event.object()),
-            };
-            let all = PolicyVersions::of(scope, uid, &adopted.adoption, listing);
+            let all = record.versions();
             edits.retain(|_| !is_0_2);
             rows += all.listed.len() * offices.len();
             if rows > HOLDERS_MAX {
@@ -324,10 +309,7 @@ fn describe(
                 );
                 return Err(CommandError::Invalid { path: "policy".into(), problem });
             }
-            audit = (!is_0_2).then(|| {
-                Audit { scope, uid, adopted: &adopted, versions: &all, day }
-                    .compliance(&audience, detail)
-            });
+            audit = (!is_0_2).then(|| compliance::of(&record, &audience, day, detail));
             let current = all.adopted.filter(|_| match &audit {
                 Some(audit) => audit.standing != Standing::Superseded,
                 None => policy.state != PolicyState::Superseded,
@@ -341,6 +323,7 @@ fn describe(
                 audit.evidence_keys = audience.evidence_keys(&holders, &versions);
             }
         }
+        let mut policy = record.into_view();
         let PolicyView { approved, proposed, .. } = &mut policy;
         (approved.iter_mut().chain(proposed).flat_map(|version| &mut version.by))
             .chain(written.iter_mut().map(|edit| &mut edit.by))
@@ -410,15 +393,6 @@ fn offices(log: &Replica, cut: &Cut) -> Vec<OfficeId> {
         member.admissions().any(has) && !member.removals.values().any(|it| has(it.at))
     });
     was_member.map(|(office, _)| *office).collect()
-}
-
-/// An event's ETag and content by the entries in a scope, if it existed.
-fn event_at(scope: Scope<'_>, uid: &str) -> Option<(String, Event)> {
-    let event =
-        event::unflatten(&history::fields_at(scope.log, scope.calendars, uid, scope.includes)?);
-    let versions = Versions::new(uid, event::etag(&event), None, Content::Parsed(event));
-    let EventView { etag, event, .. } = present(versions, Audience::Report)?.into_view();
-    Some((etag, Event::new(event)))
 }
 
 /// The edit with the latest date.

@@ -18,7 +18,8 @@ use crate::state::calendars::changes::Change;
 use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::conflicts::{detect, moved};
-use crate::state::rules::{bookings, history, meeting_rooms, policies, room_status};
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::{bookings, history, meeting_rooms, room_status};
 
 /// The results of a step.
 #[derive(Default)]
@@ -105,7 +106,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
         calendars.projection_mut().renumber(&uid, number_of(&uid));
     }
     for uid in stale_policies {
-        let contest = policies::contest(log, calendars, &uid);
+        let contest = PolicyRecord::now(log, calendars, &uid).contest();
         calendars.conflicts_mut().set_policy(uid, contest);
     }
     for uid in rebooked {

@@ -36,8 +36,6 @@ pub(crate) enum Audience {
     Subscriber,
     /// A subscription to approved versions only.
     ApprovedSubscriber,
-    /// A compliance report, whose input is the shared log as of some point.
-    Report,
 }
 
 impl Audience {
@@ -103,10 +101,7 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
     let Versions { working_copy, local_privacy, effective, approved, user, rooms } = versions;
     let EventView { uid, etag, office, approval, event } = working_copy;
     let (etag, event) = match audience {
-        Audience::Office
-        | Audience::Subscriber
-        | Audience::ApprovedSubscriber
-        | Audience::Report => (etag, event),
+        Audience::Office | Audience::Subscriber | Audience::ApprovedSubscriber => (etag, event),
         Audience::Agenda | Audience::CalendarApp | Audience::Feed => match effective? {
             Shown::WorkingCopy => (etag, event),
             Shown::Other { etag, event } => (etag, event),
@@ -123,7 +118,7 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
         }
     };
     let event = match audience {
-        Audience::Office | Audience::Agenda | Audience::Subscriber | Audience::Report => event,
+        Audience::Office | Audience::Agenda | Audience::Subscriber => event,
         Audience::CalendarApp => Content::Parsed(content(&event.into_object())),
         Audience::Feed => {
             let event = content(&event.into_object());

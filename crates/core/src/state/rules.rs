@@ -1,10 +1,8 @@
 //! Rules that read the log and the calendar state, and change neither.
 
 pub(crate) mod adoption;
-pub(crate) mod audience;
 pub(crate) mod bookings;
 pub(crate) mod conflicts;
-mod discards;
 pub(crate) mod effective;
 pub(crate) mod expiry;
 pub(crate) mod history;
@@ -17,6 +15,6 @@ pub mod names;
 pub(crate) mod permissions;
 pub(crate) mod policies;
 pub(crate) mod privacy;
+pub(crate) mod record;
 pub(crate) mod room_status;
-pub(crate) mod timelines;
 pub(crate) mod wanted;

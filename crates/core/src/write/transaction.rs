@@ -31,6 +31,7 @@ use crate::state::calendars::recent::Half;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::retention::Keep;
 use crate::state::retention::cleanup::Cleanup;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, meetings};
 use crate::write::interpret::{
     Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, interpret,
@@ -129,6 +130,11 @@ impl<'a> Transaction<'a> {
 
     pub(crate) fn calendars(&self) -> &CalendarState {
         self.calendars
+    }
+
+    /// An event's record, with the entries so far.
+    pub(crate) fn policy(&self, uid: &str) -> PolicyRecord<'_> {
+        PolicyRecord::now(self.log, self.calendars, uid)
     }
 
     /// The state so far, as the actor reads it.

@@ -7,23 +7,20 @@ use crate::model::WrittenView;
 use crate::policy::amendments::path_in;
 use crate::policy::marks;
 use crate::replication::log::graph::Index;
-use crate::state::approvals::What;
+use crate::state::approvals::{Ignoring, What};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
+use crate::state::rules::record::PolicyRecord;
 
-/// The fields at `heads`, by the edit that wrote each. Reports of releases 0.1 and 0.2 list them `as_stored`.
-pub(super) fn written(
-    scope: Scope<'_>,
-    uid: &str,
-    heads: &[Index],
-    as_stored: bool,
-) -> Vec<WrittenView> {
-    let (Scope { log, calendars, .. }, graph) = (scope, scope.log.graph());
+/// The fields at `heads`, by the edit that wrote each. Reports of releases 0.1 and 0.2 list them as stored.
+pub(super) fn written(record: &PolicyRecord<'_>, heads: &[Index]) -> Vec<WrittenView> {
+    let (Scope { log, calendars, .. }, uid) = (record.scope, &record.uid);
+    let graph = log.graph();
     let mut fields = history::values_at(log, calendars, uid, |at| graph.is_ancestor(at, heads))
         .unwrap_or_default();
     let mut reverts = Vec::new();
-    if !as_stored {
+    if record.ignoring == Ignoring::ResponsesAndForm {
         let visible = marks::visible(
             fields.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect(),
         );
@@ -32,7 +29,7 @@ pub(super) fn written(
             visible.contains_key(path) && !marks::is_bookkeeping(path)
                 || marks::removal(path).is_some_and(is_gone)
         });
-        reverts = rejection_reverts(scope, uid);
+        reverts = rejection_reverts(record);
     }
     // A rejection restores a value that an earlier edit wrote.
     let original = |revert: Index, field: (String, Option<Leaf>)| {
@@ -66,14 +63,16 @@ pub(super) fn written(
 }
 
 /// The edits that were written in one transaction with a rejection.
-fn rejection_reverts(scope: Scope<'_>, uid: &str) -> Vec<Index> {
-    let (Scope { log, calendars, includes }, graph) = (scope, scope.log.graph());
+fn rejection_reverts(record: &PolicyRecord<'_>) -> Vec<Index> {
+    let (Scope { log, calendars, .. }, graph) = (record.scope, record.scope.log.graph());
     let stamp = |at: Index| (graph.author(at), graph.node(at).time);
-    let statements = calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.said);
-    let rejections = statements
-        .filter(|(at, said)| matches!(said.what, What::Rejected { .. }) && includes(**at));
+    let rejections = record
+        .statements
+        .said
+        .iter()
+        .filter(|(_, said)| matches!(said.what, What::Rejected { .. }));
     let revert = |rejection: Index| {
-        let mut edits = history::edits(log, calendars, uid).into_iter();
+        let mut edits = history::edits(log, calendars, &record.uid).into_iter();
         edits.rfind(|edit| {
             stamp(*edit) == stamp(rejection) && graph.is_ancestor(*edit, &[rejection])
         })

@@ -10,8 +10,8 @@ use crate::model::read_plan::PolicyCalendarPlan;
 use crate::policy::{self, parts};
 use crate::query::reader::Reader;
 use crate::query::views::terms;
-use crate::state::rules::adoption::{Basis, Scope};
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::record::PolicyRecord;
 
 /// Members of a meeting that repeat its policy's, or that change with every edit of the policy.
 const OMITTED: [&str; 5] = ["@type", "created", "updated", "description", parts::PART_OF];
@@ -36,8 +36,8 @@ fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>
         && reader.item_told(&uid)?.is_some_and(|item| policy::id_in(&uid, &item.event).is_some());
     let Some(copy) = calendars.event(log, &uid).filter(|_| is_shown) else { return Ok(None) };
     let (office, today) = (log.origin(), calendars.today());
-    let adopted = Adopted::of(scope, &uid, copy.event.object(), today);
-    if matches!(adopted.adoption.basis, Basis::Proposal | Basis::Draft) {
+    let record = PolicyRecord::of(log, calendars, copy);
+    if !record.basis.is_adopted() {
         return Ok(None);
     }
     let mut meetings = Vec::new();
@@ -46,14 +46,14 @@ fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>
         item.event.retain(|name, _| !OMITTED.contains(&name.as_str()));
         meetings.push(item.event);
     }
-    let deadlines = parts::deadlines(adopted.content()).into_iter().map(|(name, day)| {
-        let applies = adopted.timeline.nearest_standing(&office, day).binds();
+    let deadlines = parts::deadlines(record.content()).into_iter().map(|(name, day)| {
+        let applies = record.timeline().nearest_standing(&office, day).binds();
         json!({ "name": name, "day": day.to_string(), "applies": applies })
     });
     Ok(Some(json!({
-        "standing": adopted.timeline.standing(&office, today),
-        "terms": terms::payload(&adopted, today),
-        "timeline": terms::timeline(&adopted, &[office]),
+        "standing": record.timeline().standing(&office, today),
+        "terms": terms::payload(&record, today),
+        "timeline": terms::timeline(&record, &[office]),
         "meetings": meetings,
         "deadlines": Vec::from_iter(deadlines),
     })))

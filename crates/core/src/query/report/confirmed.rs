@@ -10,8 +10,8 @@ use crate::events::event;
 use crate::replication::bodies::receipts::Claim;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
-use crate::state::policy_versions::{PolicyVersion, Source};
 use crate::state::rules::history;
+use crate::state::rules::record::versions::{PolicyVersion, Source};
 use crate::state::{CalendarState, approvals};
 
 /// The edits that are concurrent with one source of a version.

@@ -14,8 +14,8 @@ use crate::replication::log::graph::{Graph, Index};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
-use crate::state::policy_versions::{Listing, PolicyVersions};
 use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::record::PolicyRecord;
 
 /// An upper bound on the encoded size of a link's fixed fields.
 const HEADER_BYTES: usize = 256;
@@ -34,10 +34,9 @@ pub(crate) fn receipt_proof(
     let unpublished = || invalid("as_of", format!("policy {id:?} had no version at that point"));
     let uid = uids(log, calendars, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
     let scope = Scope { log, calendars, includes: &has };
-    let adoption = Some(scope.adoption(&uid))
-        .filter(|adoption| adoption.basis != Basis::Draft)
-        .ok_or_else(unpublished)?;
-    let versions = PolicyVersions::of(scope, &uid, &adoption, Listing::All);
+    let record = PolicyRecord::at(scope, &uid, calendars.today());
+    let versions =
+        (record.basis != Basis::Draft).then(|| record.versions()).ok_or_else(unpublished)?;
     let current = versions.adopted.map(|position| &versions.listed[position]);
     let version = current.or(versions.listed.last()).ok_or_else(unpublished)?;
 

@@ -11,9 +11,9 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
-use crate::state::policy_versions::{Listing, PolicyVersions};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
+use crate::state::rules::record::PolicyRecord;
 
 pub(super) fn gather(
     log: &Replica,
@@ -97,9 +97,9 @@ fn acknowledgments(
             let (has, mut entries) = (|at| cut.has(graph, at), BTreeSet::new());
             for uid in uids {
                 let scope = Scope { log, calendars, includes: &has };
-                let versions =
-                    PolicyVersions::of(scope, uid, &scope.adoption(uid), Listing::All).listed;
-                entries.extend(versions.into_iter().flat_map(|version| version.sources).flatten());
+                let record = PolicyRecord::at(scope, uid, calendars.today());
+                let versions = record.versions().listed.iter();
+                entries.extend(versions.flat_map(|version| version.sources.concat()));
                 entries.extend(super::last_edit(log, calendars, cut, uid));
             }
             let first =

@@ -20,8 +20,8 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::{Role, Statement};
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
-use crate::state::policy_versions::{PolicyVersion, Source};
 use crate::state::rules::history;
+use crate::state::rules::record::versions::{PolicyVersion, Source};
 
 /// The offices that had been admitted as of a report.
 pub(super) struct Offices<'a> {

@@ -4,20 +4,15 @@ use std::sync::Arc;
 
 use jiff::civil::Date;
 
-use super::compliance::Audit;
 use crate::base::disk::Disk;
-use crate::base::error::{CommandError, Object};
-use crate::model::DutyView;
+use crate::base::error::CommandError;
 use crate::model::read_plan::{PolicyCalendarPlan, PolicyOutline};
 use crate::policy::duties::Request;
-use crate::policy::fields::TITLE;
 use crate::policy::timeline::Period;
-use crate::policy::{self, Standing, amendments};
-use crate::state::policy_versions::{Listing, PolicyVersions};
+use crate::policy::{self, Standing};
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::audience::Additions;
 use crate::state::rules::policies;
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::record::{PolicyRecord, approval};
 
 impl PolicyCalendarPlan {
     /// The requested policies and their predecessors, by ID. `None` stands for a missing or private event, or one that is no policy.
@@ -39,27 +34,20 @@ impl PolicyCalendarPlan {
 fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
     let Scope { log, calendars, .. } = scope;
     let id = policies::id_of(log, calendars, uid).filter(|_| !calendars.private().contains(uid))?;
-    let (copy, today) = (calendars.event(log, uid)?, calendars.today());
-    let adopted = Adopted::of(scope, uid, copy.event.object(), today);
-    let decided = policies::has_approvals(calendars, uid)
-        .then(|| policies::state(log, calendars, uid, &copy.event, &copy.etag));
-    let title = amendments::values(adopted.content(), &TITLE)
-        .filter(|(from, _)| *from <= today.max(adopted.timeline.first))
-        .filter_map(|(_, title)| title.as_str())
-        .last();
+    let record = PolicyRecord::now(log, calendars, uid).existing()?;
+    let (view, timeline, today) = (record.reviewed(), record.timeline(), record.today);
+    let requests = Request::all(record.content()).into_iter().filter(|_| !timeline.is_draft);
     Some(PolicyOutline {
-        title: title.unwrap_or(id).to_owned(),
-        disputed: decided.as_ref().is_some_and(|view| view.disputed),
-        spans: spans(&adopted.timeline.periods(&log.origin())),
-        duties: duties(scope, uid, &adopted, copy.event.object()),
-        changed: decided.as_ref().is_some_and(|view| view.changed),
-        discarded: decided
-            .as_ref()
-            .is_some_and(|view| !policies::discarded(scope, view, &adopted.adoption).is_empty()),
-        rejection: decided
-            .filter(|view| !adopted.timeline.is_draft || view.proposed.is_empty())
-            .and_then(|mut view| view.rejected.pop())
-            .map(|rejection| (rejection.by, rejection.reason)),
+        title: record.title(today).unwrap_or(id).to_owned(),
+        disputed: view.is_some_and(|view| view.disputed),
+        spans: spans(&timeline.periods(&log.origin())),
+        duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
+        changed: view.is_some_and(|view| view.changed),
+        discarded: !approval::discarded(&record).is_empty(),
+        rejection: view
+            .filter(|view| !timeline.is_draft || view.proposed.is_empty())
+            .and_then(|view| view.rejected.last())
+            .map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
     })
 }
 
@@ -70,24 +58,4 @@ fn spans(periods: &[Period]) -> Vec<(Date, Option<Date>)> {
         .filter(|(first, _)| first.standing == Standing::InForce && first.from > Date::MIN)
         .map(|(first, last)| (first.from, last.until))
         .collect()
-}
-
-fn duties(
-    scope: Scope<'_>,
-    uid: &str,
-    adopted: &Adopted<'_>,
-    working_copy: &Object,
-) -> Vec<DutyView> {
-    let (log, requests) = (scope.log, Request::all(adopted.content()));
-    if requests.is_empty() || adopted.timeline.is_draft {
-        return Vec::new();
-    }
-    let versions = PolicyVersions::of(scope, uid, &adopted.adoption, Listing::Newest(working_copy));
-    let (origin, all) = (log.origin(), versions.sign_offs.iter());
-    let own = Vec::from_iter(
-        all.filter(|signed| log.is_accepted(signed.at) && log.origin_of(signed.at) == origin),
-    );
-    let added = Additions::new(scope, uid, adopted).day(&origin);
-    let audit = Audit { scope, uid, adopted, versions: &versions, day: scope.calendars.today() };
-    requests.iter().map(|request| audit.duty(&origin, &own, request, added)).collect()
 }

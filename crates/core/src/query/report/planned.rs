@@ -10,7 +10,7 @@ use std::sync::Arc;
 use jiff::civil::Date;
 
 use super::past::cut_off_policies;
-use super::{Cut, describe, event_at, look, stands_alone, uid_candidates, uids};
+use super::{Cut, describe, look, stands_alone, uid_candidates, uids};
 use crate::base::disk::Disk;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
@@ -28,7 +28,7 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, names, policies};
 
 /// The state that a plan needs, as of one snapshot.
@@ -46,8 +46,11 @@ impl ReadPlan {
         &self,
         disk: &Arc<dyn Disk>,
     ) -> Result<(Vec<PolicyView>, Option<String>), CommandError> {
-        self.open(disk, false, None)?
-            .finish(|log, calendars| self.policies_in_scope(log, calendars))
+        self.open(disk, false, None)?.finish(|log, calendars| {
+            self.policies_in_scope(log, calendars, |record| {
+                views::policies::view(record, &self.actor)
+            })
+        })
     }
 
     /// Like [`Self::policies`], with the terms for this office today.
@@ -59,9 +62,9 @@ impl ReadPlan {
         disk: &Arc<dyn Disk>,
     ) -> Result<(Vec<DatedPolicy>, Option<String>), CommandError> {
         self.open(disk, false, None)?.finish(|log, calendars| {
-            let (policies, next) = self.policies_in_scope(log, calendars)?;
-            let dated = |policy| views::terms::dated(Scope::now(log, calendars), policy);
-            Ok((policies.into_iter().map(dated).collect(), next))
+            self.policies_in_scope(log, calendars, |record| {
+                views::terms::dated(record, &self.actor)
+            })
         })
     }
 
@@ -81,60 +84,62 @@ impl ReadPlan {
         };
         let mut opened = self.open(disk, false, None)?;
         let Opened { log, calendars } = &opened;
-        let found = views::policies::one(log, calendars, &self.actor, id).and_then(|policy| {
+        let found = views::policies::find(log, calendars, &self.actor, id).and_then(|record| {
             let office =
                 office.map_or(Ok(log.origin()), |name| names::origin(log, "office", name))?;
             Ok((
-                policy,
+                (record.view().policy.clone(), record.working().clone()),
                 office,
                 look(log, calendars, EvidenceQuery { policy: None, as_of }, self.time)?,
             ))
         });
         opened.check()?;
-        let (policy, office, (cut, question)) = found?;
+        let ((policy, copy), office, (cut, question)) = found?;
         if !stands_alone(&opened.log, &cut) {
             opened = self.open(disk, true, Some(&cut.inside))?;
-            opened.refresh_verdicts(&cut, std::slice::from_ref(&policy.uid));
+            opened.refresh_verdicts(&cut, std::slice::from_ref(&copy.uid));
         }
         opened.finish(|log, calendars| {
             let scope = Scope { log, calendars, includes: &|at| cut.has(log.graph(), at) };
-            let content = match question.as_of {
-                AsOf::Now => Some(policy.content),
-                _ => event_at(scope, &policy.uid).map(|(_, event)| event.into_object()),
-            };
-            let content = content.ok_or_else(|| {
+            let today = scope.day_at(cut.time(log.graph(), &question));
+            let mut record = PolicyRecord::at(scope, &copy.uid, today);
+            if question.as_of == AsOf::Now {
+                record = record.with_working(copy);
+            }
+            let record = record.existing().ok_or_else(|| {
                 invalid("as_of", format!("policy {id:?} did not exist at that point"))
             })?;
-            let today = scope.day_at(cut.time(log.graph(), &question));
-            let adopted = Adopted::of(scope, &policy.uid, &content, today);
-            Ok(views::terms::view(scope, &policy.policy, &adopted, &office, on.unwrap_or(today)))
+            Ok(views::terms::view(&record, &policy, &office, on.unwrap_or(today)))
         })
     }
 
-    fn policies_in_scope(
+    fn policies_in_scope<T>(
         &self,
         log: &Replica,
         calendars: &CalendarState,
-    ) -> Result<(Vec<PolicyView>, Option<String>), CommandError> {
+        format: impl Fn(PolicyRecord<'_>) -> T,
+    ) -> Result<(Vec<T>, Option<String>), CommandError> {
         match &self.scope {
             ReadScope::One(id) => {
-                Ok((vec![views::policies::one(log, calendars, &self.actor, id)?], None))
+                Ok((vec![format(views::policies::find(log, calendars, &self.actor, id)?)], None))
             }
-            ReadScope::Range(range) => Ok(self.policies_in(log, calendars, range)),
+            ReadScope::Range(range) => Ok(self.policies_in(log, calendars, range, format)),
         }
     }
 
-    pub(crate) fn policies_in(
+    pub(crate) fn policies_in<T>(
         &self,
         log: &Replica,
         calendars: &CalendarState,
         range: &PolicyRange,
-    ) -> (Vec<PolicyView>, Option<String>) {
+        format: impl Fn(PolicyRecord<'_>) -> T,
+    ) -> (Vec<T>, Option<String>) {
         let (uids, next) = self.select(log, calendars, range, &BTreeSet::new());
-        let view = |copy| views::policies::view(log, calendars, &self.actor, copy);
-        let all = uids.iter().filter_map(|uid| view(calendars.event(log, uid)?));
+        let visible = |copy| views::policies::visible(log, calendars, &self.actor, copy);
+        let all = uids.iter().filter_map(|uid| visible(calendars.event(log, uid)?));
         // The statements alone do not show that a proposed change was discarded.
-        (all.filter(|policy| !range.proposed || !policy.proposed.is_empty()).collect(), next)
+        let all = all.filter(|record| !range.proposed || !record.view().proposed.is_empty());
+        (all.map(format).collect(), next)
     }
 
     /// The report on the policies in scope. Its `next` works as for [`Self::policies`].

@@ -21,8 +21,9 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::conflicts::{self, Conflict};
+use crate::state::rules::meetings;
 use crate::state::rules::permissions::check_decision;
-use crate::state::rules::{meetings, policies};
+use crate::state::rules::record::PolicyRecord;
 
 /// The limit on the values of one conflict. Only a Byzantine member can cause more.
 const VALUES_MAX: usize = 16;
@@ -114,8 +115,8 @@ pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) 
         }
         // Each version is a new conflict, so a decision applies only to what the user saw.
         Conflict::Policy { uid } => {
-            let version = policies::current(log, calendars, uid).map(|policy| policy.version);
-            policy_id(uid, &version.unwrap_or_default())
+            let record = PolicyRecord::now(log, calendars, uid).existing();
+            policy_id(uid, record.as_ref().map_or("", |record| &record.view().version))
         }
         Conflict::Booking { resource, key } => {
             let register = calendars.bookings().register(resource);

@@ -15,7 +15,7 @@ use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Audience, present};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated;
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{meetings, permissions, policies};
 
 pub(crate) fn one(
@@ -24,53 +24,68 @@ pub(crate) fn one(
     actor: &Actor,
     id: &str,
 ) -> Result<PolicyView, CommandError> {
-    let policy = view(log, calendars, actor, policies::find(log, calendars, id)?);
-    policy.ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
+    find(log, calendars, actor, id).map(|record| view(record, actor))
 }
 
-pub(crate) fn view(
-    log: &Replica,
-    calendars: &CalendarState,
+pub(crate) fn find<'a>(
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    actor: &Actor,
+    id: &str,
+) -> Result<PolicyRecord<'a>, CommandError> {
+    let record = visible(log, calendars, actor, policies::find(log, calendars, id)?);
+    record.ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
+}
+
+/// The record, with as much of the working copy as the actor may see.
+pub(crate) fn visible<'a>(
+    log: &'a Replica,
+    calendars: &'a CalendarState,
     actor: &Actor,
     copy: WorkingCopy,
-) -> Option<PolicyView> {
+) -> Option<PolicyRecord<'a>> {
     // Any event can be named as a policy, even a private one.
     let versions = match meetings::access(log, calendars, actor, &copy.uid) {
         Access::Full => copy.into_versions(),
         access => copy.into_versions().with_access(access),
     };
     let EventView { uid, etag, event, .. } = present(versions, Audience::Office)?.into_view();
-    let view = policies::state(log, calendars, &uid, &Event::new(event), &etag);
-    if actor.is_node() {
-        return Some(view);
-    }
+    Some(PolicyRecord::of(
+        log,
+        calendars,
+        WorkingCopy { uid, etag, creator: None, event: Event::new(event) },
+    ))
+}
+
+pub(crate) fn view(record: PolicyRecord<'_>, actor: &Actor) -> PolicyView {
+    let may = (!actor.is_node()).then(|| actions(&record, actor));
+    PolicyView { may, ..record.into_view() }
+}
+
+fn actions(record: &PolicyRecord<'_>, actor: &Actor) -> Vec<Act> {
+    let (Scope { log, calendars, .. }, uid, view) = (record.scope, &record.uid, record.view());
     let is_settled = view.state == PolicyState::Approved && !view.changed && !view.disputed;
-    let is_open = !is_settled && permissions::check_public(calendars, &uid).is_ok();
+    let is_open = !is_settled && permissions::check_public(calendars, uid).is_ok();
     let may_approve = is_open
         && permissions::check_approver(log, actor, "").is_ok()
-        && permissions::check_four_eyes(log, calendars, actor, &uid).is_ok()
-        && outdated::in_content(Scope::now(log, calendars), &uid, &view.content).is_empty();
+        && permissions::check_four_eyes(log, calendars, actor, uid).is_ok()
+        && outdated::in_content(record.scope, uid, &view.content).is_empty();
     let may_reject = view.can_be_rejected()
         && log.levels().active() >= REJECTIONS.level
-        && permissions::check_public(calendars, &uid).is_ok()
+        && permissions::check_public(calendars, uid).is_ok()
         && permissions::check_approver(log, actor, "").is_ok();
     let may_sign_off = log.may_write()
         && actor.has_role(PersonRole::Editor)
         && log.levels().active() >= SIGN_OFFS.level
-        && permissions::check_public(calendars, &uid).is_ok()
-        && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &uid))
-        && {
-            let adopted =
-                Adopted::of(Scope::now(log, calendars), &uid, &view.content, calendars.today());
-            may_sign(&adopted.timeline, &log.origin(), calendars.today())
-        };
+        && permissions::check_public(calendars, uid).is_ok()
+        && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, uid))
+        && may_sign(record.timeline(), &log.origin(), record.today);
     let actions = [
         (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
         (Act::Approve, may_approve),
         (Act::Reject, may_reject),
-        (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, &uid).is_ok()),
+        (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, uid).is_ok()),
         (Act::SignOff, may_sign_off),
     ];
-    let may = actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act));
-    Some(PolicyView { may: Some(may.collect()), ..view })
+    actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act)).collect()
 }

@@ -2,10 +2,11 @@
 
 use jiff::civil::Date;
 
+use crate::base::actor::Actor;
 use crate::base::error::Object;
 use crate::base::ids::OfficeIdentity;
 use crate::model::{
-    ApprovalView, DatedPolicy, FieldView, PeriodView, PolicySettingsView, PolicyView, TermsView,
+    ApprovalView, DatedPolicy, FieldView, PeriodView, PolicySettingsView, TermsView,
 };
 use crate::policy::fields::ID;
 use crate::policy::timeline::Period;
@@ -13,8 +14,7 @@ use crate::policy::{self, Standing, amendments, display, paragraphs, text};
 use crate::state::approvals;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated;
-use crate::state::rules::policies;
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::record::{PolicyRecord, approval};
 
 /// `now` is a Unix time in milliseconds.
 pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
@@ -29,54 +29,54 @@ pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
 }
 
 /// Adds the terms for this office today.
-pub(crate) fn dated(scope: Scope<'_>, policy: PolicyView) -> DatedPolicy {
-    let today = scope.calendars.today();
-    let adopted = Adopted::of(scope, &policy.uid, &policy.content, today);
-    let terms = (adopted.timeline.first > Date::MIN)
-        .then(|| view(scope, &policy.policy, &adopted, &scope.log.origin(), today));
-    let discarded = policies::discarded(scope, &policy, &adopted.adoption);
-    let is_revoked = adopted.adoption.is_revoked;
+pub(crate) fn dated(record: PolicyRecord<'_>, actor: &Actor) -> DatedPolicy {
+    let PolicyRecord { scope, today, .. } = record;
+    let policy = record.view();
+    let terms = (record.timeline().first > Date::MIN)
+        .then(|| view(&record, &policy.policy, &scope.log.origin(), today));
+    let discarded = approval::discarded(&record);
     let is_edited = |content: &Object| {
-        policy.changed || is_revoked && !display::differences(content, &policy.content).is_empty()
+        policy.changed
+            || record.is_revoked && !display::differences(content, &policy.content).is_empty()
     };
-    let adopted = adopted
-        .adoption
-        .content
+    let adopted = record
+        .adopted
+        .as_ref()
         .filter(|content| policy.approved.is_empty() && is_edited(content))
         .map(|content| ApprovalView {
-            version: approvals::version(&approvals::content(&content)),
-            content,
+            version: approvals::version(&approvals::content(content)),
+            content: content.clone(),
             by: Vec::new(),
         });
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
     let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);
     let outdated_amendment = conflicts.first().map(|found| found.day.to_string());
+    let policy = super::policies::view(record, actor);
     DatedPolicy { policy, terms, adopted, content_today, discarded, outdated_amendment }
 }
 
 pub(crate) fn view(
-    scope: Scope<'_>,
+    record: &PolicyRecord<'_>,
     id: &str,
-    adopted: &Adopted<'_>,
     office: &OfficeIdentity,
     day: Date,
 ) -> TermsView {
-    let payload = payload(adopted, day);
+    let (scope, payload) = (record.scope, payload(record, day));
     TermsView {
         policy: id.to_owned(),
         office: scope.log.current_name(&office.first_key()),
         on: day.to_string(),
         time_zone: zone_name(scope),
-        standing: adopted.timeline.standing(office, day),
+        standing: record.timeline().standing(office, day),
         fields: fields(&payload),
         payload,
-        timeline: timeline(adopted, &[*office]),
+        timeline: timeline(record, &[*office]),
     }
 }
 
-pub(crate) fn payload(adopted: &Adopted<'_>, day: Date) -> Object {
-    policy::published(&amendments::on(adopted.content(), day)).unwrap_or_default()
+pub(crate) fn payload(record: &PolicyRecord<'_>, day: Date) -> Object {
+    policy::published(&amendments::on(record.content(), day)).unwrap_or_default()
 }
 
 pub(crate) fn zone_name(scope: Scope<'_>) -> String {
@@ -99,15 +99,15 @@ pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
 }
 
 /// Each period has the most binding standing among the offices.
-pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeIdentity]) -> Vec<PeriodView> {
-    let mut amendments = amendments::all(adopted.content()).into_iter().peekable();
-    let mut wording = text::of(adopted.content()).unwrap_or_default();
+pub(crate) fn timeline(record: &PolicyRecord<'_>, offices: &[OfficeIdentity]) -> Vec<PeriodView> {
+    let mut amendments = amendments::all(record.content()).into_iter().peekable();
+    let mut wording = text::of(record.content()).unwrap_or_default();
     let view = |Period { from, until, standing }| {
         let begun =
             Vec::from_iter(std::iter::from_fn(|| amendments.next_if(|(day, _)| *day <= from)));
         let successor = offices
             .iter()
-            .find_map(|office| adopted.timeline.successor(office, from))
+            .find_map(|office| record.timeline().successor(office, from))
             .filter(|_| standing == Standing::Superseded);
         let amended = begun.iter().rev().find_map(|&(_, fields)| fields.get(text::FIELD));
         let paragraphs = amended.map_or_else(Vec::new, |new| {
@@ -126,8 +126,8 @@ pub(crate) fn timeline(adopted: &Adopted<'_>, offices: &[OfficeIdentity]) -> Vec
             ),
         }
     };
-    adopted
-        .timeline
+    record
+        .timeline()
         .periods_among(offices)
         .into_iter()
         .filter(|period| period.from > Date::MIN)

@@ -28,6 +28,12 @@ impl WorkingCopy {
         Self { uid: uid.to_owned(), etag: event::etag(&event), creator, event: Event::new(event) }
     }
 
+    /// Another version's content, with this copy's derived fields.
+    pub(crate) fn with_content(&self, content: &Object) -> Object {
+        let derived = |name: &str| Some((name.to_owned(), self.event.object().get(name)?.clone()));
+        content.clone().into_iter().chain(DERIVED.into_iter().filter_map(derived)).collect()
+    }
+
     /// The input of [`crate::state::present::present`].
     pub(crate) fn into_versions(self) -> Versions {
         Versions::new(&self.uid, self.etag, self.creator, Content::Parsed(self.event.into_object()))

@@ -8,7 +8,8 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::{effective, policies};
+use crate::state::rules::effective;
+use crate::state::rules::record::PolicyRecord;
 
 /// An event's versions, ready to be stored. `None` removes the event.
 pub(super) type Projected = Option<(WorkingCopy, Effective)>;
@@ -84,7 +85,7 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<S
     }
     for uid in uids {
         if calendars.projection().is_contested(&uid) || calendars.awaits_merge(log, &uid) {
-            let contest = policies::contest(log, calendars, &uid);
+            let contest = PolicyRecord::now(log, calendars, &uid).contest();
             if contest.is_none() {
                 // Release 0.2 counted an unchanged publication as a pending change.
                 calendars.conflicts_mut().recheck_policies([uid.clone()]);

@@ -1,4 +1,4 @@
-//! Which content of a policy is adopted: the approved version, or else the edits that do not await approval.
+//! The entries that a policy's record covers, and the rules by which their edits and decisions take effect.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,9 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::Date;
 
 use super::history;
-use crate::base::error::Object;
 use crate::base::person::is_author;
-use crate::events::event;
 use crate::policy::{self, TIMELINES};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -36,16 +34,10 @@ pub(crate) enum Basis {
     Draft,
 }
 
-pub(crate) struct Adoption {
-    pub(crate) basis: Basis,
-    /// `None` for the working copy.
-    pub(crate) content: Option<Object>,
-    /// Approvers withdrew it or rejected its first proposal.
-    pub(crate) is_revoked: bool,
-    /// The edits that took no effect without an approval, even before the first one.
-    pub(crate) awaiting: BTreeSet<Index>,
-    /// Whether an edit is known to have changed the status.
-    pub(crate) has_status_edits: bool,
+impl Basis {
+    pub(crate) fn is_adopted(self) -> bool {
+        matches!(self, Self::Approved | Self::Published)
+    }
 }
 
 impl<'a> Scope<'a> {
@@ -77,16 +69,6 @@ impl<'a> Scope<'a> {
         edits
     }
 
-    /// The edits that took effect without an approval.
-    pub(crate) fn published_edits(self, uid: &str, adoption: &Adoption) -> Vec<Index> {
-        let (mut edits, approvals) =
-            (self.edits(uid), Vec::from_iter(approvals_in(&self.statements(uid))));
-        edits.retain(|at| {
-            !adoption.awaiting.contains(at) && !approvals.iter().any(|old| self.precedes(*old, *at))
-        });
-        edits
-    }
-
     /// The proposals and decisions.
     pub(crate) fn statements(self, uid: &str) -> Cow<'a, Policy> {
         let Some(all) = self.calendars.approvals().policy(uid) else { return Cow::default() };
@@ -100,47 +82,21 @@ impl<'a> Scope<'a> {
         Cow::Owned(policy)
     }
 
-    pub(crate) fn adoption(self, uid: &str) -> Adoption {
-        let policy = &*self.statements(uid);
-        let mut notable = policy::candidate_id(uid)
-            .map(|_| self.calendars.dated().notable(uid))
-            .unwrap_or_default();
-        notable.retain(|at, _| (self.includes)(*at) && self.log.is_accepted(*at));
-        let (basis, awaiting) = self.review(uid, &notable);
-        let has_status_edits = notable.values().any(|edit| *edit == Notable::Status);
-        let mut adoption =
-            Adoption { basis, content: None, is_revoked: false, awaiting, has_status_edits };
-        let withdrawals = Vec::from_iter(matching(policy, |what| matches!(what, What::Withdrawn)));
-        if let Some(content) = last_approved(self.log, policy) {
-            let is_revoked =
-                approvals_in(policy).all(|at| self.log.graph().is_ancestor(at, &withdrawals));
-            return Adoption {
-                basis: Basis::Approved,
-                content: Some(content),
-                is_revoked,
-                ..adoption
-            };
-        }
-        let first_proposals = self.first_proposals(uid, policy, &adoption);
+    /// Whether approvers withdrew a policy that was never approved, or rejected it as a whole.
+    pub(super) fn is_refused(
+        self,
+        policy: &Policy,
+        basis: Basis,
+        first_proposals: &[Index],
+    ) -> bool {
         let ends_policy = |rejection: Index| {
             basis != Basis::Published
                 || !self.has_timelines(rejection)
                 || first_proposals.iter().any(|proposal| self.precedes(*proposal, rejection))
         };
-        adoption.is_revoked = matching(policy, |what| matches!(what, What::Rejected { .. }))
-            .any(ends_policy)
-            || withdrawals.into_iter().any(|at| !self.is_by_proposer(policy, at));
-        if basis != Basis::Published {
-            return adoption;
-        }
-        if !first_proposals.is_empty() && (adoption.is_revoked || !policy.proposals.is_empty()) {
-            adoption.basis = Basis::Proposal;
-        } else if !adoption.awaiting.is_empty() {
-            let is_adopted = |at| (self.includes)(at) && !adoption.awaiting.contains(&at);
-            let fields = history::fields_at(self.log, self.calendars, uid, is_adopted);
-            adoption.content = fields.map(|fields| event::unflatten(&fields));
-        }
-        adoption
+        matching(policy, |what| matches!(what, What::Rejected { .. })).any(ends_policy)
+            || matching(policy, |what| matches!(what, What::Withdrawn))
+                .any(|at| !self.is_by_proposer(policy, at))
     }
 
     /// The UIDs of the policies that were approved to supersede this one, oldest first.
@@ -197,7 +153,7 @@ impl<'a> Scope<'a> {
         self,
         uid: &str,
         policy: &Policy,
-        adoption: &Adoption,
+        awaiting: &BTreeSet<Index>,
     ) -> Vec<Index> {
         let log = self.log;
         let is_retracted = |proposal: Index| {
@@ -220,9 +176,7 @@ impl<'a> Scope<'a> {
             let entries = history::entries(self.calendars, uid).into_iter();
             let sign_offs = entries.filter(|at| is_sign_off(log.graph().node(*at).kind));
             self.edits(uid).first().is_some_and(is_own)
-                && !sign_offs
-                    .chain(adoption.awaiting.iter().copied())
-                    .any(|at| self.precedes(at, proposal))
+                && !sign_offs.chain(awaiting.iter().copied()).any(|at| self.precedes(at, proposal))
                 && !self.requires_approval(proposal)
         };
         let proposals = matching(policy, |what| matches!(what, What::Proposed(_)));
@@ -245,7 +199,11 @@ impl<'a> Scope<'a> {
     }
 
     /// The basis without any approval, and the edits that await one.
-    fn review(self, uid: &str, notable: &BTreeMap<Index, Notable>) -> (Basis, BTreeSet<Index>) {
+    pub(super) fn review(
+        self,
+        uid: &str,
+        notable: &BTreeMap<Index, Notable>,
+    ) -> (Basis, BTreeSet<Index>) {
         let is_marked = |at: &Index| notable.get(at).is_some_and(|edit| *edit != Notable::Status);
         let was_required = self.calendars.settings().requirements().next().is_some();
         if policy::candidate_id(uid).is_none() || !was_required && !notable.keys().any(is_marked) {
@@ -315,10 +273,6 @@ pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(In
     latest.into_iter().min_by_key(rank)
 }
 
-fn last_approved(log: &Replica, policy: &Policy) -> Option<Object> {
-    last_approval(log, policy).map(|(_, content)| content.object(log.graph()))
-}
-
-fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {
+pub(super) fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {
     policy.said.iter().filter(move |(_, said)| test(&said.what)).map(|(at, _)| *at)
 }

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 
 use super::adoption::Scope;
-use super::timelines::Adopted;
+use super::record::{self, PolicyRecord};
 use super::{conflicts, history, holds, policies, privacy};
 use crate::base::ids::OfficeIdentity;
 use crate::events::parsed::Event;
@@ -86,7 +86,7 @@ pub(crate) fn assess(
             Expiry::Kept(KeepReason::Held)
         }
         Expiry::Kept(_) => expiry,
-        _ if policies::superseded_by(log, calendars, uid).is_some() => {
+        _ if record::superseded_by(log, calendars, uid).is_some() => {
             Expiry::Kept(KeepReason::Supersedes)
         }
         _ if has_contested_move() => Expiry::Kept(KeepReason::Conflict),
@@ -121,15 +121,13 @@ fn by_period(
     event: Event,
     clock: i64,
 ) -> Option<Expiry> {
-    let scope = Scope::now(log, calendars);
-    let policy =
-        calendars.approvals().policy(uid).and_then(|_| policies::current(log, calendars, uid));
-    let approved =
-        policy.into_iter().flat_map(|policy| policy.approved).map(|version| version.content);
-    let approved = approved.chain(policies::approved(log, calendars, uid));
+    let record = PolicyRecord::now(log, calendars, uid);
+    let (scope, approved) =
+        (record.scope, record.reviewed().into_iter().flat_map(|view| &view.approved));
+    let approved = approved.map(|version| &version.content).chain(record.protected()).cloned();
     let calendar = event.calendar().to_owned();
     let (mut second, mut longest) = (i64::MIN, 0);
-    for version in [event.clone()].into_iter().chain(approved.map(Event::new)) {
+    for version in [event].into_iter().chain(approved.map(Event::new)) {
         let months = *rules.months.get(version.calendar())?;
         let mut end = last_second(&version)?;
         // Even terms that cannot be read protect the event, because expiry cannot be undone.
@@ -137,7 +135,7 @@ fn by_period(
         if has_terms || policies::id_of(log, calendars, uid).is_some() {
             let last =
                 version.policy().and_then(Policy::end).and_then(|day| end_of_day(scope, day));
-            let last = last.or_else(|| retired_at(scope, uid, &event));
+            let last = last.or_else(|| retired_at(&record));
             match last.map(|last| due_times(scope, &version).fold(last, i64::max)) {
                 Some(last) if last <= clock => end = end.max(last),
                 _ => return Some(Expiry::Kept(KeepReason::InEffect)),
@@ -169,12 +167,13 @@ fn end_of_day(scope: Scope<'_>, day: Date) -> Option<i64> {
 }
 
 /// When a policy stopped binding every office for good, or else when that was last decided.
-fn retired_at(scope: Scope<'_>, uid: &str, event: &Event) -> Option<i64> {
+fn retired_at(record: &PolicyRecord<'_>) -> Option<i64> {
+    let (scope, uid) = (record.scope, &record.uid);
     let Scope { log, calendars, .. } = scope;
     let tips: Vec<Index> = log.graph().tips().collect();
     let offices =
         log.roster().members().keys().map(|key| log.roster().origin(log.graph(), *key, &tips));
-    let mut timeline = Adopted::of(scope, uid, event.object(), calendars.today()).timeline;
+    let mut timeline = record.timeline().clone();
     // A draft or proposal lasts until it is canceled, and a pending change may remove the last day.
     (timeline.is_draft, timeline.last) = (false, None);
     let from = timeline.retired_from(&Vec::from_iter(offices))?;

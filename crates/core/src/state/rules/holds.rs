@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::privacy::{self, surviving_edit};
-use super::{history, hold_aliases, policies};
+use super::record::PolicyRecord;
+use super::{history, hold_aliases};
 use crate::base::error::CommandError;
 use crate::events::event::{self, Flat, Leaf};
 use crate::events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar, is_name};
@@ -44,8 +45,8 @@ pub(crate) fn on_event<'a>(
     let graph = log.graph();
     let overlay = calendars.private().get(uid);
     let private = overlay.map(|overlay| overlay.apply(surviving_fields(log, calendars, uid)));
-    let approved =
-        policies::approved(log, calendars, uid).and_then(|event| event::flatten(&event).ok());
+    let record = PolicyRecord::now(log, calendars, uid);
+    let approved = record.protected().and_then(|event| event::flatten(event).ok());
     let public = Some(calendars.shared_fields(graph, uid))
         .filter(|fields| !fields.is_empty() && !is_private(fields));
     let current: Vec<String> =

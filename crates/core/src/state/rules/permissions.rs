@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::adoption::{Basis, Scope, approvals_in};
+use super::adoption::{Basis, approvals_in};
 use super::conflicts::Conflict;
-use super::{bookings, discards, history, holds, meetings, policies};
+use super::record::{self, PolicyRecord, approval, discards};
+use super::{bookings, history, holds, meetings, policies};
 use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
@@ -89,19 +90,19 @@ pub(crate) fn check_four_eyes(
     let is_adopted = |edit: &Index| {
         adoptions.iter().any(|at| graph.node(*at).parents.contains(edit)) && is_by_publisher(edit)
     };
-    let mut reviews = policies::reviews(log, reviewed);
+    let mut reviews = approval::reviews(log, reviewed);
     for review in &mut reviews {
-        *review = policies::original_approval(log, calendars, uid, policy, *review);
+        *review = approval::original_approval(log, calendars, uid, policy, *review);
     }
     reviews.retain(|at| !adoptions.contains(at));
     let keys = log.roster().keys(&log.origin());
     // Rejecting a change to a published policy writes an edit, but no new content.
-    let adoption = Scope::now(log, calendars).adoption(uid);
+    let record = PolicyRecord::now(log, calendars, uid);
     let restores = |edit: Index| {
         let mut rejections =
             policy.said.iter().filter(|(_, said)| matches!(said.what, What::Rejected { .. }));
-        adoption.basis == Basis::Published
-            && adoption
+        record.basis == Basis::Published
+            && record
                 .awaiting
                 .iter()
                 .any(|pending| *pending != edit && graph.is_ancestor(*pending, &[edit]))
@@ -127,7 +128,7 @@ pub(crate) fn check_four_eyes(
     let is_by_user =
         |at: &Index| !graph.is_ancestor(*at, &reviews) && !restores(*at) && is_same_person(*at);
     let edits = history::edits(log, calendars, uid);
-    let discarded = discards::edits(Scope::now(log, calendars), uid, &adoption, &reviews);
+    let discarded = discards::edits(&record, &reviews);
     // A proposal of a discarded change does not propose the edits after it.
     let is_obsolete = |proposal: Index| {
         let proposed = edits.iter().rfind(|at| graph.is_ancestor(**at, &[proposal]));
@@ -310,7 +311,7 @@ pub(crate) fn check_erasure(
             return Err(CommandError::UnknownEvent(uid.clone()));
         }
         holds::check_erasure(log, calendars, &rules, uid)?;
-        if let Some(predecessor) = policies::superseded_by(log, calendars, uid) {
+        if let Some(predecessor) = record::superseded_by(log, calendars, uid) {
             let [old, new] = [predecessor, uid].map(|uid| policies::label(log, calendars, uid));
             return Err(CommandError::NotAllowed(format!(
                 "policy {new} superseded {old}, which would take effect again; revoke {old} first"

@@ -92,11 +92,11 @@ pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandE
 pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "withdraw policies")?;
     let uid = find_public(tx, id, &Condition::Always)?.uid;
-    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(&uid);
-    if adoption.is_revoked {
+    let record = tx.policy(&uid);
+    if record.is_revoked {
         return Err(CommandError::NotAllowed(format!("policy {id:?} is already withdrawn")));
     }
-    if adoption.basis != Basis::Approved {
+    if record.basis != Basis::Approved {
         tx.log().levels().require(
             tx.log().graph(),
             Feature { name: "withdrawing unapproved policies", ..TIMELINES },
@@ -119,8 +119,9 @@ pub(crate) fn reject(
         let problem = format!("expected an explanation of 1 to {REASON_BYTES_MAX} bytes");
         return Err(invalid("reason", problem));
     }
-    let WorkingCopy { uid, event, etag, .. } = find_public(tx, id, condition)?;
-    let policy = policies::state(tx.log(), tx.calendars(), &uid, &event, &etag);
+    let WorkingCopy { uid, event, .. } = find_public(tx, id, condition)?;
+    let record = tx.policy(&uid);
+    let policy = record.view();
     if !policy.can_be_rejected() {
         return Err(CommandError::NotAllowed(format!(
             "policy {:?} has no proposal or pending change to reject",
@@ -135,9 +136,7 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
-    if let Some(approved) =
-        policies::approved(tx.log(), tx.calendars(), &uid).filter(|_| policy.changed)
-    {
+    if let Some(approved) = record.protected().filter(|_| policy.changed).cloned() {
         write(tx, &uid, Change::Revert(approved), &Condition::Always)?;
     }
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)

@@ -17,7 +17,7 @@ use crate::model::BookRequest;
 use crate::policy::parts;
 use crate::state::rules::bookings::{self, Times, local_time};
 use crate::state::rules::meeting_rooms::find as find_meeting;
-use crate::state::rules::{meetings, policies};
+use crate::state::rules::meetings;
 use crate::write::interpret::{Change, check_not_part, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -44,7 +44,7 @@ pub(crate) fn book(
     let zone = Object::from_iter(zone.map(|zone| (ZONE.to_owned(), json!(zone))));
     let times = if slots.is_empty() {
         let stored = || tx.event(&uid).map(|copy| copy.event.into_object());
-        let approved = policies::approved(tx.log(), tx.calendars(), &uid);
+        let approved = tx.policy(&uid).protected().cloned();
         let mut event = approved.or_else(|| event.clone()).map_or_else(stored, Ok)?;
         event.extend(zone.clone());
         Times::of(&Event::new(event), tx.time())?

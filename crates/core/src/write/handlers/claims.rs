@@ -15,8 +15,9 @@ use crate::state::CalendarState;
 use crate::state::rules::bookings;
 use crate::state::rules::invitations::{INVITED_MAX, Invited};
 use crate::state::rules::permissions::check_claim_change;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::wanted::{self, Demand};
-use crate::state::rules::{effective, history, policies};
+use crate::state::rules::{effective, history};
 use crate::write::transaction::Transaction;
 
 /// Whether other offices wait for this one to grant their requests.
@@ -82,7 +83,7 @@ pub(super) fn follow_edit(
     after: &Event,
 ) -> Result<(), CommandError> {
     // Bookings follow the approved version, which an edit does not change.
-    if policies::approved(tx.log(), tx.calendars(), uid).is_some() {
+    if tx.policy(uid).protected().is_some() {
         return Ok(());
     }
     follow_change(tx, uid, before, after)
@@ -234,7 +235,7 @@ pub(super) fn check_invitations(
             format!("an event can invite at most {INVITED_MAX} resources"),
         ));
     }
-    if policies::approved(log, calendars, uid).is_some() {
+    if PolicyRecord::now(log, calendars, uid).protected().is_some() {
         return Ok(());
     }
     new.ids().iter().try_for_each(|resource| check_caught_up(tx, resource))?;

@@ -18,7 +18,7 @@ use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{
     self, ADD, Conflict, DROP, guests, outdated, schedules, splits,
 };
-use crate::state::rules::{permissions, policies};
+use crate::state::rules::permissions;
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
 
@@ -221,18 +221,18 @@ fn resolve_guest(
 }
 
 fn resolve_policy(tx: &mut Transaction<'_>, uid: &str, choice: &str) -> Result<(), CommandError> {
-    let policy = policies::current(tx.log(), tx.calendars(), uid);
-    let mut approved =
-        policy.ok_or_else(|| CommandError::UnknownPolicy(uid.to_owned()))?.approved.into_iter();
+    let record =
+        tx.policy(uid).existing().ok_or_else(|| CommandError::UnknownPolicy(uid.to_owned()))?;
     match choice {
         "withdraw" => approvals::withdraw(tx, uid),
         "approve" => approvals::approve(tx, uid, &[], &Condition::Always),
         "restore" => {
-            let content = policies::approved(tx.log(), tx.calendars(), uid).unwrap_or_default();
+            let content = record.protected().cloned().unwrap_or_default();
             write(tx, uid, Change::Revert(content), &Condition::Always).map(drop)
         }
         _ => {
-            let chosen = approved.find(|version| version.version == choice);
+            let chosen =
+                record.into_view().approved.into_iter().find(|version| version.version == choice);
             approvals::approve_again(
                 tx,
                 uid,

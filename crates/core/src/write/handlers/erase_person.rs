@@ -29,7 +29,7 @@ use crate::replication::statement::Statement;
 use crate::state::approvals::{Approval, object};
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::retention::{Kept, Rules};
-use crate::state::rules::{history, holds, meetings, permissions, policies, privacy};
+use crate::state::rules::{history, holds, meetings, permissions, policies, privacy, record};
 use crate::write::transaction::Transaction;
 
 /// With an account, this also covers its entries, and erases its private appointments entirely.
@@ -88,7 +88,7 @@ pub(crate) fn erase(
                 .then_some(KeepReason::Held)
         } else if holds::check_erasure(log, calendars, &rules, uid).is_err() {
             Some(hold_reason(tx, &rules, uid))
-        } else if rewrites && policies::superseded_by(log, calendars, uid).is_some() {
+        } else if rewrites && record::superseded_by(log, calendars, uid).is_some() {
             Some(KeepReason::Supersedes)
         } else if rewrites
             && policies::has_signatures(log, calendars, uid)

@@ -9,7 +9,7 @@ use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
 use crate::policy::fields::SUSPENDED;
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Basis;
 use crate::state::rules::{history, holds, meeting_rooms, meetings, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
 use crate::write::transaction::Transaction;
@@ -45,7 +45,7 @@ pub(super) fn publish_as(
         // A publisher also changes the adopted version.
         if !advice.is_empty()
             && publisher::adopts(tx, publication)
-            && let Some(adopted) = Scope::now(tx.log(), tx.calendars()).adoption(&uid).content
+            && let Some(adopted) = tx.policy(&uid).adopted
         {
             let other = advice::on_publication(publication, &adopted);
             advice.retain(|warning| other.contains(warning));
@@ -103,7 +103,7 @@ pub(super) fn upload(
             return apply(tx, &uid, interpretation);
         }
     };
-    let is_approved = policies::approved(tx.log(), tx.calendars(), &uid).is_some();
+    let is_approved = tx.policy(&uid).protected().is_some();
     if is_approved && matches!(interpretation, Interpretation::Unchanged(_)) {
         // The app may have repeated a pending change, and now shows it.
         tx.resend(&uid);
@@ -220,18 +220,16 @@ fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
 /// Tells the writer if a change does not take effect.
 fn note_pending(tx: &Transaction<'_>, mut written: Written) -> Written {
     let (log, calendars, uid) = (tx.log(), tx.calendars(), &written.uid);
-    let adoption = Scope::now(log, calendars).adoption(uid);
-    let is_changed = || policies::current(log, calendars, uid).is_some_and(|policy| policy.changed);
-    let effect = match adoption.basis {
+    let record = tx.policy(uid);
+    let is_changed = || record.view().changed;
+    let effect = match record.basis {
         Basis::Draft => "the policy is a draft, which reaches no calendar or subscriber",
-        _ if adoption.is_revoked => {
+        _ if record.is_revoked => {
             "an approver has withdrawn or rejected the policy, so it binds no office"
         }
-        Basis::Proposal if !adoption.awaiting.is_empty() => {
-            "calendars show the policy as a proposal"
-        }
+        Basis::Proposal if !record.awaiting.is_empty() => "calendars show the policy as a proposal",
         Basis::Approved if is_changed() => "calendars show the approved version",
-        Basis::Published if adoption.content.is_some() && is_changed() => {
+        Basis::Published if record.adopted.is_some() && is_changed() => {
             "calendars show the published version"
         }
         _ => return written,

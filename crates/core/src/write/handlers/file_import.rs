@@ -29,6 +29,7 @@ use crate::model::{SourceImport, SourceImported, SourceItem, SourceOutcome};
 use crate::policy::fields::AMENDMENTS;
 use crate::policy::{self, PolicyEvent, PolicyKind};
 use crate::state::calendars::imports::SourceRow;
+use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
@@ -299,8 +300,9 @@ fn import_policy(
     if !(is_marked && outcome == SourceOutcome::Unchanged)
         && to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled())
     {
-        let adopted = policies::approved(to.tx.log(), to.tx.calendars(), &row.uid);
-        let is_pending = adopted.is_some_and(|event| Status::of(&event) != Status::Canceled);
+        let record = to.tx.policy(&row.uid);
+        let is_pending =
+            record.protected().is_some_and(|event| Status::of(event) != Status::Canceled);
         notes.warnings.push(if is_pending { CANCELING } else { CANCELED }.into());
     }
     // A column that is hidden for now keeps its baseline.
@@ -429,11 +431,14 @@ fn write(
     let (log, calendars) = (to.tx.log(), to.tx.calendars());
     let needs_approval = effect.after.policy().is_some()
         && calendars.settings().requires_approval(log.graph(), &|_| true);
-    let is_pending = match policies::approved(log, calendars, uid) {
-        Some(_) => policies::state(log, calendars, uid, &effect.after, "").changed,
-        None => needs_approval,
+    let after = WorkingCopy {
+        uid: uid.into(),
+        etag: String::new(),
+        creator: None,
+        event: effect.after.clone(),
     };
-    if is_pending {
+    let record = to.tx.policy(uid).with_working(after);
+    if record.protected().map_or(needs_approval, |_| record.view().changed) {
         warnings.push(PENDING.into());
     }
     to.write(uid, edit)?;

@@ -12,7 +12,7 @@ use crate::policy::fields::REVIEW;
 use crate::policy::{PolicyEvent, TIMELINES};
 use crate::replication::statement::Role;
 use crate::state::approvals::{Approval, Approve, Ignoring, content, is_same_substance, object};
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::{check_admin, check_public};
 use crate::state::rules::{effective, history};
 use crate::write::interpret::{Change, Interpretation};
@@ -29,12 +29,10 @@ pub(super) fn adopts(tx: &Transaction<'_>, publication: &PolicyEvent) -> bool {
     {
         return false;
     }
-    let (scope, uid) = (Scope::now(log, tx.calendars()), publication.uid());
-    let adoption = scope.adoption(&uid);
+    let record = tx.policy(&publication.uid());
     let is_own = |at| log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == name;
-    !adoption.is_revoked
-        && (matches!(adoption.basis, Basis::Approved | Basis::Published)
-            || scope.edits(&uid).into_iter().all(is_own))
+    !record.is_revoked
+        && (record.basis.is_adopted() || record.scope.edits(&record.uid).into_iter().all(is_own))
 }
 
 /// Applies a change to the working copy, and approves the result of applying it to the adopted content.
@@ -50,9 +48,9 @@ pub(super) fn adopt<'a>(
     }
     log.levels().require(log.graph(), Feature { name: "publisher tokens", ..TIMELINES })?;
 
-    let adoption = Scope::now(log, calendars).adoption(&uid);
+    let record = tx.policy(&uid);
     let working = tx.event(&uid).ok().map(|copy| content(copy.event.object()));
-    let without_pending = adoption.content.as_ref().filter(|previous| {
+    let without_pending = record.adopted.as_ref().filter(|previous| {
         working.as_ref().is_some_and(|working| !is_same(&content(previous), working))
     });
     let edit = match (change(), without_pending) {
@@ -75,8 +73,8 @@ pub(super) fn adopt<'a>(
         return Err(CommandError::TooLarge { size, max });
     }
     // Approving the same version again would end its supersession.
-    let is_repeat = adoption.basis == Basis::Approved
-        && adoption.content.is_some_and(|previous| is_same(&content(&previous), &adopted));
+    let is_repeat = record.basis == Basis::Approved
+        && record.adopted.is_some_and(|previous| is_same(&content(&previous), &adopted));
     let supersedes = Vec::from_iter(predecessor(tx, &uid, &object(&adopted))?);
     let before = effective::scheduled(log, calendars, &uid);
 
@@ -115,9 +113,9 @@ pub(super) fn adopt<'a>(
 
 /// Whether the adopted version already has a change.
 pub(super) fn is_adopted(tx: &Transaction<'_>, uid: &str, change: Change<'_>) -> bool {
-    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
-    !adoption.is_revoked
-        && adoption.content.is_some_and(|adopted| {
+    let record = tx.policy(uid);
+    !record.is_revoked
+        && record.adopted.is_some_and(|adopted| {
             let after = tx.predict(uid, change, &adopted).and_then(|edit| result(uid, &edit));
             after.is_ok_and(|after| is_same(&content(&adopted), &after))
         })

@@ -3,44 +3,39 @@
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
 use crate::model::{
-    AnswerRequests, AnsweredRequests, PolicyView, RequestView, RetractSignOff, SignOffView,
+    AnswerRequests, AnsweredRequests, DutyView, PolicyView, RequestView, RetractSignOff,
+    SignOffView,
 };
-use crate::policy::TIMELINES;
 use crate::policy::duties::{Request, may_sign};
+use crate::policy::{DutyState, TIMELINES};
 use crate::replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
-use crate::replication::replica::Replica;
-use crate::state::policy_versions::{Listing, PolicyVersion, PolicyVersions};
-use crate::state::rules::adoption::Scope;
-use crate::state::rules::audience::Additions;
-use crate::state::rules::timelines::Adopted;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::sign_offs::Signed;
+use crate::state::rules::record::versions::{PolicyVersion, PolicyVersions};
 use crate::state::rules::{history, permissions, policies};
-use crate::state::sign_offs::Signed;
 use crate::write::transaction::{Record, Transaction};
 
 pub(crate) fn sign_off(
     tx: &mut Transaction<'_>,
     AnswerRequests { sign_off: input, requests: names }: AnswerRequests,
 ) -> Result<AnsweredRequests, CommandError> {
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
     log.levels().require(log.graph(), SIGN_OFFS)?;
-    let (note, policy) = (check_note(&input.note)?, find(tx, &input.policy)?);
-    let (scope, origin, today) = (Scope::now(log, calendars), log.origin(), calendars.today());
-    let adopted = Adopted::of(scope, &policy.uid, &policy.content, today);
-    let versions = PolicyVersions::of(scope, &policy.uid, &adopted.adoption, Listing::All);
-    let current = versions
-        .adopted
-        .filter(|_| may_sign(&adopted.timeline, &origin, today))
-        .ok_or_else(|| {
-            let problem = match adopted.timeline.covers(&origin, today) {
+    let (note, record) = (check_note(&input.note)?, find(tx, &input.policy)?);
+    let (policy, versions, timeline) = (record.view(), record.versions(), record.timeline());
+    let (origin, today) = (log.origin(), record.today);
+    let current =
+        versions.adopted.filter(|_| may_sign(timeline, &origin, today)).ok_or_else(|| {
+            let problem = match timeline.covers(&origin, today) {
                 true => format!(
                     "has no version in effect to sign off ({})",
-                    adopted.timeline.standing(&origin, today)
+                    timeline.standing(&origin, today)
                 ),
                 false => "does not apply to this office".into(),
             };
             CommandError::NotAllowed(format!("policy {:?} {problem}", policy.policy))
         })?;
-    let version = select(&versions, &versions.listed[current], &policy, input.version.as_deref())?;
+    let version = select(versions, &versions.listed[current], policy, input.version.as_deref())?;
     let mut answered = Request::all(&version.content);
     if let Some(name) =
         names.iter().find(|name| answered.iter().all(|request| request.name() != **name))
@@ -52,29 +47,24 @@ pub(crate) fn sign_off(
         ));
     }
     answered.retain(|request| match names.is_empty() {
-        true => request.is_current(&adopted.timeline, today),
+        true => request.is_current(timeline, today),
         false => names.contains(&request.name()),
     });
-    let earlier = own(log, &versions).find(|signed| {
+    let earlier = own(&record).find(|signed| {
         version.sign_offs.contains(&signed.at)
-            && answered.iter().all(|request| versions.answers(signed, request))
+            && answered.iter().all(|request| record.answers(signed, request))
     });
     let earlier = earlier.map(|signed| (signed.at, signed.note.clone()));
     let ids = Vec::from_iter(answered.iter().map(|request| request.id.clone()));
-    let mut open = Request::all(adopted.content());
-    open.retain(|request| {
-        adopted.timeline.standing(&origin, today.max(request.period)).binds()
-            && !ids.contains(&request.id)
-            && !own(log, &versions).any(|signed| versions.answers(signed, request))
-    });
-    let added = Additions::new(scope, &policy.uid, &adopted).day(&origin);
-    let [answered, open] = [answered, open].map(|requests| {
-        let view = |request: &Request| RequestView {
-            request: request.name(),
-            due: request.extended(added).due.to_string(),
-        };
-        requests.iter().map(view).collect()
-    });
+    let duty = |request: &Request| record.duty(origin, request, today);
+    let view = |DutyView { request, due, .. }| RequestView { request, due };
+    let others =
+        Request::all(record.content()).into_iter().filter(|other| !ids.contains(&other.id));
+    let open = others.map(|request| duty(&request));
+    let open = open.filter(|duty| matches!(duty.state, DutyState::Open | DutyState::Overdue));
+    let (open, answered) =
+        (open.map(view).collect(), answered.iter().map(duty).map(view).collect());
+    let (uid, id, digest) = (policy.uid.clone(), policy.policy.clone(), version.digest.clone());
     let repeated = earlier.is_some();
     let (at, note) = if let Some(earlier) = earlier {
         earlier
@@ -82,7 +72,7 @@ pub(crate) fn sign_off(
         let source = version.sources.last().into_iter().flatten();
         let mut entries: Vec<EntryHash> = source.map(|at| log.graph().node(*at).hash).collect();
         entries.sort();
-        let sign_off = SignOff { uid: policy.uid.clone(), entries, note: note.clone() };
+        let sign_off = SignOff { uid: uid.clone(), entries, note: note.clone() };
         if !sign_off.is_well_formed() {
             let problem = "the version has too many concurrent edits; edit or approve it first";
             return Err(invalid("version", problem));
@@ -95,9 +85,8 @@ pub(crate) fn sign_off(
             Some(note).filter(|note| !note.is_empty()),
         )
     };
-    let (version, by) = (version.digest.clone(), history::signature(tx.log(), at));
-    let sign_off =
-        SignOffView { policy: policy.policy, uid: policy.uid, version, by, note, repeated };
+    let by = history::signature(tx.log(), at);
+    let sign_off = SignOffView { policy: id, uid, version: digest, by, note, repeated };
     Ok(AnsweredRequests { sign_off, answered, open })
 }
 
@@ -106,34 +95,31 @@ pub(crate) fn retract(
     tx: &mut Transaction<'_>,
     RetractSignOff { policy, note }: RetractSignOff,
 ) -> Result<SignOffView, CommandError> {
-    let (note, PolicyView { policy, uid, .. }) = (check_note(&note)?, find(tx, &policy)?);
-    let (log, scope) = (tx.log(), Scope::now(tx.log(), tx.calendars()));
-    let versions = PolicyVersions::of(scope, &uid, &scope.adoption(&uid), Listing::All);
-    let signed = own(log, &versions).last().ok_or_else(|| {
+    let (note, record) = (check_note(&note)?, find(tx, &policy)?);
+    let (policy, uid, versions) =
+        (record.view().policy.clone(), record.uid.clone(), record.versions());
+    let signed = own(&record).last().ok_or_else(|| {
         CommandError::NotAllowed(format!(
             "this office has no sign-off of policy {policy:?} to retract"
         ))
     })?;
     let version = versions.signed(signed).map(|position| versions.listed[position].digest.clone());
-    let by = history::signature(log, signed.at);
+    let (by, signed_note) = (history::signature(tx.log(), signed.at), signed.note.clone());
     tx.append(Record::retraction(SignOff { uid: uid.clone(), entries: vec![by.entry], note }))?;
     Ok(SignOffView {
         policy,
         uid,
         version: version.unwrap_or_default(),
         by,
-        note: signed.note.clone(),
+        note: signed_note,
         repeated: false,
     })
 }
 
 /// This office's valid sign-offs, oldest first.
-fn own<'a>(log: &Replica, versions: &'a PolicyVersions) -> impl Iterator<Item = &'a Signed> {
-    versions.sign_offs.iter().filter(move |signed| {
-        signed.retraction.is_none()
-            && log.is_accepted(signed.at)
-            && log.origin_of(signed.at) == log.origin()
-    })
+fn own<'a>(record: &'a PolicyRecord<'_>) -> impl Iterator<Item = &'a Signed> {
+    let all = record.sign_offs(record.scope.log.origin(), record.today);
+    all.filter(|signed| signed.retraction.is_none())
 }
 
 fn check_note(note: &str) -> Result<String, CommandError> {
@@ -146,20 +132,19 @@ fn check_note(note: &str) -> Result<String, CommandError> {
     }
 }
 
-fn find(tx: &Transaction<'_>, id: &str) -> Result<PolicyView, CommandError> {
+fn find<'a>(tx: &'a Transaction<'_>, id: &str) -> Result<PolicyRecord<'a>, CommandError> {
     let (log, calendars) = (tx.log(), tx.calendars());
     let copy = policies::find(log, calendars, id)?;
-    let policy = policies::state(log, calendars, &copy.uid, &copy.event, &copy.etag);
     if copy.event.policy().is_none() && !policies::has_approvals(calendars, &copy.uid) {
         return Err(CommandError::UnknownPolicy(id.to_owned()));
     }
     if permissions::check_public(calendars, &copy.uid).is_err() {
         return Err(CommandError::NotAllowed(format!(
             "policy {:?} is private, and all offices can read a sign-off; make it public first",
-            policy.policy
+            policies::label(log, calendars, &copy.uid)
         )));
     }
-    Ok(policy)
+    Ok(PolicyRecord::of(log, calendars, copy))
 }
 
 /// The requested version. An office may sign off one that was replaced after the user read it.

@@ -20,7 +20,7 @@ use crate::query::views;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Audience, Content, Versions, present};
 use crate::state::retention::Kept;
-use crate::state::rules::{holds, meetings, permissions, policies, privacy};
+use crate::state::rules::{holds, meetings, permissions, privacy};
 use crate::write::interpret::{Change, Interpretation, Target, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -109,7 +109,7 @@ fn check_splittable(
     let (calendars, uid, fields) = (tx.calendars(), target.uid(), target.fields());
     let problem = if policy::is_policy(uid, fields) {
         "a policy cannot be split; publish a new policy that supersedes it"
-    } else if policies::approved(tx.log(), calendars, uid).is_some() {
+    } else if tx.policy(uid).protected().is_some() {
         "an approved series cannot be split; create a new series and approve it as this one's successor"
     } else if !calendars.private().contains(uid)
         && privacy::effective(calendars, uid, fields) != Privacy::Public

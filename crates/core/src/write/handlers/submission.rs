@@ -3,7 +3,7 @@
 use crate::base::error::{CommandError, Object};
 use crate::policy::fields::REPLACES;
 use crate::state::approvals::{Approval, Propose, content};
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::check_public;
 use crate::state::rules::policies;
 use crate::write::transaction::Transaction;
@@ -17,11 +17,11 @@ pub(super) fn submit(
     uid: &str,
     even_as_draft: bool,
 ) -> Result<(), CommandError> {
-    let Some(policy) = policies::current(tx.log(), tx.calendars(), uid) else { return Ok(()) };
-    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
-    let awaits = match adoption.basis {
+    let Some(record) = tx.policy(uid).existing() else { return Ok(()) };
+    let policy = record.view();
+    let awaits = match record.basis {
         Basis::Draft => even_as_draft,
-        basis => basis == Basis::Proposal || adoption.is_revoked || policy.changed,
+        basis => basis == Basis::Proposal || record.is_revoked || policy.changed,
     };
     if awaits && policy.proposed.iter().all(|proposal| proposal.version != policy.version) {
         check_public(tx.calendars(), uid)?;
@@ -50,9 +50,9 @@ pub(super) fn predecessor(
     content: &Object,
 ) -> Result<Option<String>, CommandError> {
     let Some(named) = REPLACES.value(content) else { return Ok(None) };
-    let adoption = Scope::now(tx.log(), tx.calendars()).adoption(uid);
-    let is_repeat = adoption.basis == Basis::Approved
-        && adoption.content.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
+    let record = tx.policy(uid);
+    let is_repeat = record.basis == Basis::Approved
+        && record.adopted.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
     let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
     Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
 }

@@ -23,7 +23,8 @@ use crate::policy::{PolicyEvent, text};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Basis;
+use crate::state::rules::record::PolicyRecord;
 
 /// A change to an event, in the form that its input provides.
 pub(crate) enum Change<'a> {
@@ -205,7 +206,7 @@ pub(super) fn resolve(
             wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
             let mut edits = event::replace(fields, &wanted);
             // Restoring a published policy is no second start.
-            if Scope::now(log, calendars).adoption(uid).basis == Basis::Published
+            if PolicyRecord::now(log, calendars, uid).basis == Basis::Published
                 && edits.contains_key(Policy::KIND_PATH)
             {
                 edits.insert(

@@ -15,8 +15,9 @@ use crate::policy::marks::{DRAFT, REVIEW_PATH, under};
 use crate::policy::{PolicyEvent, TIMELINES, text};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Basis;
 use crate::state::rules::policies;
+use crate::state::rules::record::PolicyRecord;
 
 /// `periods` is the policy with only the amendments that the publication may correct. The default is those begun by today.
 pub(super) fn edits(
@@ -126,7 +127,7 @@ fn edits_in(
         }
         edits.insert(path, leaf);
     }
-    let is_draft = || Scope::now(log, calendars).adoption(target.uid()).basis == Basis::Draft;
+    let is_draft = || PolicyRecord::now(log, calendars, target.uid()).basis == Basis::Draft;
     if review == Some(DRAFT) && present.is_some() && !is_draft() {
         return Err(invalid(
             REVIEW.name,

@@ -18,6 +18,7 @@ use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, BOTH};
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, policies};
 
 pub(super) fn contested(
@@ -25,7 +26,8 @@ pub(super) fn contested(
     calendars: &CalendarState,
     uid: &str,
 ) -> Option<ConflictView> {
-    let policy = policies::current(log, calendars, uid)?;
+    let record = PolicyRecord::now(log, calendars, uid).existing()?;
+    let policy = record.view();
     let (kind, problem, label) = if policy.disputed {
         let problem = "approvers made conflicting decisions concurrently";
         (ConflictKind::Dispute, problem, "working copy")
@@ -33,15 +35,15 @@ pub(super) fn contested(
         let problem = "a change is pending; calendars and reports show the approved version";
         (ConflictKind::Approval, problem, "pending")
     };
-    let adopted = policies::approved(log, calendars, uid).filter(|_| policy.approved.is_empty());
-    let paths = differing_paths(&policy, adopted.as_ref());
+    let adopted = record.protected().filter(|_| policy.approved.is_empty());
+    let paths = differing_paths(policy, adopted);
     let excerpt = |content: &Object| {
         let fields = event::flatten(&comparable(content)).unwrap_or_default();
         let value =
             |path: &String| (path.clone(), fields.get(path).map_or(Value::Null, Leaf::to_json));
         Value::Object(paths.iter().map(value).collect())
     };
-    let edit = last_unapproved_edit(log, calendars, &policy);
+    let edit = last_unapproved_edit(log, calendars, policy);
     let mut values =
         Vec::from_iter(edit.map(|at| conflict_value(log, at, excerpt(&policy.content), label)));
     for version in &policy.approved {
@@ -50,13 +52,13 @@ pub(super) fn contested(
         values
             .extend(approvals.map(|at| conflict_value(log, at, excerpt(&version.content), &label)));
     }
-    for (at, label) in other_decisions(log, calendars, uid, policy.disputed) {
+    for (at, label) in other_decisions(&record) {
         values.push(conflict_value(log, at, Value::Null, &label));
     }
     Some(ConflictView {
         id: policy_id(uid, &policy.version),
         values,
-        choices: choices(&policy),
+        choices: choices(policy),
         ..base(log, calendars, uid, kind, problem.into())
     })
 }
@@ -164,13 +166,8 @@ fn last_unapproved_edit(
 }
 
 /// The live decisions that are not approvals, with their labels.
-fn other_decisions(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    is_disputed: bool,
-) -> Vec<(Index, String)> {
-    let Some(policy) = calendars.approvals().policy(uid) else { return Vec::new() };
+fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
+    let (Scope { log, calendars, .. }, policy) = (record.scope, &record.statements);
     let labeled = |at: &Index| match &policy.said[at].what {
         What::Withdrawn => Some((*at, "withdrawn".to_owned())),
         What::Superseded(successor) => {
@@ -179,7 +176,7 @@ fn other_decisions(
         What::Rejected { reason, .. } => Some((*at, format!("rejected: {reason}"))),
         What::Proposed(_) | What::Approved(_) | What::TakenBack => None,
     };
-    let rejections = policy.rejections.iter().filter(|_| is_disputed);
+    let rejections = policy.rejections.iter().filter(|_| record.view().disputed);
     let mut decisions: Vec<_> =
         policy.decisions.iter().chain(rejections).filter_map(labeled).collect();
     decisions.sort_by_key(|(at, _)| log.graph().node(*at).hash);

@@ -18,7 +18,8 @@ use crate::replication::statement::EDIT;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::{history, policies};
+use crate::state::rules::history;
+use crate::state::rules::record::PolicyRecord;
 
 /// The last move or cancellation since an office booked, if neither it nor the owner made it.
 pub(crate) fn by_third_party(
@@ -82,7 +83,7 @@ fn last_moves(
     office: &OfficeId,
 ) -> Vec<Index> {
     // Bookings follow the approved version, whichever office wrote it.
-    if policies::approved(log, calendars, uid).is_some() {
+    if PolicyRecord::now(log, calendars, uid).protected().is_some() {
         return Vec::new();
     }
     let graph = log.graph();

@@ -15,6 +15,7 @@ use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history;
+use crate::state::rules::record::PolicyRecord;
 
 /// The decision that carries the earlier change into the amendment.
 pub(crate) const BOTH: &str = "both";
@@ -54,9 +55,9 @@ impl Outdated {
 
     /// Whether a plain edit that resolves it would publish a proposal's content.
     pub(crate) fn awaits_approval(&self, scope: Scope<'_>, uid: &str) -> bool {
-        let adoption = scope.adoption(uid);
-        adoption.basis == Basis::Published
-            && self.unseen.iter().chain([&self.writer]).any(|at| adoption.awaiting.contains(at))
+        let record = PolicyRecord::at(scope, uid, scope.calendars.today());
+        record.basis == Basis::Published
+            && self.unseen.iter().chain([&self.writer]).any(|at| record.awaiting.contains(at))
     }
 
     fn lacks_change(&self) -> bool {

@@ -2,14 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use crate::base::ids::OfficeIdentity;
 use crate::replication::log::graph::Index;
 use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::statement::{Statement, is_sign_off};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 
+#[derive(Clone)]
 pub(crate) struct Signed {
     pub(crate) at: Index,
+    /// `None` if a removal cut it off.
+    pub(super) office: Option<OfficeIdentity>,
     /// The entries of the signed version. Sorted.
     pub(crate) source: Vec<Index>,
     pub(crate) note: Option<String>,
@@ -19,8 +23,7 @@ pub(crate) struct Signed {
     pub(crate) retraction: Option<(Index, Option<String>)>,
 }
 
-/// Oldest first. Includes those that a removal cut off.
-pub(crate) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
+pub(super) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
     let (log, graph) = (scope.log, scope.log.graph());
     let mut entries = history::entries(scope.calendars, uid);
     entries.retain(|at| {
@@ -49,7 +52,8 @@ pub(crate) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
             source.retain(|signed| log.origin_of(*signed) == log.origin_of(at));
             retractions.extend(source.into_iter().map(|signed| (signed, (at, note.clone()))));
         } else {
-            all.push(Signed { at, source, note, requests, retraction: None });
+            let office = log.is_accepted(at).then(|| log.origin_of(at));
+            all.push(Signed { at, office, source, note, requests, retraction: None });
         }
     }
     for signed in &mut all {

@@ -4,31 +4,26 @@
 
 use std::collections::BTreeSet;
 
-use super::adoption::{Adoption, Basis, Scope, approvals_in};
-use super::history;
+use super::PolicyRecord;
 use crate::base::error::Object;
 use crate::events::event::{self, Leaf};
 use crate::events::responses;
 use crate::policy::{amendments, marks, text};
 use crate::replication::log::graph::Index;
-use crate::state::approvals::{Ignoring, Policy, What, content, is_same_substance};
+use crate::state::approvals::{Ignoring, What, content, is_same_substance};
 use crate::state::calendars::documents::edit_of;
+use crate::state::rules::adoption::{Basis, Scope, approvals_in};
+use crate::state::rules::history;
 
 /// The limit on the possible discards that are examined. Beyond it, users remain authors.
 const CANDIDATES_MAX: usize = 16;
 
 /// The discarded edits and those that discarded them, apart from the ancestors of `reviews`.
-pub(super) fn edits(
-    scope: Scope<'_>,
-    uid: &str,
-    adoption: &Adoption,
-    reviews: &[Index],
-) -> BTreeSet<Index> {
-    let Some(adopted) = adoption.content.as_ref().filter(|_| !adoption.is_revoked) else {
-        return BTreeSet::new();
-    };
+pub(crate) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<Index> {
+    let (scope, uid) = (record.scope, &record.uid);
+    let Some(adopted) = record.protected() else { return BTreeSet::new() };
     let all = scope.edits(uid);
-    let published = BTreeSet::from_iter(scope.published_edits(uid, adoption));
+    let published = BTreeSet::from_iter(record.published_edits());
     let is_pending =
         |at: &Index| !published.contains(at) && !scope.log.graph().is_ancestor(*at, reviews);
     let first = all.iter().position(is_pending);
@@ -56,14 +51,11 @@ pub(super) fn edits(
 ///
 /// `discarded` is the result of [`edits`] if another change is pending.
 pub(super) fn proposals(
-    scope: Scope<'_>,
-    uid: &str,
-    adoption: &Adoption,
-    policy: &Policy,
-    working_copy: &Object,
+    record: &PolicyRecord<'_>,
     discarded: Option<&BTreeSet<Index>>,
 ) -> BTreeSet<Index> {
-    if adoption.content.is_none() || adoption.is_revoked {
+    let (scope, uid, policy) = (record.scope, &record.uid, &*record.statements);
+    if record.protected().is_none() {
         return BTreeSet::new();
     }
     let has_ended = |proposal: Index| {
@@ -74,16 +66,16 @@ pub(super) fn proposals(
     };
     // A request to approve the published terms outlasts edits of them.
     let was_change = |proposal: Index, proposed: &Object| {
-        if adoption.basis == Basis::Approved {
+        if record.basis == Basis::Approved {
             return approvals_in(policy).any(|at| scope.precedes(at, proposal));
         }
-        let was_adopted = |at| !adoption.awaiting.contains(&at) && scope.precedes(at, proposal);
+        let was_adopted = |at| !record.awaiting.contains(&at) && scope.precedes(at, proposal);
         !is_same(&content_at(scope, uid, was_adopted), proposed)
     };
     let is_discarded = |at: &Index| match &policy.said[at].what {
         What::Proposed(quoted) if has_ended(*at) => {
             let proposed = quoted.object(scope.log.graph());
-            !is_same(&proposed, working_copy) && was_change(*at, &proposed)
+            !is_same(&proposed, record.working().event.object()) && was_change(*at, &proposed)
         }
         _ => false,
     };

@@ -6,6 +6,8 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use super::PolicyRecord;
+use super::sign_offs::Signed;
 use crate::base::error::Object;
 use crate::events::event;
 use crate::events::status::Status;
@@ -13,11 +15,10 @@ use crate::policy::comparable;
 use crate::policy::duties::{Request, renews_request};
 use crate::policy::marks;
 use crate::replication::log::graph::{Graph, Index};
-use crate::state::approvals::{self, What};
+use crate::state::approvals::{self, Ignoring, What};
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Adoption, Basis, Scope, approvals_in, last_approval};
+use crate::state::rules::adoption::{Scope, approvals_in, last_approval};
 use crate::state::rules::history;
-use crate::state::sign_offs::{self, Signed};
 
 /// The number of recent unapproved versions that are listed, and of older ones with a sign-off.
 const UNAPPROVED_MAX: usize = 20;
@@ -80,48 +81,33 @@ pub(crate) struct PolicyVersions {
     unlisted: Vec<Index>,
     /// The position of the adopted version, unless it is canceled or withdrawn.
     pub(crate) adopted: Option<usize>,
-    pub(crate) sign_offs: Vec<Signed>,
-}
-
-#[derive(Clone, Copy)]
-pub(crate) enum Listing<'a> {
-    All,
-    /// All, as release 0.2 counted them, for its bundles.
-    Release02,
-    /// Only the newest version if that can be told cheaply. It has the working copy's content unless a change is pending.
-    Newest(&'a Object),
 }
 
 impl PolicyVersions {
-    pub(crate) fn of(
-        scope: Scope<'_>,
-        uid: &str,
-        adoption: &Adoption,
-        listing: Listing<'_>,
-    ) -> Self {
+    pub(super) fn of(record: &PolicyRecord<'_>) -> Self {
+        let (scope, uid) = (record.scope, &record.uid);
         let (Scope { log, calendars, .. }, graph) = (scope, scope.log.graph());
-        let (statements, sign_offs) = (&*scope.statements(uid), sign_offs::all(scope, uid));
-        let is_0_2 = matches!(listing, Listing::Release02);
-        let mut edits = match adoption.basis {
-            Basis::Approved | Basis::Published => scope.published_edits(uid, adoption),
-            Basis::Proposal | Basis::Draft => scope.edits(uid),
-        };
+        let (statements, sign_offs) = (&*record.statements, record.all_sign_offs());
+        let is_0_2 = record.ignoring == Ignoring::Responses;
+        let mut edits =
+            if record.basis.is_adopted() { record.published_edits() } else { scope.edits(uid) };
         edits.sort_unstable();
         let approval = last_approval(log, statements).map(|(at, _)| vec![at]);
         let heads = if approval.is_none() { heads(graph, &edits) } else { Vec::new() };
-        let mut sources = Vec::from_iter(unapproved_sources(graph, &edits, &heads, &sign_offs));
+        let mut sources = Vec::from_iter(unapproved_sources(graph, &edits, &heads, sign_offs));
         sources.extend(approvals_in(statements).map(|at| vec![at]));
         sources.sort_by_cached_key(|source| causal_rank(graph, source));
         let newest = approval.unwrap_or(heads);
         let mut known = None;
         // Older sign-offs store no requests, so they need the versions in between.
-        if let Listing::Newest(working_copy) = listing
+        if record.is_brief
+            && !is_0_2
             && sign_offs.iter().all(|signed| signed.requests.is_some())
             && let [.., previous, last] = &sources[..]
             && *last == newest
             && is_new_version(scope, statements, previous, last)
         {
-            known = Some(adoption.content.as_ref().unwrap_or(working_copy));
+            known = Some(record.content());
             sources = vec![newest.clone()];
         }
         let candidate =
@@ -188,14 +174,13 @@ impl PolicyVersions {
             |a: &Candidate, b: &Candidate| is_0_2 || !a.2 || endings(&a.0) == endings(&b.0);
         let listed: Vec<_> =
             candidates.chunk_by(|a, b| a.1 == b.1 && is_continuous(a, b)).map(version).collect();
-        let is_adopted =
-            matches!(adoption.basis, Basis::Approved | Basis::Published) && !adoption.is_revoked;
+        let is_adopted = record.basis.is_adopted() && !record.is_revoked;
         let adopted = listed.iter().position(|version| {
             is_adopted
                 && version.sources.contains(&newest)
                 && !Status::has_cancellation(&version.content)
         });
-        Self { listed, omitted: unlisted.len() as u64, unlisted, adopted, sign_offs }
+        Self { listed, omitted: unlisted.len() as u64, unlisted, adopted }
     }
 
     /// The number of each listed version, from 1. Omitted edits count, so a version keeps its number when older ones drop out.
@@ -213,17 +198,29 @@ impl PolicyVersions {
         self.listed.iter().rposition(|version| version.all_sign_offs.contains(&signed.at))
     }
 
-    /// Whether a sign-off answers a request. One that stores no requests answers that of its version, until a later
-    /// version renews it.
-    pub(crate) fn answers(&self, signed: &Signed, request: &Request) -> bool {
-        if let Some(ids) = &signed.requests {
-            return ids.contains(&request.id);
-        }
+    /// A sign-off that stores no requests answers that of its version, until a later version renews it.
+    pub(super) fn implies(&self, signed: &Signed, request: &Request) -> bool {
         self.signed(signed).map(|position| &self.listed[position..]).is_some_and(|since| {
             Request::all(&since[0].content).iter().any(|old| old.id == request.id)
                 && !since.windows(2).any(|pair| renews_request(&pair[0].content, &pair[1].content))
         })
     }
+}
+
+/// See [`PolicyRecord::entries`]. In a dispute, any of the approvals may have the working copy's content.
+pub(super) fn entries(record: &PolicyRecord<'_>) -> [Vec<Index>; 2] {
+    let (log, graph) = (record.scope.log, record.scope.log.graph());
+    let Some(view) = record.reviewed() else { return Default::default() };
+    if view.approved.is_empty() && record.protected().is_some() {
+        let entries = last_approval(log, &record.statements)
+            .map_or_else(|| heads(graph, &record.published_edits()), |(at, _)| vec![at]);
+        return [entries.clone(), if view.changed { Vec::new() } else { entries }];
+    }
+    let same = view.approved.iter().find(|approval| approval.version == view.version);
+    [view.approved.first(), same].map(|approval| {
+        let signatures = approval.into_iter().flat_map(|approval| &approval.by);
+        signatures.filter_map(|by| graph.index(&by.entry)).collect()
+    })
 }
 
 /// Whether a source is known to differ from the previous one, without merging either.
@@ -300,7 +297,7 @@ fn unapproved_sources(
 }
 
 /// The edits that no other one descends from.
-pub(crate) fn heads(graph: &Graph, edits: &[Index]) -> Source {
+fn heads(graph: &Graph, edits: &[Index]) -> Source {
     let mut heads = Vec::new();
     for at in edits.iter().rev() {
         if !graph.is_ancestor(*at, &heads) {

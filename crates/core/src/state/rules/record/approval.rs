@@ -1,0 +1,247 @@
+//! A policy's approval state: its approved and proposed versions, and the authors of its pending change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{PolicyRecord, discards};
+use crate::events::event::unflatten;
+use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
+use crate::policy;
+use crate::replication::log::graph::Index;
+use crate::replication::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::approvals::{self, Ignoring, What, content, is_same_substance, object, version};
+use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::rules::adoption::{Basis, Scope, last_approval};
+use crate::state::rules::history::{self, signature};
+use crate::state::rules::policies::label;
+
+pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
+    let (scope, policy, ignoring) = (record.scope, &*record.statements, record.ignoring);
+    let Scope { log, calendars, includes } = scope;
+    let WorkingCopy { uid, event, etag, .. } = record.working();
+    let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
+        What::Approved(content) => Some(content),
+        _ => None,
+    });
+    approved.sort_by(|a, b| a.version.cmp(&b.version));
+    let decisions = || policy.decisions.iter().map(|at| (*at, &policy.said[at].what));
+    let successors = decisions().filter_map(|(at, what)| match what {
+        What::Superseded(successor) => Some((log.graph().node(at), successor)),
+        _ => None,
+    });
+    // Concurrent successors arrive in any order, so the earliest timestamp wins.
+    let superseded_by = successors
+        .min_by_key(|(node, _)| (node.time, node.hash))
+        .map(|(_, successor)| label(log, calendars, successor).to_owned());
+    let is_contested = !approved.is_empty() && superseded_by.is_some();
+    // An approved correction replaces the successor's decision, but not its effect.
+    let lasting = || Some(label(log, calendars, scope.successors(uid).first()?).to_owned());
+    let superseded_by = superseded_by.or_else(|| lasting().filter(|_| !approved.is_empty()));
+    let is_withdrawn = decisions().any(|(_, what)| matches!(what, What::Withdrawn));
+    let is_taken_back = policy.decisions.is_empty()
+        && policy.said.values().any(|statement| matches!(statement.what, What::TakenBack));
+    let follows_decisions = |rejection: &Index| {
+        policy.decisions.iter().all(|at| log.graph().is_ancestor(*at, &[*rejection]))
+    };
+    let mut content = content(event.object());
+    let mut version = version(&content);
+    if approved.iter().all(|other| other.version != version) {
+        // A response, a default reminder or an unchanged publication does not make a new version.
+        let mut candidates = approved.iter().map(|other| approvals::content(&other.content));
+        if let Some(same) = candidates.find(|other| is_same_substance(other, &content, ignoring)) {
+            (version, content) = (approvals::version(&same), same);
+        }
+    }
+    let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
+    let changed = match &record.adopted {
+        _ if !approved.is_empty() => approved.iter().all(|other| other.version != version),
+        Some(adopted) if ignoring == Ignoring::ResponsesAndForm && !record.is_revoked => {
+            !is_same_substance(&approvals::content(adopted), &content, ignoring)
+        }
+        _ => false,
+    };
+    let discarded = if changed && ignoring == Ignoring::ResponsesAndForm {
+        discards::edits(record, &reviews(log, policy))
+    } else {
+        BTreeSet::new()
+    };
+    let mut open = policy.proposals.clone();
+    if ignoring == Ignoring::ResponsesAndForm {
+        let edits = changed.then_some(&discarded);
+        open = &open - &discards::proposals(record, edits);
+    }
+    let proposed = proposed_versions(log, policy, &open);
+    let state = if !approved.is_empty() && superseded_by.is_none() || is_contested {
+        PolicyState::Approved
+    } else if superseded_by.is_some() {
+        PolicyState::Superseded
+    } else if !proposed.is_empty() {
+        PolicyState::Proposed
+    } else if policy.rejections.iter().any(follows_decisions) {
+        PolicyState::Rejected
+    } else if is_withdrawn || is_taken_back {
+        PolicyState::Withdrawn
+    } else {
+        PolicyState::Draft
+    };
+    let is_change = |at: Index| {
+        includes(at)
+            && !discarded.contains(&at)
+            && (record.basis == Basis::Approved || record.awaiting.contains(&at))
+            && !(ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, at))
+    };
+    let changed_by =
+        if changed { pending_authors(log, calendars, policy, uid, &is_change) } else { Vec::new() };
+    let differ = |pair: &[ApprovalView]| {
+        ignoring != Ignoring::ResponsesAndForm
+            || policy::comparable(&pair[0].content) != policy::comparable(&pair[1].content)
+    };
+    PolicyView {
+        policy: id.to_owned(),
+        uid: uid.to_owned(),
+        title: event.title().to_owned(),
+        etag: etag.to_owned(),
+        content: object(&content),
+        state,
+        changed,
+        changed_by,
+        rejected: rejections(log, policy),
+        disputed: approved.windows(2).any(differ)
+            || is_approved_and_rejected(log, policy)
+            || is_contested
+            || !approved.is_empty() && is_withdrawn,
+        version,
+        approved,
+        proposed,
+        superseded_by,
+        may: None,
+    }
+}
+
+/// The proposed changes that were discarded without a decision. Empty while another change is pending.
+pub(crate) fn discarded(record: &PolicyRecord<'_>) -> Vec<ApprovalView> {
+    if record.reviewed().is_none_or(|view| view.changed) {
+        return Vec::new();
+    }
+    proposed_versions(record.scope.log, &record.statements, &discards::proposals(record, None))
+}
+
+/// The decisions whose ancestors are no longer pending: approvals, and rejections that restored one.
+pub(crate) fn reviews(log: &Replica, policy: &approvals::Policy) -> Vec<Index> {
+    let mut approvals = Vec::from_iter(policy.approvals());
+    if policy.decisions.iter().all(|at| matches!(policy.said[at].what, What::Superseded(_))) {
+        approvals.extend(last_approval(log, policy).map(|(at, _)| at));
+    }
+    let restores = |at: &Index| {
+        matches!(policy.said[at].what, What::Rejected { .. })
+            && approvals.iter().any(|approval| log.graph().is_ancestor(*approval, &[*at]))
+    };
+    approvals.iter().copied().chain(policy.said.keys().copied().filter(restores)).collect()
+}
+
+/// The approval that an undo repeated in this entry, or else the entry itself. A repetition that
+/// differs from the working copy has not reviewed the edits in between.
+pub(crate) fn original_approval(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    policy: &approvals::Policy,
+    entry: Index,
+) -> Index {
+    let What::Approved(approved) = &policy.said[&entry].what else { return entry };
+    let mut earlier =
+        policy.said.range(..entry).filter(|(at, _)| log.graph().is_ancestor(**at, &[entry]));
+    let original =
+        earlier.find(|(_, said)| matches!(&said.what, What::Approved(other) if other == approved));
+    let approves_working_copy = || {
+        history::fields_at(log, calendars, uid, |at| log.graph().is_ancestor(at, &[entry]))
+            .is_some_and(|fields| {
+                is_same_substance(
+                    &approved.bytes(log.graph()),
+                    &content(&unflatten(&fields)),
+                    Ignoring::ResponsesAndForm,
+                )
+            })
+    };
+    original.filter(|_| !approves_working_copy()).map_or(entry, |(at, _)| *at)
+}
+
+/// The last unreviewed edit of each user.
+fn pending_authors(
+    log: &Replica,
+    calendars: &CalendarState,
+    policy: &approvals::Policy,
+    uid: &str,
+    includes: &dyn Fn(Index) -> bool,
+) -> Vec<SignatureView> {
+    let mut reviews = reviews(log, policy);
+    if reviews.is_empty() {
+        reviews.extend(&policy.rejections);
+    }
+    let is_pending = |at: &Index| includes(*at) && !log.graph().is_ancestor(*at, &reviews);
+    let edits = history::edits(log, calendars, uid).into_iter().filter(is_pending);
+    let mut authors: Vec<SignatureView> = edits.map(|at| signature(log, at)).collect();
+    authors.sort_by_key(|author| std::cmp::Reverse((author.time, author.entry)));
+    let mut seen = BTreeSet::new();
+    authors.retain(|author| seen.insert((author.office, author.person.clone())));
+    authors.reverse();
+    authors
+}
+
+fn rejections(log: &Replica, policy: &approvals::Policy) -> Vec<RejectionView> {
+    let view = |at: &Index| match &policy.said[at].what {
+        What::Rejected { content, reason } => Some(RejectionView {
+            version: content.version(),
+            content: content.object(log.graph()),
+            reason: reason.clone(),
+            by: signature(log, *at),
+        }),
+        _ => None,
+    };
+    let mut rejections: Vec<RejectionView> = policy.rejections.iter().filter_map(view).collect();
+    rejections.sort_by_key(|rejection| (rejection.by.time, rejection.by.entry));
+    rejections
+}
+
+/// Whether one approver rejected the version that another approved concurrently.
+fn is_approved_and_rejected(log: &Replica, policy: &approvals::Policy) -> bool {
+    let conflicts = |approval: Index, rejection: Index| {
+        matches!(
+            (&policy.said[&approval].what, &policy.said[&rejection].what),
+            (What::Approved(approved), What::Rejected { content, .. }) if approved == content
+        ) && !log.graph().is_ancestor(approval, &[rejection])
+    };
+    policy.rejections.iter().any(|at| policy.approvals().any(|approval| conflicts(approval, *at)))
+}
+
+fn proposed_versions(
+    log: &Replica,
+    policy: &approvals::Policy,
+    proposals: &BTreeSet<Index>,
+) -> Vec<ApprovalView> {
+    by_content(log, policy, proposals, |what| match what {
+        What::Proposed(content) => Some(content),
+        _ => None,
+    })
+}
+
+/// Groups the live proposals or approvals by their content.
+fn by_content<'a>(
+    log: &Replica,
+    policy: &'a approvals::Policy,
+    live: &BTreeSet<Index>,
+    content_of: impl Fn(&'a What) -> Option<&'a approvals::Quoted>,
+) -> Vec<ApprovalView> {
+    let mut groups: BTreeMap<Vec<u8>, Vec<Index>> = BTreeMap::new();
+    for at in live {
+        if let Some(content) = policy.said.get(at).and_then(|said| content_of(&said.what)) {
+            groups.entry(content.bytes(log.graph()).into_owned()).or_default().push(*at);
+        }
+    }
+    let view = |(content, entries): (Vec<u8>, Vec<Index>)| {
+        let mut by: Vec<_> = entries.into_iter().map(|at| signature(log, at)).collect();
+        by.sort_by_key(|signer| (signer.time, signer.entry));
+        ApprovalView { version: version(&content), content: object(&content), by }
+    };
+    groups.into_iter().map(view).collect()
+}
