@@ -122,6 +122,71 @@ fn a_range_lists_the_policies_in_force_on_its_days() {
 }
 
 #[test]
+fn the_list_and_the_overview_describe_any_office_on_any_day() {
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "title": "Meals" }));
+    publish(&node, "A", json!({ "fasti:from": "2021-01-01", "title": "Dining" }));
+    publish(&node, "A", json!({ "fasti:from": "2090-01-01", "fasti:suspended": ["Boston"] }));
+    publish(&node, "B", json!({ "start_date": "2080-01-01", "fasti:offices": ["Denver"] }));
+    decide(&node, "A/approve");
+    publish(&node, "A", json!({ "end_date": "2020-02-01" }));
+    let reader = add_user(&node, "reader");
+    let read = |path: String| {
+        let got = common::send(&node, &format!("GET {path}"), &[("authorization", &reader)], "");
+        assert_eq!(got.status, 200, "{path}: {}", got.text);
+        got.json()["policies"].take()
+    };
+    for (query, standings, title) in [
+        ("on=2019-12-31&office=Denver", ["upcoming", "upcoming"], "Meals"),
+        ("on=2020-06-01&office=Boston", ["in_force", "not_applicable"], "Meals"),
+        ("office=Denver", ["in_force", "upcoming"], "Dining"),
+        ("on=2090-01-01&office=Denver", ["in_force", "in_force"], "Dining"),
+        ("on=2090-01-01&office=Boston", ["suspended", "not_applicable"], "Dining"),
+    ] {
+        let terms = column(&read(format!("/v1/policies?{query}")), "terms");
+        assert_eq!(column(&terms, "standing"), json!(standings), "{query}");
+        assert_eq!(terms[0]["payload"]["title"], title, "{query}");
+        let rows = read(format!("/v1/report/overview?{query}"));
+        assert_eq!(column(&rows, "standing"), json!(standings), "{query}");
+        assert_eq!(json!([rows[0]["title"], rows[0]["standings"]]), json!([title, [standings[0]]]));
+    }
+    let rows = read("/v1/report/overview?on=2090-01-01".into());
+    assert_eq!(rows[0]["standings"], json!(["in_force", "suspended", "in_force"]));
+    let in_range = read("/v1/policies?from=2090-01-01&to=2090-01-31&office=Boston".into());
+    assert_eq!(in_range, json!([]));
+    for path in ["policies", "report/overview"] {
+        for (query, status, word) in
+            [("on=2021-02-30", 400, "a day"), ("office=Bostn", 422, "Bostn")]
+        {
+            let got = common::json(&node, &format!("GET /v1/{path}?{query}"), "");
+            assert!(got.status == status && got.text.contains(word), "{path}: {}", got.text);
+        }
+    }
+}
+
+#[test]
+fn the_overview_has_each_days_sign_off_marks() {
+    let node = start();
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-02-01" }));
+    publish(&node, "B", json!({ "start_date": "2020-01-01", "fasti:implement_by": "2090-01-01" }));
+    decide(&node, "A/sign-off");
+    for (day, expected) in [
+        ("2020-01-15", json!([["open"], ["open"]])),
+        ("2020-02-02", json!([["overdue"], ["open"]])),
+        ("2090-01-02", json!([["signed_off", "late"], ["overdue"]])),
+    ] {
+        let page = get(&node, &format!("/v1/report/overview?office=Denver&on={day}")).json();
+        assert_eq!(column(&page["offices"], "name"), json!(["Denver"]));
+        let marks = |row: &Value| {
+            let all = ["open", "overdue", "signed_off", "late"].into_iter();
+            Value::from_iter(all.filter(|mark| row[mark] == json!([0])))
+        };
+        let rows = page["policies"].as_array().unwrap();
+        assert_eq!(Value::from_iter(rows.iter().map(marks)), expected, "{day}");
+    }
+}
+
+#[test]
 fn reports_show_late_retracted_and_missed_sign_offs() {
     let node = start();
     publish(&node, "A", json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-02-01" }));

@@ -44,7 +44,7 @@ pub use self::proxy::{ProxyArgs, ProxyChoice};
 pub use self::run::*;
 pub use self::sign_off::*;
 pub use self::systems::*;
-pub use self::timeline::{TermsQueryArgs, TimelineArgs};
+pub use self::timeline::{PolicyListArgs, TermsQueryArgs, TimelineArgs};
 pub use self::times::*;
 pub use self::tokens::TokenCall;
 pub use self::users::AccountCall;

@@ -26,7 +26,12 @@ pub(super) const POLICY: &str = "The publisher's policy ID, or the event's UID."
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ListQuery {
-    /// With `to`: only policies that are in force at this office, or scheduled, from this day or local date-time on.
+    /// The past or future day of each policy's `terms`. The default is today in the network's time zone.
+    #[schemars(example = &"2024-07-01")]
+    on: Option<String>,
+    /// The name or key of the office whose `terms` to list. The default is this office.
+    office: Option<String>,
+    /// With `to`: only policies that are in force at the office, or scheduled, from this day or local date-time on.
     from: Option<String>,
     /// With `from`: the range's last day, or the local date-time before which it ends.
     to: Option<String>,
@@ -65,14 +70,15 @@ pub(crate) async fn list(
     app: AppState,
     Query(asked): Query<ListQuery>,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
-    let ListQuery { from, to, zone, proposed, approved, limit, after } = asked;
+    let ListQuery { on, office, from, to, zone, proposed, approved, limit, after } = asked;
+    let viewpoint = super::report::viewpoint(on, office)?;
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?;
     let after = after.unwrap_or_default();
     match (from, to) {
         (None, None) if zone.is_none() => {}
         (Some(from), Some(to)) => {
-            return in_range::list(&app, super::events::range(&from, &to, zone)?, after, limit)
-                .await;
+            let range = super::events::range(&from, &to, zone)?;
+            return in_range::list(&app, range, viewpoint, after, limit).await;
         }
         _ => {
             return Err(Problem::malformed(
@@ -81,8 +87,8 @@ pub(crate) async fn list(
         }
     }
     let range = PolicyRange { after, limit: limit.unwrap_or(usize::MAX), proposed, approved };
-    let body = app.handle.stream_policies(ReadScope::Range(range), |plan, disk| {
-        let (items, next) = plan.dated_policies(disk)?;
+    let body = app.handle.stream_policies(ReadScope::Range(range), move |plan, disk| {
+        let (items, next) = plan.dated_policies_for(disk, &viewpoint)?;
         Ok((Page { items, next }, serde_json::json!({ "policies": [] })))
     });
     Ok(Rendered::streamed(body.await?))

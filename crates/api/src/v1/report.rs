@@ -14,7 +14,7 @@ use axum::http::header;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
-    AsOf, DatedReport, EvidenceQuery, ReceiptProofQuery, ReportQuery, ReportView,
+    AsOf, DatedReport, EvidenceQuery, ReceiptProofQuery, ReportQuery, ReportView, Viewpoint,
 };
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
@@ -161,6 +161,17 @@ pub(crate) fn as_of(text: &str) -> Result<AsOf, Problem> {
              \"heads\" of another report",
         )),
     }
+}
+
+/// Parses the parameters `on` and `office`.
+pub(super) fn viewpoint(on: Option<String>, office: Option<String>) -> Result<Viewpoint, Problem> {
+    let parse = |text: String| {
+        let day = text.parse().ok().filter(|_| text.len() == "YYYY-MM-DD".len());
+        day.ok_or_else(|| {
+            Problem::malformed(format!("on is {text:?}, but must be a day such as 2024-04-01"))
+        })
+    };
+    Ok(Viewpoint { on: on.map(parse).transpose()?, office })
 }
 
 #[cfg(test)]

@@ -4,14 +4,13 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{
     AsOf, EditPolicySettings, NumberedVersion, PolicyReview, PolicySettings, PolicySettingsView,
-    ReadPlan, ReadScope, TermsView,
+    ReadPlan, ReadScope, TermsView, Viewpoint,
 };
-use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::policies::POLICY;
-use super::report;
+use super::report::{self, viewpoint};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
@@ -42,13 +41,7 @@ pub(crate) async fn terms(
     Id(policy): Id,
     Query(TermsQuery { on, office, as_of }): Query<TermsQuery>,
 ) -> Result<Json<TermsView>, Problem> {
-    let parse = |text: String| {
-        let day = text.parse::<Date>().ok().filter(|_| text.len() == 10);
-        day.ok_or_else(|| {
-            Problem::malformed(format!("on is {text:?}, but must be a day such as 2024-04-01"))
-        })
-    };
-    let on = on.map(parse).transpose()?;
+    let Viewpoint { on, office } = viewpoint(on, office)?;
     let as_of = as_of.as_deref().map_or(Ok(AsOf::Now), report::as_of)?;
     let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
         plan.terms(disk, on, office.as_deref(), as_of)

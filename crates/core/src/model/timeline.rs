@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -57,6 +58,15 @@ pub struct PolicySettingsView {
     pub today: String,
     /// Whether every policy edit awaits approval.
     pub require_approval: bool,
+}
+
+/// The day and the office that a list of policies describes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Viewpoint {
+    /// A past or future day. The default is today, or a report's day.
+    pub on: Option<Date>,
+    /// An office's name or key. The default is this office in a list, and all offices in a report.
+    pub office: Option<String>,
 }
 
 /// The terms of a policy for one office on one day.
@@ -145,7 +155,7 @@ impl std::fmt::Display for PeriodView {
     }
 }
 
-/// A policy, its approval, and its terms for this office today.
+/// A policy, its approval, and its terms for this office today, or for the office and day that a list names.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Policy")]
 #[non_exhaustive]

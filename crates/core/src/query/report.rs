@@ -19,11 +19,13 @@ mod review;
 
 use std::collections::BTreeSet;
 
+use jiff::civil::Date;
+
 pub(crate) use self::excerpt::{receipt_proof, signed_runs};
 use self::gather::gather;
 use self::offices::Offices;
 use crate::base::error::CommandError;
-use crate::base::ids::{EntryHash, OfficeId};
+use crate::base::ids::{EntryHash, OfficeId, OfficeIdentity};
 use crate::events::status::Status;
 use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::model::evidence::{Evidence, Question};
@@ -225,16 +227,25 @@ fn view(
     }
     let (after, limit) = some.unwrap_or((String::new(), usize::MAX));
     let uids: Vec<String> = uids.into_iter().filter(|uid| *uid > after).collect();
-    describe(log, calendars, cut, question, (&uids, limit, ReportDetail::Full), legacy)
+    describe(
+        log,
+        calendars,
+        cut,
+        question,
+        (&uids, limit, ReportDetail::Full),
+        (None, None),
+        legacy,
+    )
 }
 
-/// The report on the first `limit` of these policies that existed.
+/// The report on the first `limit` of these policies that existed, optionally for another day and for one office.
 fn describe(
     log: &Replica,
     calendars: &CalendarState,
     cut: &Cut,
     question: &Question,
     (uids, limit, detail): (&[String], usize, ReportDetail),
+    (on, office): (Option<Date>, Option<OfficeIdentity>),
     legacy: Option<&LatestNotices>,
 ) -> Result<DatedReport, CommandError> {
     let offices = offices(log, cut);
@@ -246,8 +257,9 @@ fn describe(
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
     let scope = Scope { log, calendars, includes: &has };
-    let day = scope.day_at(cut.time(log.graph(), question));
-    let audience = Offices::new(log, calendars, cut, day);
+    let today = scope.day_at(cut.time(log.graph(), question));
+    let day = on.unwrap_or(today);
+    let audience = Offices::new(log, calendars, cut, day).only(office);
     let (mut policies, mut compliance, mut rows) = (Vec::new(), Vec::new(), 0);
     let mut drafts = Vec::new();
     let is_full = detail == ReportDetail::Full;
@@ -267,7 +279,7 @@ fn describe(
             && edits.iter().all(|at| has(*at))
             && !calendars.private().contains(uid)
             && !calendars.awaits_merge(log, uid);
-        let mut record = PolicyRecord::at(scope, uid, day);
+        let mut record = PolicyRecord::at(scope, uid, today);
         (record.ignoring, record.is_brief) = (ignoring, !is_full);
         if let Some(copy) = is_stored.then(|| calendars.projection().working_copy(uid)).flatten() {
             record = record.with_working(copy);

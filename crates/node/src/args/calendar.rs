@@ -29,7 +29,13 @@ pub enum PolicyCall {
     Import(PolicyImportArgs),
     /// Write all policies to a workbook, to edit and import again
     Export(PolicyExportArgs),
-    /// List policies with their approval state and their standing at this office
+    /// List policies with their approval state and their standing at an office on a day
+    ///
+    ///   fasti policy list --on 2024-07-01 --office Denver
+    #[command(name = "list", verbatim_doc_comment)]
+    ListOn(super::PolicyListArgs),
+    /// [`Self::ListOn`] without options. The parser does not return it.
+    #[command(skip)]
     List,
     /// Show a policy's terms, timeline, approvals and pending changes
     Show {

@@ -60,6 +60,17 @@ impl TimelineArgs {
     }
 }
 
+/// `fasti policy list`
+#[derive(Debug, Default, Args)]
+pub struct PolicyListArgs {
+    /// A past or future day [default: today in the network's time zone]
+    #[arg(long, value_parser = day, value_name = "DATE")]
+    pub(crate) on: Option<Date>,
+    /// An office's name or key [default: this office]
+    #[arg(long)]
+    pub(crate) office: Option<String>,
+}
+
 /// `fasti policy terms`
 #[derive(Debug, Args)]
 pub struct TermsQueryArgs {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use fasti_core::command::{
-    AgendaQuery, DatedPolicy, PeriodView, PolicyRange, ReadPlan, ReadScope, Version,
+    AgendaQuery, DatedPolicy, PeriodView, PolicyRange, ReadPlan, ReadScope, Version, Viewpoint,
 };
 use fasti_core::domain::Policy;
 use fasti_core::policy::Standing;
@@ -22,13 +22,14 @@ use crate::state::AppState;
 pub(super) async fn list(
     app: &AppState,
     range: AgendaQuery,
+    viewpoint: Viewpoint,
     after: String,
     limit: Option<usize>,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let read = move |reader: Reader<'_>| {
         let agenda = reader.agenda(&range, Version::Working)?;
         let scheduled = agenda.events.into_iter().map(|view| view.uid).collect();
-        Ok::<_, Problem>((Arc::new(Filter { range, scheduled }), agenda.more))
+        Ok::<_, Problem>((Arc::new(Filter { range, viewpoint, scheduled }), agenda.more))
     };
     let (filter, more) = app.handle.read(read).await?;
     let scope = |after| {
@@ -58,6 +59,7 @@ pub(super) async fn list(
 
 struct Filter {
     range: AgendaQuery,
+    viewpoint: Viewpoint,
     /// The UIDs of the events whose working copy takes place in the range.
     scheduled: BTreeSet<String>,
 }
@@ -68,7 +70,7 @@ impl Filter {
         plan: &ReadPlan,
         disk: &Arc<dyn Disk>,
     ) -> Result<Page<DatedPolicy>, CommandError> {
-        let (mut items, next) = plan.dated_policies(disk)?;
+        let (mut items, next) = plan.dated_policies_for(disk, &self.viewpoint)?;
         items.retain(|item| Policy::of(&item.policy.content).is_some() && self.matches(item));
         Ok(Page { items, next })
     }

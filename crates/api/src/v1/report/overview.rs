@@ -21,7 +21,7 @@ use serde_json::Value;
 
 use super::compliance::has_duty;
 use super::wording::{Section, content, reported, sections};
-use super::{ENTRIES_MAX, as_of};
+use super::{ENTRIES_MAX, as_of, viewpoint};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
@@ -34,7 +34,12 @@ const WORDS_BYTES_MAX: usize = 200;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct OverviewQuery {
-    /// The end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes. The default is now.
+    /// The past or future day whose standings and sign-off states to list. The default is today, or the day of `as_of`.
+    #[schemars(example = &"2024-07-01")]
+    on: Option<String>,
+    /// An office's name or key. Each row then describes only that office. The default is all members.
+    office: Option<String>,
+    /// Answer as known then: the end of a day in UTC, an RFC 3339 time, or comma-separated entry hashes. The default is now.
     #[schemars(example = &"2024-04-01")]
     as_of: Option<String>,
     /// The `next` value of the previous page. All pages describe the same state.
@@ -121,6 +126,7 @@ pub(crate) async fn overview(
     Query(query): Query<OverviewQuery>,
 ) -> Result<Json<Overview>, Problem> {
     let as_of = query.as_of.as_deref().map_or(Ok(AsOf::Now), as_of)?;
+    let viewpoint = viewpoint(query.on, query.office)?;
     let limit = query.limit.unwrap_or(PAGE_DEFAULT);
     if !(1..=PAGE_MAX).contains(&limit) {
         return Err(Problem::malformed(format!("limit must be from 1 to {PAGE_MAX}")));
@@ -134,9 +140,10 @@ pub(crate) async fn overview(
     let mut page = Overview::default();
     loop {
         let range = PolicyRange { after, limit: limit - page.count(), ..PolicyRange::default() };
-        let (as_of, words) = (as_of.clone(), words.to_lowercase());
+        let (as_of, viewpoint, words) = (as_of.clone(), viewpoint.clone(), words.to_lowercase());
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
-            let batch = plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Overview)?;
+            let (heads, detail) = (heads.as_deref(), ReportDetail::Overview);
+            let batch = plan.dated_report_for(disk, as_of, heads, detail, &viewpoint)?;
             sections(&batch.report, &batch.compliance)
                 .for_each(|section| page.push(section, &words));
             let drafts = batch.drafts.into_iter();

@@ -32,6 +32,8 @@ pub(super) struct Offices<'a> {
     day: Date,
     /// Sorted by name.
     all: Vec<Office>,
+    /// Whether a request named the office, which then counts even if it was removed.
+    is_named: bool,
 }
 
 /// One office across key rotations.
@@ -75,11 +77,16 @@ impl<'a> Offices<'a> {
         };
         let mut all: Vec<Office> = by_origin.into_iter().map(office).collect();
         all.sort_by_cached_key(|office| (log.name_of(&office.newest_key), office.origin));
-        Self { log, calendars, cut, day, all }
+        Self { log, calendars, cut, day, all, is_named: false }
+    }
+
+    pub(super) fn only(mut self, named: Option<OfficeIdentity>) -> Self {
+        self.all.retain(|office| named.is_none_or(|named| named == office.origin));
+        Self { is_named: named.is_some(), ..self }
     }
 
     pub(super) fn members(&self) -> impl Iterator<Item = &Office> {
-        self.all.iter().filter(|office| !office.member_keys.is_empty())
+        self.all.iter().filter(|office| self.is_named || !office.member_keys.is_empty())
     }
 
     /// The member keys in the audience of some content, and since when each has had an entry.

@@ -13,13 +13,14 @@ use super::past::cut_off_policies;
 use super::{Cut, describe, look, stands_alone, uid_candidates, uids};
 use crate::base::disk::Disk;
 use crate::base::error::{CommandError, invalid};
-use crate::base::ids::EntryHash;
+use crate::base::ids::{EntryHash, OfficeIdentity};
 use crate::base::person::PersonRole;
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
 use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope, full_batch};
 use crate::model::{
-    AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, WrittenView,
+    AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, Viewpoint,
+    WrittenView,
 };
 use crate::query::viewer::Context;
 use crate::query::views;
@@ -61,9 +62,23 @@ impl ReadPlan {
         &self,
         disk: &Arc<dyn Disk>,
     ) -> Result<(Vec<DatedPolicy>, Option<String>), CommandError> {
+        self.dated_policies_for(disk, &Viewpoint::default())
+    }
+
+    /// Like [`Self::dated_policies`], with the terms for any office on any day.
+    ///
+    /// # Errors
+    /// As for [`Self::dated_policies`], and if the office is unknown.
+    pub fn dated_policies_for(
+        &self,
+        disk: &Arc<dyn Disk>,
+        viewpoint: &Viewpoint,
+    ) -> Result<(Vec<DatedPolicy>, Option<String>), CommandError> {
         self.open(disk, false, None)?.finish(|log, calendars| {
+            let office = named_office(log, viewpoint.office.as_deref())?.unwrap_or(log.origin());
+            let day = viewpoint.on.unwrap_or(calendars.today());
             self.policies_in_scope(log, calendars, |record| {
-                views::terms::dated(record, &self.actor)
+                views::terms::dated(record, &self.actor, &office, day)
             })
         })
     }
@@ -85,8 +100,7 @@ impl ReadPlan {
         let mut opened = self.open(disk, false, None)?;
         let Opened { log, calendars } = &opened;
         let found = views::policies::find(log, calendars, &self.actor, id).and_then(|record| {
-            let office =
-                office.map_or(Ok(log.origin()), |name| names::origin(log, "office", name))?;
+            let office = named_office(log, office)?.unwrap_or(log.origin());
             Ok((
                 (record.view().policy.clone(), record.working().clone()),
                 office,
@@ -168,6 +182,21 @@ impl ReadPlan {
         heads: Option<&[EntryHash]>,
         detail: ReportDetail,
     ) -> Result<DatedReport, CommandError> {
+        self.dated_report_for(disk, as_of, heads, detail, &Viewpoint::default())
+    }
+
+    /// Like [`Self::dated_report`], for any day and for one office. `as_of` still decides which entries are known.
+    ///
+    /// # Errors
+    /// As for [`Self::report`], and if the office is unknown.
+    pub fn dated_report_for(
+        &self,
+        disk: &Arc<dyn Disk>,
+        as_of: AsOf,
+        heads: Option<&[EntryHash]>,
+        detail: ReportDetail,
+        viewpoint: &Viewpoint,
+    ) -> Result<DatedReport, CommandError> {
         let policy = match &self.scope {
             ReadScope::One(id) => Some(id.clone()),
             ReadScope::Range(_) => None,
@@ -183,6 +212,7 @@ impl ReadPlan {
             look(&opened.log, &opened.calendars, EvidenceQuery { policy, as_of }, self.time);
         opened.check()?;
         let (mut cut, question) = looked?;
+        let focus = (viewpoint.on, named_office(&opened.log, viewpoint.office.as_deref())?);
         if let Some(heads) = heads {
             cut = cut.again(opened.log.graph(), heads);
         }
@@ -212,8 +242,15 @@ impl ReadPlan {
             }
         };
         opened.finish(|log, calendars| {
-            let mut dated =
-                describe(log, calendars, &cut, &question, (&uids, usize::MAX, detail), None)?;
+            let mut dated = describe(
+                log,
+                calendars,
+                &cut,
+                &question,
+                (&uids, usize::MAX, detail),
+                focus,
+                None,
+            )?;
             if heads.is_some() {
                 dated.report.erased.clear();
             }
@@ -337,6 +374,10 @@ impl Opened {
         self.check()?;
         result
     }
+}
+
+fn named_office(log: &Replica, name: Option<&str>) -> Result<Option<OfficeIdentity>, CommandError> {
+    name.map(|name| names::origin(log, "office", name)).transpose()
 }
 
 /// Whether an event is published as a policy, or was proposed or decided on inside the cut.

@@ -28,12 +28,17 @@ pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
     }
 }
 
-/// Adds the terms for this office today.
-pub(crate) fn dated(record: PolicyRecord<'_>, actor: &Actor) -> DatedPolicy {
+/// The approval state, and the terms for an office on a day.
+pub(crate) fn dated(
+    record: PolicyRecord<'_>,
+    actor: &Actor,
+    office: &OfficeIdentity,
+    day: Date,
+) -> DatedPolicy {
     let PolicyRecord { scope, today, .. } = record;
     let policy = record.view();
-    let terms = (record.timeline().first > Date::MIN)
-        .then(|| view(&record, &policy.policy, &scope.log.origin(), today));
+    let terms =
+        (record.timeline().first > Date::MIN).then(|| view(&record, &policy.policy, office, day));
     let discarded = approval::discarded(&record);
     let is_edited = |content: &Object| {
         policy.changed

@@ -9,11 +9,11 @@ use fasti_core::policy::{Standing, differences, path_label};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use crate::args::{ApprovalArgs, PolicyCall, PublishArgs, Switch, TermsQueryArgs};
+use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, PublishArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{
-    Cell, GREEN, RED, YELLOW, card, cell, pretty, signer, styled, table, time, warning, warnings,
-    word, written,
+    Cell, GREEN, RED, YELLOW, card, cell, clean, pretty, signer, styled, table, time, warning,
+    warnings, word, written,
 };
 
 /// The option of `fasti policy publish` that sets each payload field. The first match applies.
@@ -50,7 +50,8 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
         PolicyCall::Export(args) => super::import::export_policies(client, &args.output, json),
         PolicyCall::Import(args) => super::import::policies(|| Ok(client.clone()), &args, json),
         PolicyCall::Document(call) => super::documents::call(client, call, json),
-        PolicyCall::List => list(client, json),
+        PolicyCall::ListOn(args) => list(client, args, json),
+        PolicyCall::List => list(client, PolicyListArgs::default(), json),
         PolicyCall::Show { policy } => {
             let answer = client.get(&format!("/v1/policies/{}", path_segment(&policy)))?;
             shown(&answer, json)
@@ -174,14 +175,11 @@ fn approve(
 }
 
 fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<String> {
-    let parameters = [
+    let query = query([
         ("on", args.on.map(|day| day.to_string())),
         ("office", args.office),
         ("as_of", args.as_of.map(|moment| moment.as_str().to_owned()).filter(|text| text != "now")),
-    ];
-    let pair =
-        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", path_segment(&value?)));
-    let query = parameters.into_iter().filter_map(pair).collect::<Vec<_>>().join("&");
+    ]);
     let answer =
         client.get(&format!("/v1/policies/{}/terms?{query}", path_segment(&args.policy)))?;
     if json {
@@ -189,6 +187,12 @@ fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<St
     }
     let terms: TermsView = read(&answer)?;
     Ok(card(&terms.policy, term_facts(&terms)))
+}
+
+fn query<const N: usize>(parameters: [(&str, Option<String>); N]) -> String {
+    let pair =
+        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", path_segment(&value?)));
+    parameters.into_iter().filter_map(pair).collect::<Vec<_>>().join("&")
 }
 
 fn settings(client: &Client, patch: Option<Value>, json: bool) -> anyhow::Result<String> {
@@ -207,8 +211,9 @@ fn settings(client: &Client, patch: Option<Value>, json: bool) -> anyhow::Result
     Ok(card("Policy settings", facts))
 }
 
-fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get("/v1/policies")?;
+fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<String> {
+    let query = query([("on", args.on.map(|day| day.to_string())), ("office", args.office)]);
+    let answer = client.get(&format!("/v1/policies?{query}"))?;
     if json {
         return Ok(pretty(&answer));
     }
@@ -219,20 +224,32 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
                 .into(),
         );
     }
+    let is_dated = !query.is_empty();
     let row = |DatedPolicy { policy, terms, .. }: &DatedPolicy| {
+        // The title of a pending change applied on no day.
+        let adopted = terms
+            .as_ref()
+            .filter(|_| is_dated)
+            .and_then(|terms| terms.payload.get("title")?.as_str());
         let (by, when) = signatures(policy).into_iter().next().unwrap_or_default();
         let standing = terms.as_ref().map(|terms| terms.standing.to_string()).unwrap_or_default();
         [
             cell(&policy.policy),
             state(policy, terms.as_ref()),
-            cell(title(policy, terms.as_ref())),
+            cell(adopted.unwrap_or(title(policy, terms.as_ref()))),
             cell(by),
             cell(when),
             cell(standing),
         ]
     };
     let names = ["POLICY", "STATE", "TITLE", "SIGNED BY", "SIGNED AT", "STANDING"];
-    Ok(table(names, policies.iter().map(row).collect()))
+    let mut text = table(names, policies.iter().map(row).collect());
+    let terms = policies.iter().filter_map(|policy| policy.terms.as_ref());
+    if let Some(TermsView { office, on, .. }) = terms.clone().next().filter(|_| is_dated) {
+        let count = terms.filter(|terms| terms.standing == Standing::InForce).count();
+        text += &format!("{count} of {} in force at {} on {on}\n", policies.len(), clean(office));
+    }
+    Ok(text)
 }
 
 fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
