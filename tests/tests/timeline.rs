@@ -250,6 +250,40 @@ fn an_amendment_arrives_although_the_node_was_off_on_its_day() {
     assert_eq!(texas.api().get("/v1/policies/OT/terms").unwrap()["payload"]["weekly"], 1128);
 }
 
+#[test]
+fn an_auditors_list_and_the_delivery_status_set_a_pending_change_apart() {
+    let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let (ohio, texas) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let list = |options: &str| {
+        let text = run(texas, &format!("policy list {options}"));
+        Vec::from_iter(text.split_whitespace()).join(" ")
+    };
+    run(texas, "policy publish policy_start --policy A --start 2024-01-01 --title Meals");
+    run(texas, "policy publish policy_update --policy A --from 2025-01-01 --suspend=Ohio");
+    run(texas, "policy publish policy_start --policy B --start 2090-01-01 --title Travel");
+    cluster.wait_until_equal().unwrap();
+    run(ohio, "policy approve A");
+    cluster.wait_until_equal().unwrap();
+    assert!(!run(texas, "status --policy A").contains("awaits approval"));
+    run(texas, "policy publish policy_update --policy A --title Dining --end 2024-03-01");
+    cluster.wait_until_equal().unwrap();
+    for (options, phrases) in [
+        ("--on 2024-06-01 --office Ohio", ["in force B", "1 of 2 in force at Ohio on 2024-06-01"]),
+        ("--on 2025-06-01 --office Ohio", ["suspended B", "0 of 2 in force at Ohio on 2025-06-01"]),
+        ("--on 2090-01-01", ["in force B", "2 of 2 in force at Texas on 2090-01-01"]),
+    ] {
+        let text = list(options);
+        assert!(phrases.iter().all(|phrase| text.contains(phrase)), "{options}: {text}");
+        assert!(text.contains("Meals") && !text.contains("Dining"), "{options}: {text}");
+    }
+    refuses(texas.dir(), &["policy", "list", "--office", "Utah"], "Utah");
+    assert_prints(ohio, "status --policy A", "a change awaits approval");
+    run(ohio, "policy approve A");
+    cluster.wait_until_equal().unwrap();
+    assert!(!run(texas, "status --policy A").contains("awaits approval"));
+    assert!(list("--on 2024-06-01").contains("0 of 2 in force at Texas"));
+}
+
 fn wait_for_output(node: &Node, command: &str, phrase: &str) {
     wait_for(phrase, || Ok(run(node, command).contains(phrase))).unwrap();
 }

@@ -99,6 +99,40 @@ fn terms_depend_on_the_day_the_office_and_the_known_entries() {
 }
 
 #[test]
+fn delivery_status_says_when_a_change_awaits_approval() {
+    let node = start();
+    let awaits = |id: &str| {
+        let status = get(&node, &format!("/v1/status?policy={id}")).json();
+        status["policy"]["awaits_approval"].as_bool().unwrap()
+    };
+    let reject =
+        |id| send(&node, &format!("POST /v1/policies/{id}/reject"), &json!({ "reason": "No" }));
+    publish(&node, "A", json!({ "start_date": "2020-01-01", "limit": 50 }));
+    assert!(!awaits("A"), "published");
+    publish(&node, "A", json!({ "limit": 60, "fasti:review": "proposal" }));
+    assert!(awaits("A"), "a proposed change to a published policy");
+    decide(&node, "A/approve");
+    assert!(!awaits("A"), "approved");
+    publish(&node, "A", json!({ "limit": 70 }));
+    assert!(awaits("A"), "changed since");
+    reject("A");
+    assert!(!awaits("A"), "rejected");
+    decide(&node, "A/revoke");
+    assert!(!awaits("A"), "revoked");
+    publish(&node, "A", json!({ "limit": 80 }));
+    assert!(awaits("A"), "edited after its revocation");
+    for review in ["draft", "proposal"] {
+        publish(&node, review, json!({ "start_date": "2020-01-01", "fasti:review": review }));
+        assert!(awaits(review), "a new {review}");
+        decide(&node, &format!("{review}/propose"));
+        reject(review);
+        assert!(!awaits(review), "a rejected {review}");
+        decide(&node, &format!("{review}/propose"));
+        assert!(awaits(review), "a {review} that was proposed again");
+    }
+}
+
+#[test]
 fn a_range_lists_the_policies_in_force_on_its_days() {
     let node = start();
     publish(&node, "A", json!({ "start_date": "2020-01-01", "end_date": "2095-12-31" }));

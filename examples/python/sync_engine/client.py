@@ -402,6 +402,7 @@ class SyncEngine:
                 for office in offices
                 if not office["holds"] or office["more_systems"]
             ),
+            awaits_approval=policy.get("awaits_approval", False),
         )
 
     def wait_for_delivery(
@@ -411,11 +412,17 @@ class SyncEngine:
 
         At least `min_systems` must confirm, so that a missing subscription is not
         mistaken for success. Raises DeliveryTimeoutError after `timeout` seconds.
+
+        It does not wait for an approval. If a change awaits one, it issues a
+        PublishWarning, and the result has `awaits_approval`.
         """
         deadline = time.monotonic() + timeout
         while True:
             status = self.delivery_status(policy_id)
             if status.complete and status.confirmed >= min_systems:
+                if status.awaits_approval:
+                    message = f"{policy_id}: {status}"
+                    warnings.warn(message, PublishWarning, stacklevel=2)
                 return status
             if time.monotonic() >= deadline:
                 missing = (

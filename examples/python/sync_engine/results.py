@@ -46,6 +46,8 @@ class DeliveryStatus:
     systems: tuple[SystemStatus, ...]
     pending_offices: tuple[str, ...]
     """Offices that have not acknowledged it, or have not reported on all systems."""
+    awaits_approval: bool = field(default=False, compare=False)
+    """Whether a change awaits approval. Systems that have confirmed may not have it."""
 
     @property
     def confirmed(self) -> int:
@@ -65,4 +67,6 @@ class DeliveryStatus:
             and system.office not in self.pending_offices
         ]
         summary = f"{self.confirmed} of {len(self.systems)} systems confirmed"
+        if self.awaits_approval:
+            summary += "; a change awaits approval"
         return f"{summary}; waiting for {', '.join(waiting)}" if waiting else summary

@@ -210,6 +210,18 @@ class PolicyTest(NodeTest):
                 "policy_update", {"policy_id": policy_id, "title": title}
             )
 
+    def test_delivery_status_says_when_a_change_awaits_approval(self):
+        self.engine.publish_event("policy_start", start("WAIT"))
+        self.engine.approve("WAIT")
+        self.assertFalse(self.engine.delivery_status("WAIT").awaits_approval)
+        self.change("WAIT", "Second")
+        with self.assertWarnsRegex(PublishWarning, "WAIT: .*a change awaits approval"):
+            status = self.engine.wait_for_delivery("WAIT", min_systems=0)
+        self.assertTrue(status.awaits_approval)
+        self.engine.approve("WAIT")
+        status = self.engine.wait_for_delivery("WAIT", min_systems=0)
+        self.assertNotIn("approval", str(status))
+
     def test_meetings_and_deadlines_reach_the_calendar(self):
         def agenda():
             query = "expand=true&version=effective&from=2031-03-01&to=2031-03-31"

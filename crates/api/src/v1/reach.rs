@@ -1,7 +1,9 @@
 //! The offices and systems that have a policy, and the systems that need a replay.
 
 use fasti_core::OfficeId;
-use fasti_core::command::{DeadSystems, Reach, ReachView, StatusView, SystemStatus};
+use fasti_core::command::{
+    AwaitsApproval, DeadSystems, Reach, ReachView, StatusView, SystemStatus,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -14,6 +16,8 @@ use crate::state::AppState;
 pub(super) struct PolicyReach {
     #[serde(flatten)]
     view: ReachView,
+    /// Whether a change, a draft or a first proposal awaits approval. A system can then have confirmed without having those terms.
+    awaits_approval: bool,
     /// The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay.
     dead: Vec<DeadSystem>,
 }
@@ -34,6 +38,8 @@ pub(super) async fn read(
     policy: String,
     status: &StatusView,
 ) -> Result<PolicyReach, Problem> {
+    // In the other order, an approval in between would seem to be confirmed.
+    let awaits_approval = app.handle.ask(AwaitsApproval { policy: policy.clone() }).await?;
     let view = app.handle.ask(Reach { policy }).await?;
     let dead_here = app.handle.ask(DeadSystems { uid: view.uid.clone() }).await?;
     let mut dead = Vec::new();
@@ -53,5 +59,5 @@ pub(super) async fn read(
             dead.extend(certain.map(|certain| DeadSystem { office, system, certain }));
         }
     }
-    Ok(PolicyReach { view, dead })
+    Ok(PolicyReach { view, awaits_approval, dead })
 }

@@ -383,6 +383,11 @@ impl Dispatcher<'_> {
                 outbox::reach::reach(cx, gossip, &uid)
                     .ok_or(CommandError::UnknownPolicy(query.policy))
             }),
+            Command::AwaitsApproval(query) => query.reply(|query| {
+                let copy = rules::policies::find(log, calendars, &query.policy)?;
+                rules::meetings::check_visible(log, calendars, actor, &copy.uid)?;
+                Ok(rules::record::PolicyRecord::of(log, calendars, copy).awaits_approval())
+            }),
             Command::DeadSystems(query) => query.reply(|query| {
                 rules::meetings::check_visible(log, calendars, actor, &query.uid)?;
                 Ok(self.outbox.dead_systems(&query.uid))

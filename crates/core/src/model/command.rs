@@ -225,6 +225,7 @@ commands! {
     /// Policy IDs, sorted.
     SyncLoops(Vec<String>) for SyncLoops;
     DeadSystems(Vec<String>) for DeadSystems;
+    AwaitsApproval(bool) for AwaitsApproval;
     /// The signed entries.
     ReceiptProof(ReceiptProof) for ReceiptProofQuery;
     /// One step.

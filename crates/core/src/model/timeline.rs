@@ -45,6 +45,11 @@ requests! {
     } for Admin;
     /// The network's time zone, and whether policy edits require approval.
     PolicySettings {} for Anyone, query = true;
+    /// Whether a policy has a change, a draft or a first proposal that awaits approval.
+    AwaitsApproval {
+        /// The policy ID, or an event's UID.
+        policy: String,
+    } for Anyone, query = true;
 }
 
 /// The network's settings for policies.

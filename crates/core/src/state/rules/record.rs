@@ -273,6 +273,21 @@ impl<'a> PolicyRecord<'a> {
         self.is_revoked && !self.is_proposal()
     }
 
+    /// Whether the working copy has terms that only an approval can put in force.
+    pub(crate) fn awaits_approval(&self) -> bool {
+        if self.protected().is_some() {
+            return self.view().changed;
+        }
+        let Policy { proposals, decisions, rejections, .. } = &*self.statements;
+        let refusals = Vec::from_iter(decisions | rejections);
+        let is_later = |at: &Index| !self.scope.log.graph().is_ancestor(*at, &refusals);
+        let is_open = match self.is_revoked {
+            true => !proposals.is_empty() || self.scope.edits(&self.uid).iter().any(is_later),
+            false => !self.basis.is_adopted(),
+        };
+        is_open && !Status::has_cancellation(self.working().event.object())
+    }
+
     /// `None` unless approvers disagree, or a change is pending.
     pub(crate) fn contest(self) -> Option<Contest> {
         let PolicyView { version, changed, disputed, .. } = self.existing()?.into_view();

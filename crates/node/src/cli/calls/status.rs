@@ -187,6 +187,12 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         reach.confirmed_by,
         reach.systems,
     );
+    if answer["policy"]["awaits_approval"] == true {
+        let _ = writeln!(
+            out,
+            "{YELLOW}a change awaits approval{YELLOW:#}, so systems that have confirmed may not have it"
+        );
+    }
     let rows: Vec<[Cell; 4]> =
         reach.offices.iter().flat_map(|office| office_rows(office, &status, &dead_here)).collect();
     out.push_str(&table(["OFFICE", "RECEIVED", "SYSTEM", "CONFIRMED"], rows));
