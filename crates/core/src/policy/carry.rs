@@ -1,4 +1,4 @@
-//! Carries a change to a policy's text or documents into a later amendment, which stores them whole.
+//! Carries a change to a policy's text, documents or stay into a later amendment, which stores them whole.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::amendments::locate;
 use super::documents::{self, Document};
-use super::fields::DOCUMENTS;
+use super::fields::{DOCUMENTS, SUSPENDED};
 use super::text;
 use crate::events::event::{Flat, Leaf};
 use crate::events::text::merge;
@@ -32,6 +32,9 @@ pub(crate) fn apply(name: &str, before: &Value, after: &Value, own: &Value) -> O
     if before == after || after == own {
         return Some(own.clone());
     }
+    if name == SUSPENDED.name {
+        return keep_stays(before, after, own);
+    }
     if name == text::FIELD {
         let [before, after, own] =
             [before, after, own].map(|text| text.as_str().unwrap_or_default());
@@ -51,4 +54,21 @@ pub(crate) fn apply(name: &str, before: &Value, after: &Value, own: &Value) -> O
         }
     }
     Some(if merged == listed { own.clone() } else { json!(merged) })
+}
+
+/// `own` with the offices that `after` newly suspends. `None` if that is all of them, and `own` ends the stay of some.
+fn keep_stays(before: &Value, after: &Value, own: &Value) -> Option<Value> {
+    if before == true || own == true {
+        return Some(own.clone());
+    }
+    let [old, new, mut offices] = [before, after, own].map(|stay| {
+        let listed = stay.as_array().into_iter().flatten();
+        BTreeMap::from_iter(listed.map(|office| (office["office"].as_str(), office)))
+    });
+    if after == true {
+        return old.keys().all(|key| offices.contains_key(key)).then(|| after.clone());
+    }
+    let count = offices.len();
+    offices.extend(new.into_iter().filter(|(key, _)| !old.contains_key(key)));
+    Some(if offices.len() == count { own.clone() } else { offices.into_values().cloned().collect() })
 }

@@ -188,3 +188,33 @@ fn a_change_that_does_not_reach_a_later_amendment_warns() {
         }
     }
 }
+
+#[test]
+fn a_stay_that_lifts_a_concurrent_one_is_a_conflict() {
+    let stay = |day, offices: &Value| json!({"fasti:from": day, "fasti:suspended": offices});
+    let (core, branch) = (json!(["Core"]), json!(["Office 2"]));
+    for (earlier, later, choice, expected) in [
+        (&branch, &core, "both", Standing::Suspended),
+        (&branch, &core, "as-written", Standing::InForce),
+        (&json!(true), &core, "both", Standing::Suspended),
+        (&branch, &json!(false), "both", Standing::Suspended),
+        (&branch, &json!(true), "", Standing::Suspended),
+        (&branch, &json!(["Core", "Office 2"]), "", Standing::Suspended),
+    ] {
+        // The branch may write stays because it creates the policy.
+        let (mut world, ids) = World::of(2);
+        activate(&mut world, ids[0]);
+        world.settle();
+        world.publish(ids[1], "A", "2023-11-01");
+        world.settle();
+        let mut network = Network { world, core: ids[0], branch: ids[1] };
+        network.diverge(&[stay(MAY, earlier)], stay(JULY, later));
+        if !choice.is_empty() {
+            assert!(network.field_conflicts()[0].problem.contains("2024-07-01 lifts a stay"));
+            assert_eq!(network.outdated_amendment().as_deref(), Some(JULY));
+            network.resolve_with(choice);
+        }
+        assert_eq!(network.field_conflicts(), []);
+        assert_eq!(network.terms(JULY).0, expected, "{earlier}, then {later}");
+    }
+}

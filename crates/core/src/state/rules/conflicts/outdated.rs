@@ -1,4 +1,4 @@
-//! Amendments whose text or documents undo a concurrent change to an earlier period.
+//! Amendments whose text, documents or stay undo a concurrent change to an earlier period.
 
 use jiff::civil::Date;
 use serde_json::Value;
@@ -8,6 +8,7 @@ use crate::base::error::Object;
 use crate::events::event::{FieldEdits, Flat};
 use crate::events::parsed::Event;
 use crate::policy::amendments::{self, ORIGINAL, locate, path_in};
+use crate::policy::fields::{DOCUMENTS, SUSPENDED};
 use crate::policy::{carry, marks, text};
 use crate::replication::log::graph::Index;
 use crate::state::CalendarState;
@@ -21,6 +22,9 @@ use crate::state::rules::record::PolicyRecord;
 pub(crate) const BOTH: &str = "both";
 /// The decision that leaves the amendment as it is.
 pub(crate) const AS_WRITTEN: &str = "as-written";
+
+/// The fields whose value in an amendment replaces the preceding one as a whole.
+const FIELDS: [&str; 3] = [text::FIELD, DOCUMENTS.name, SUSPENDED.name];
 
 /// A field of an amendment that lacks a change to the preceding value.
 pub(crate) struct Outdated {
@@ -44,8 +48,12 @@ impl Outdated {
     }
 
     pub(crate) fn problem(&self) -> String {
-        let field = if self.name == text::FIELD { "text" } else { "documents" };
-        format!("the amendment from {} undoes a concurrent change to the earlier {field}", self.day)
+        let effect = match self.name {
+            text::FIELD => "undoes a concurrent change to the earlier text",
+            name if name == DOCUMENTS.name => "undoes a concurrent change to the earlier documents",
+            _ => "lifts a stay that was entered concurrently",
+        };
+        format!("the amendment from {} {effect}", self.day)
     }
 
     /// The value with both changes, unless they overlap.
@@ -84,10 +92,10 @@ pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     if is_marked { find(scope, uid) } else { Vec::new() }
 }
 
-/// Like [`open`], for readers without marks. It reads no history unless an amendment has text or documents.
+/// Like [`open`], for readers without marks. It reads no history unless an amendment has one of the [`FIELDS`].
 pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> Vec<Outdated> {
     let mut all = amendments::all(working_copy).into_values();
-    let is_possible = all.any(|fields| carry::FIELDS.iter().any(|name| fields.contains_key(*name)));
+    let is_possible = all.any(|fields| FIELDS.iter().any(|name| fields.contains_key(*name)));
     if is_possible { find(scope, uid) } else { Vec::new() }
 }
 
@@ -104,7 +112,7 @@ pub(crate) fn warnings(scope: Scope<'_>, uid: &str, edits: &FieldEdits) -> Vec<S
 
 /// The earliest outdated amendment of each field. Later ones wait, because they must merge with its resolution.
 pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
-    let (Scope { log, calendars, includes }, edits) = (scope, scope.edits(uid));
+    let (Scope { log, calendars, includes, .. }, edits) = (scope, scope.edits(uid));
     if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) {
         return Vec::new();
     }
@@ -159,7 +167,7 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             found.lacks_change().then_some(found)
         })
     };
-    carry::FIELDS.into_iter().filter_map(earliest).collect()
+    FIELDS.into_iter().filter_map(earliest).collect()
 }
 
 pub(super) fn detect(
