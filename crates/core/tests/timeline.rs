@@ -3,6 +3,7 @@
 
 mod adoption;
 mod discards;
+mod erasure;
 mod outdated;
 
 use fasti_core::command::{

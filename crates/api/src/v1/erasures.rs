@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
-    DescribeErasures, Erase, ErasurePlan, ErasureView, Once, PersonErasureView, PersonErasures,
+    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once, PersonErasureView, PersonErasures,
     PlanErasure, StatusWithoutConflicts, Subscriptions,
 };
 use fasti_core::outbox::{Target, TargetKind};
@@ -75,7 +75,7 @@ struct Listed<T> {
 pub(crate) struct WithWarnings<T> {
     #[serde(flatten)]
     result: T,
-    /// Names the subscriptions that can keep erased data.
+    /// Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
@@ -124,7 +124,7 @@ pub(crate) async fn add(
     let (uids, keep) = (asked.events, asked.keep_present);
     let scope = if keep { "the history of events" } else { "events" };
     let listed = audit::uids(&Vec::from_iter(uids.iter().cloned()));
-    let warnings = if keep { subscription_warnings(&app).await } else { Ok(Vec::new()) };
+    let warnings = if keep { history_warnings(&app, &uids).await } else { Ok(Vec::new()) };
     let warnings = match warnings {
         Ok(warnings) => warnings,
         Err(problem) => {
@@ -153,6 +153,11 @@ pub(crate) async fn add(
             Err(problem),
         ),
     }
+}
+
+async fn history_warnings(app: &AppState, uids: &BTreeSet<String>) -> Result<Vec<String>, Problem> {
+    let warnings = app.handle.ask(HistoryErasureWarnings { uids: uids.clone() }).await?;
+    Ok([warnings, subscription_warnings(app).await?].concat())
 }
 
 /// Names the subscriptions of all offices that keep their state for an event that outlives its erasure.

@@ -156,6 +156,7 @@ async fn erase(
     for uids in uids.chunks(PERSON_EVENTS_AT_ONCE) {
         plan.merge(app.handle.ask(batch(uids)).await?);
     }
+    warnings.append(&mut plan.warnings);
     let (offices, active) =
         (other_offices(&app).await?, app.handle.ask(StatusWithoutConflicts).await?.level.active);
     let whom = subject::for_audit(user.as_ref());

@@ -24,7 +24,7 @@ use crate::state::CalendarState;
 use crate::state::rules::{self, history};
 use crate::write::handlers::{
     app_splits, approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import,
-    hand_over, import, levels, members, plan, resources, retention, settings, sign_off, split,
+    hand_over, import, levels, members, plan, resources, retention, rewrite, settings, sign_off, split,
     undo,
 };
 use crate::write::interpret::Change;
@@ -241,6 +241,9 @@ impl Dispatcher<'_> {
             }),
             Command::PlanErasure(request) => {
                 self.write(actor, request, |tx, request| plan::erasure(tx, &request))
+            }
+            Command::HistoryErasureWarnings(query) => {
+                query.reply(|query| Ok(rewrite::warnings(log, calendars, &query.uids)))
             }
             Command::PlanRetention(request) => self.write(actor, request, |tx, request| {
                 let (preview, next) = plan::retention(tx, request.edit, None, &request.after)?;

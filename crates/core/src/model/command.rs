@@ -59,7 +59,7 @@ pub use crate::model::{
 };
 pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
-    ErasureBacklog, ErasureDetails, ReleaseHold, UserErasurePlan,
+    ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
@@ -108,6 +108,8 @@ commands! {
     Erased(ErasureView) for Erase;
     /// The affected events.
     ErasurePlan(ErasurePlan) for PlanErasure, ErasePerson;
+    /// One sentence each.
+    HistoryErasureWarnings(Vec<String>) for HistoryErasureWarnings;
     /// The affected events.
     UserErasurePlan(UserErasurePlan) for EraseUser;
     /// The plan for one page of events, and the cursor of the next page.

@@ -36,6 +36,9 @@ pub struct UserErasurePlan {
     /// Events that remain, without the person and their history.
     #[serde(default)]
     pub edited: EventSample,
+    /// Names the policies that go out of force, and the pending changes that are discarded.
+    #[serde(skip)]
+    pub warnings: Vec<String>,
     /// The audit log's label for each private event that was examined, by UID.
     #[serde(skip)]
     pub(crate) private: BTreeMap<String, String>,
@@ -126,6 +129,7 @@ impl UserErasurePlan {
         self.plan.merge(other.plan);
         self.destroyed.merge(other.destroyed);
         self.edited.merge(other.edited);
+        self.warnings.extend(other.warnings);
         self.private.extend(other.private);
     }
 

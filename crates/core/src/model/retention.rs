@@ -56,6 +56,11 @@ requests! {
         /// The events.
         uids: BTreeSet<String>,
     } for Anyone;
+    /// The policies that erasing these events' history takes out of force, and the pending changes that it discards.
+    HistoryErasureWarnings {
+        /// The events.
+        uids: BTreeSet<String>,
+    } for Anyone, query = true;
     /// Remove a person from events and erase their history.
     ErasePerson {
         /// The person's name and addresses, from [`crate::Reader::find_person`].

@@ -219,6 +219,16 @@ impl Timeline {
         offices.iter().map(retired).collect::<Option<Vec<Date>>>()?.into_iter().max()
     }
 
+    /// Whether it is in force at one of these offices on a day on which another timeline is not.
+    pub(crate) fn exceeds(&self, other: &Self, offices: &[OfficeIdentity]) -> bool {
+        (&self.turning_days() | &other.turning_days()).into_iter().any(|day| {
+            offices.iter().any(|office| {
+                self.standing(office, day) == Standing::InForce
+                    && other.standing(office, day) != Standing::InForce
+            })
+        })
+    }
+
     /// Whether an office is in the audience on any day.
     pub(crate) fn ever_covers(&self, office: &OfficeIdentity) -> bool {
         [&self.first].into_iter().chain(self.audiences.keys()).any(|day| self.covers(office, *day))

@@ -256,7 +256,7 @@ fn describe(
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
-    let scope = Scope { log, calendars, includes: &has };
+    let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
     let today = scope.day_at(cut.time(log.graph(), question));
     let day = on.unwrap_or(today);
     let audience = Offices::new(log, calendars, cut, day).only(office);

@@ -22,6 +22,7 @@ mod publisher;
 mod reconcile;
 pub(crate) mod resources;
 pub(crate) mod retention;
+pub(crate) mod rewrite;
 pub(crate) mod settings;
 pub(crate) mod sign_off;
 pub(crate) mod split;

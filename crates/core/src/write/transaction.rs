@@ -11,9 +11,10 @@ use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
 use crate::base::level::Activate;
 use crate::base::person::{Tag, User};
-use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::parsed::Event;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
+use crate::policy::marks::REVIEW_PATH;
 use crate::query::viewer::Context;
 use crate::replication::bodies::receipts::SignOff;
 use crate::replication::bodies::resource::Reservation;
@@ -326,8 +327,14 @@ impl<'a> Transaction<'a> {
 
     // ---- Erasure and retention, which remove data and are not edits ----
 
-    /// Writes fields that were already shared again, after an erasure of the event's history.
-    pub(crate) fn rewrite(&mut self, uid: &str, fields: Flat) -> Result<(), CommandError> {
+    /// Writes fields that were already shared again, after an erasure of the event's history. With `review`, they await approval.
+    pub(crate) fn rewrite(
+        &mut self,
+        uid: &str,
+        fields: FieldEdits,
+        review: Option<&str>,
+    ) -> Result<(), CommandError> {
+        let mark = review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into()))));
         let (mut edits, mut bytes) = (FieldEdits::new(), 0);
         for (path, leaf) in fields {
             let size = path.len() + postcard::to_stdvec(&leaf).map_or(0, |encoded| encoded.len());
@@ -336,7 +343,7 @@ impl<'a> Transaction<'a> {
                 bytes = 0;
             }
             bytes += size;
-            edits.insert(path, Some(leaf));
+            edits.extend(mark.clone().into_iter().chain([(path, leaf)]));
         }
         if !edits.is_empty() {
             self.append_edit(uid, edits, None)?;

@@ -189,7 +189,7 @@ fn flags(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<FlagView> {
 }
 
 fn conflicts(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<String> {
-    let Scope { log, calendars, includes } = record.scope;
+    let Scope { log, calendars, includes, .. } = record.scope;
     if edits.is_sorted_by(|a, b| record.scope.precedes(*a, *b)) {
         return Vec::new();
     }

@@ -33,7 +33,7 @@ pub(crate) fn receipt_proof(
     let has = |at| cut.has(graph, at);
     let unpublished = || invalid("as_of", format!("policy {id:?} had no version at that point"));
     let uid = uids(log, calendars, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
-    let scope = Scope { log, calendars, includes: &has };
+    let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
     let record = PolicyRecord::at(scope, &uid, calendars.today());
     let versions =
         (record.basis != Basis::Draft).then(|| record.versions()).ok_or_else(unpublished)?;

@@ -96,7 +96,7 @@ fn acknowledgments(
         Some(uids) => {
             let (has, mut entries) = (|at| cut.has(graph, at), BTreeSet::new());
             for uid in uids {
-                let scope = Scope { log, calendars, includes: &has };
+                let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
                 let record = PolicyRecord::at(scope, uid, calendars.today());
                 let versions = record.versions().listed.iter();
                 entries.extend(versions.flat_map(|version| version.sources.concat()));

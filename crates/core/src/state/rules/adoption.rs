@@ -7,10 +7,12 @@ use jiff::civil::Date;
 
 use super::history;
 use crate::base::person::is_author;
+use crate::events::event::Flat;
 use crate::policy::{self, TIMELINES};
 use crate::replication::log::graph::Index;
+use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::replica::Replica;
-use crate::replication::statement::is_sign_off;
+use crate::replication::statement::{EDIT, is_sign_off};
 use crate::state::CalendarState;
 use crate::state::approvals::{Ignoring, Policy, Quoted, What, is_same_substance};
 use crate::state::calendars::dated::Notable;
@@ -22,6 +24,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) log: &'a Replica,
     pub(crate) calendars: &'a CalendarState,
     pub(crate) includes: &'a dyn Fn(Index) -> bool,
+    /// Whether erased edits and decisions count while their bodies remain. Only a legal hold may bring them back.
+    pub(crate) with_erased: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +46,21 @@ impl Basis {
 
 impl<'a> Scope<'a> {
     pub(crate) fn now(log: &'a Replica, calendars: &'a CalendarState) -> Self {
-        Self { log, calendars, includes: &|_| true }
+        Self { log, calendars, includes: &|_| true, with_erased: false }
+    }
+
+    /// Whether an entry is in the scope and valid.
+    pub(crate) fn counts(self, at: Index) -> bool {
+        let is_erased = || self.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased);
+        (self.includes)(at) && (self.log.is_accepted(at) || self.with_erased && is_erased())
+    }
+
+    /// The fields that some of the edits merge to, as users saw them. `None` if `selects` accepts none.
+    pub(crate) fn fields(self, uid: &str, selects: impl Fn(Index) -> bool) -> Option<Flat> {
+        let read = |at| {
+            (selects(at) && self.counts(at)).then(|| history::surviving_edit(self.log, at))?
+        };
+        self.calendars.documents().fields_of(self.log.graph(), uid, read).map(history::visible)
     }
 
     /// The day of a Unix time in milliseconds, in the network's zone.
@@ -63,8 +81,8 @@ impl<'a> Scope<'a> {
 
     /// The accepted edits, by [`Self::rank`].
     pub(crate) fn edits(self, uid: &str) -> Vec<Index> {
-        let mut edits = history::edits(self.log, self.calendars, uid);
-        edits.retain(|at| (self.includes)(*at));
+        let mut edits = history::entries(self.calendars, uid);
+        edits.retain(|at| self.log.graph().node(*at).kind == EDIT && self.counts(*at));
         edits.sort_by_cached_key(|at| self.rank(*at));
         edits
     }
@@ -72,11 +90,11 @@ impl<'a> Scope<'a> {
     /// The proposals and decisions.
     pub(crate) fn statements(self, uid: &str) -> Cow<'a, Policy> {
         let Some(all) = self.calendars.approvals().policy(uid) else { return Cow::default() };
-        if all.said.keys().all(|at| (self.includes)(*at)) {
+        if !self.with_erased && all.said.keys().all(|at| (self.includes)(*at)) {
             return Cow::Borrowed(all);
         }
         let mut policy = Policy::default();
-        for (at, statement) in all.said.iter().filter(|(at, _)| (self.includes)(**at)) {
+        for (at, statement) in all.all.iter().filter(|(at, _)| self.counts(**at)) {
             policy.add(self.log.graph(), statement.clone(), *at);
         }
         Cow::Owned(policy)

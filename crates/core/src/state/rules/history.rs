@@ -13,9 +13,10 @@ use crate::events::status::Status;
 use crate::model::SignatureView;
 use crate::policy::{self, amendments, marks};
 use crate::replication::log::graph::Index;
+use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::replica::Replica;
 use crate::replication::replica::erasures::is_erased;
-use crate::replication::statement::{EDIT, Statement};
+use crate::replication::statement::{EDIT, EventEdit, Statement};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 
@@ -89,9 +90,23 @@ pub(crate) fn fields_at(
     uid: &str,
     includes: impl Fn(Index) -> bool,
 ) -> Option<Flat> {
-    let values = values_at(log, calendars, uid, includes)?.into_iter();
-    let fields = values.map(|(path, value)| (path, value.leaf)).collect();
-    Some(without_orphans(responses::settle(marks::visible(fields))))
+    values_at(log, calendars, uid, includes).map(visible)
+}
+
+/// The fields that users see of merged values.
+pub(super) fn visible(values: BTreeMap<String, Written>) -> Flat {
+    let fields = values.into_iter().map(|(path, value)| (path, value.leaf)).collect();
+    without_orphans(responses::settle(marks::visible(fields)))
+}
+
+/// An edit that is accepted, or erased but not yet destroyed.
+pub(super) fn surviving_edit(log: &Replica, at: Index) -> Option<EventEdit> {
+    match (log.graph().node(at).verdict, log.statement(at)?) {
+        (Verdict::Accepted | Verdict::Rejected(Rejection::Erased), Statement::Edit(edit)) => {
+            Some(edit)
+        }
+        _ => None,
+    }
 }
 
 /// The paths of a policy that are in conflict among some of its edits.
@@ -124,7 +139,7 @@ pub(crate) fn contested_at(
 /// Whether the UID, or one of these edits, makes an event a policy.
 pub(crate) fn declares_policy(log: &Replica, uid: &str, edits: &[Index]) -> bool {
     let mut fields =
-        edits.iter().filter_map(|at| edit_of(log.graph(), *at)).flat_map(|edit| edit.fields);
+        edits.iter().filter_map(|at| surviving_edit(log, *at)).flat_map(|edit| edit.fields);
     policy::id_of(uid).is_some() || fields.any(|(path, _)| path == Policy::ID_PATH)
 }
 

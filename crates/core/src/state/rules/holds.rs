@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::privacy::{self, surviving_edit};
+use super::history::surviving_edit;
+use super::privacy;
 use super::record::PolicyRecord;
 use super::{history, hold_aliases};
 use crate::base::error::CommandError;

@@ -312,9 +312,9 @@ pub(crate) fn check_erasure(
         }
         holds::check_erasure(log, calendars, &rules, uid)?;
         if let Some(predecessor) = record::superseded_by(log, calendars, uid) {
-            let [old, new] = [predecessor, uid].map(|uid| policies::label(log, calendars, uid));
+            let [old, new] = [&predecessor, uid].map(|uid| policies::label(log, calendars, uid));
             return Err(CommandError::NotAllowed(format!(
-                "policy {new} superseded {old}, which would take effect again; revoke {old} first"
+                "policy {new} superseded {old}, which would take effect again; revoke {old} first, and erase its history too if {new} has already begun"
             )));
         }
         if calendars.private().is_secret(uid) {

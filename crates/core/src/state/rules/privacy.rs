@@ -2,16 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::history;
+use super::history::{self, surviving_edit};
 use crate::base::ids::OfficeIdentity;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::place::{CALENDAR, CALENDAR_UIDS, is_calendar};
 use crate::events::privacy::Privacy;
 use crate::policy;
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::replica::Replica;
-use crate::replication::statement::{EventEdit, Statement};
 use crate::state::CalendarState;
 
 /// The stricter of an event's own setting and its calendar's at this office.
@@ -87,14 +84,4 @@ pub(crate) fn other_owners(
         owners.remove(&log.origin());
     }
     owners
-}
-
-/// An edit that is accepted, or erased but not yet destroyed.
-pub(super) fn surviving_edit(log: &Replica, at: Index) -> Option<EventEdit> {
-    match (log.graph().node(at).verdict, log.statement(at)?) {
-        (Verdict::Accepted | Verdict::Rejected(Rejection::Erased), Statement::Edit(edit)) => {
-            Some(edit)
-        }
-        _ => None,
-    }
 }

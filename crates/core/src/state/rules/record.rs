@@ -82,11 +82,11 @@ struct Cache {
 
 impl<'a> PolicyRecord<'a> {
     pub(crate) fn at(scope: Scope<'a>, uid: &str, today: Date) -> Self {
-        let Scope { log, calendars, includes } = scope;
+        let Scope { log, calendars, .. } = scope;
         let policy = scope.statements(uid);
         let mut notable =
             policy::candidate_id(uid).map(|_| calendars.dated().notable(uid)).unwrap_or_default();
-        notable.retain(|at, _| includes(*at) && log.is_accepted(*at));
+        notable.retain(|at, _| scope.counts(*at));
         let (mut basis, awaiting) = scope.review(uid, &notable);
         let (mut adopted, is_revoked);
         if let Some((_, content)) = last_approval(log, &policy) {
@@ -102,8 +102,7 @@ impl<'a> PolicyRecord<'a> {
             if basis == Basis::Published && is_proposed {
                 basis = Basis::Proposal;
             } else if basis == Basis::Published && !awaiting.is_empty() {
-                let is_adopted = |at| includes(at) && !awaiting.contains(&at);
-                let fields = history::fields_at(log, calendars, uid, is_adopted);
+                let fields = scope.fields(uid, |at| !awaiting.contains(&at));
                 adopted = fields.map(|fields| event::unflatten(&fields));
             }
         }
@@ -198,12 +197,12 @@ impl<'a> PolicyRecord<'a> {
     }
 
     fn load(&self) -> &(WorkingCopy, bool) {
-        let (Scope { log, calendars, includes }, uid) = (self.scope, &self.uid);
+        let (Scope { log, calendars, .. }, uid) = (self.scope, &self.uid);
         let copy = |event| WorkingCopy::new(uid, None, event);
         self.cache.working.get_or_init(|| {
             let found = match self.is_current {
                 true => calendars.event(log, uid),
-                false => history::fields_at(log, calendars, uid, includes)
+                false => self.scope.fields(uid, |_| true)
                     .map(|fields| copy(event::unflatten(&fields))),
             };
             found.map_or_else(|| (copy(Object::new()), false), |found| (found, true))
@@ -390,15 +389,16 @@ impl<'a> PolicyRecord<'a> {
     }
 }
 
-/// A policy that this one supersedes, and that erasing this one would bring back into effect.
-pub(crate) fn superseded_by<'a>(
-    log: &Replica,
-    calendars: &'a CalendarState,
-    uid: &str,
-) -> Option<&'a str> {
-    let would_return = |old: &&String| {
-        Scope::now(log, calendars).successors(old).iter().any(|new| new == uid)
-            && !PolicyRecord::now(log, calendars, old).is_revoked
+/// A predecessor that erasing this policy would put in force on some day, past or future.
+pub(crate) fn superseded_by(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<String> {
+    let would_return = |old: &String| {
+        let erased = history::entries(calendars, uid);
+        let scope = Scope { includes: &|at| !erased.contains(&at), ..Scope::now(log, calendars) };
+        let after = PolicyRecord::at(scope, old, calendars.today());
+        PolicyRecord::now(log, calendars, old).existing().is_some_and(|before| {
+            after.timeline().exceeds(before.timeline(), &log.roster().identities())
+        })
     };
-    calendars.approvals().predecessors(uid).find(would_return).map(String::as_str)
+    let predecessors = calendars.approvals().all_predecessors(&[uid.to_owned()].into());
+    predecessors.into_iter().filter(|old| old != uid).find(would_return)
 }

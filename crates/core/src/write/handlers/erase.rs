@@ -2,40 +2,30 @@
 
 use std::collections::BTreeSet;
 
+use super::rewrite::Rewrite;
 use crate::base::error::CommandError;
 use crate::base::ids::EntryHash;
-use crate::events::event::{Flat, Leaf};
-use crate::policy::marks;
 use crate::replication::log::entry::About;
 use crate::replication::statement::Erase;
 use crate::state::rules::permissions;
 use crate::write::transaction::Transaction;
 
-/// With `keep`, the events' current shared fields are written again. Returns the erasure's entry.
+/// With `keep`, the events are written again. Returns the erasure's entry.
 pub(crate) fn erase(
     tx: &mut Transaction<'_>,
     uids: &BTreeSet<String>,
     keep: bool,
 ) -> Result<EntryHash, CommandError> {
     permissions::check_erasure(tx.log(), tx.calendars(), uids)?;
-    let shared = |uid: &String| kept(tx, uid, tx.calendars().shared_fields(tx.log().graph(), uid));
-    let kept: Vec<_> = uids.iter().filter(|_| keep).map(|uid| (uid, shared(uid))).collect();
+    let rewrite = |uid| (uid, Rewrite::before_erasure(tx.log(), tx.calendars(), uid));
+    let kept: Vec<_> = uids.iter().filter(|_| keep).map(String::as_str).map(rewrite).collect();
     let entry = append_erasure(tx, uids)?;
     let scope = if keep { "the history of events" } else { "events" };
     tx.audit(&format!("erased {scope} in entry {entry:?}"), uids);
-    for (uid, fields) in kept {
-        tx.rewrite(uid, fields)?;
+    for (uid, rewrite) in kept {
+        rewrite.write(tx, uid)?;
     }
     Ok(entry)
-}
-
-/// The fields to write again after an erasure. Removed amendments are history, and only a draft remains a draft.
-pub(super) fn kept(tx: &Transaction<'_>, uid: &str, stored: Flat) -> Flat {
-    let mut fields = marks::visible(stored);
-    if tx.calendars().projection().is_draft(uid) {
-        fields.insert(marks::REVIEW_PATH.into(), Leaf::Text(marks::DRAFT.into()));
-    }
-    fields
 }
 
 pub(super) fn append_erasure(

@@ -11,6 +11,7 @@ pub(super) use self::scan::PrivateScan;
 pub(crate) use self::scan::repeat_completed;
 use super::erase::append_erasure;
 use super::plan::{add_erased, add_kept, title};
+use super::rewrite::Rewrite;
 use crate::base::account::Account;
 use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, invalid};
@@ -45,7 +46,7 @@ pub(crate) fn erase(
     }
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
     let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
-    let UserErasurePlan { plan, destroyed, edited, private: examined } = &mut result;
+    let UserErasurePlan { plan, destroyed, edited, warnings, private: examined } = &mut result;
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
     let user = account.map(|account| user_of(tx, account));
     let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
@@ -71,8 +72,10 @@ pub(crate) fn erase(
         let in_log = is_in_log(tx, uid, &names, account, &search);
         let is_readable =
             tx.event(uid).is_ok() && calendars.documents().problem(graph, uid).is_none();
-        let (true, Ok(new_whole), Ok(new_merged)) =
-            (is_readable, search.remove(&whole), search.remove(&merged))
+        let mut rewrite = Rewrite::before_erasure(log, calendars, uid);
+        let versions: Result<Vec<Flat>, _> =
+            rewrite.versions.iter().map(|fields| search.remove(fields)).collect();
+        let (true, Ok(new_whole), Ok(versions)) = (is_readable, search.remove(&whole), versions)
         else {
             if in_log {
                 add_kept(plan, tx, uid, KeepReason::Unavailable);
@@ -80,7 +83,8 @@ pub(crate) fn erase(
             continue;
         };
         // Erasing the history is pointless if the same mention would be written again.
-        let rewrites = in_log && (new_merged != merged || !search.mentions(&json(&merged)));
+        let is_still_named = versions.iter().any(|fields| search.mentions(&json(fields)));
+        let rewrites = in_log && (versions != rewrite.versions || !is_still_named);
         let edits_private = calendars.private().contains(uid) && new_whole != whole;
         let obstacle = if !rewrites && !edits_private {
             user.as_ref()
@@ -104,8 +108,7 @@ pub(crate) fn erase(
             add_kept(plan, tx, uid, reason);
             continue;
         }
-        if search.is_in(uid)
-            || [&new_whole, &new_merged].into_iter().any(|fields| search.mentions(&json(fields)))
+        if search.is_in(uid) || is_still_named || search.mentions(&json(&new_whole))
         {
             add_kept(plan, tx, uid, KeepReason::Text);
         }
@@ -118,7 +121,9 @@ pub(crate) fn erase(
             private.push((uid, new_whole));
         }
         if rewrites {
-            shared.insert(uid.clone(), new_merged);
+            rewrite.versions = versions;
+            warnings.append(&mut rewrite.warnings);
+            shared.insert(uid.clone(), rewrite);
         }
     }
     plan.approvals.retain(|uid| shared.contains_key(uid));
@@ -130,18 +135,14 @@ pub(crate) fn erase(
     for (uid, fields) in private {
         tx.reduce_private(uid, &fields)?;
     }
-    let shared: BTreeMap<_, _> = shared
-        .into_iter()
-        .map(|(uid, fields)| (uid.clone(), super::erase::kept(tx, &uid, fields)))
-        .collect();
     erased.extend(shared.keys().cloned());
     if !erased.is_empty() {
         append_erasure(tx, &erased)?;
     }
     tx.audit("destroyed a person's private appointments", &appointments);
     tx.audit("erased a person from events", &labels);
-    for (uid, fields) in shared {
-        tx.rewrite(&uid, fields)?;
+    for (uid, rewrite) in shared {
+        rewrite.write(tx, &uid)?;
     }
     Ok(result)
 }

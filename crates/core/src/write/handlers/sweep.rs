@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::erase::{append_erasure, subjects};
 use super::erase_person::PrivateScan;
 use super::retention;
+use super::rewrite::Rewrite;
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::time::{Instant, SECOND};
@@ -266,8 +267,9 @@ fn reinstate(tx: &mut Transaction<'_>) {
         if !is_responsible || !tx.calendars().shared_fields(tx.log().graph(), &uid).is_empty() {
             continue;
         }
-        let fields = holds::surviving_fields(tx.log(), tx.calendars(), &uid);
-        match tx.rewrite(&uid, fields) {
+        let rewrite = Rewrite::after_erasure(tx.log(), tx.calendars(), &uid);
+        rewrite.warnings.iter().for_each(|warning| tx.alarm(warning.clone()));
+        match rewrite.write(tx, &uid) {
             Ok(()) => drop(reinstated.insert(uid)),
             Err(error) => {
                 tx.alarm(format!("held event {uid:?} could not be reinstated: {error}"));

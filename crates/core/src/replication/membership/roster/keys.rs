@@ -68,6 +68,11 @@ impl Roster {
         OfficeIdentity::from_first_key(self.first_key(*key, |_| true))
     }
 
+    /// The offices of the current members.
+    pub(crate) fn identities(&self) -> Vec<OfficeIdentity> {
+        self.members().keys().map(|key| self.identity(key)).collect()
+    }
+
     pub(crate) fn is_same_office(&self, one: &OfficeId, other: &OfficeId) -> bool {
         one == other || self.identity(one) == self.identity(other)
     }

@@ -17,7 +17,7 @@ use crate::state::rules::policies::label;
 
 pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
     let (scope, policy, ignoring) = (record.scope, &*record.statements, record.ignoring);
-    let Scope { log, calendars, includes } = scope;
+    let Scope { log, calendars, includes, .. } = scope;
     let WorkingCopy { uid, event, etag, .. } = record.working();
     let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
         What::Approved(content) => Some(content),

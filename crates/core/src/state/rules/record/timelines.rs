@@ -12,8 +12,8 @@ use crate::policy::timeline::{Successor, Timeline};
 use crate::policy::{self};
 use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
-use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Basis, Scope, approvals_in};
+use crate::state::rules::history::surviving_edit;
 
 pub(super) fn adopted(record: &PolicyRecord<'_>) -> Timeline {
     let PolicyRecord { scope, today, basis, is_revoked, .. } = *record;
@@ -77,7 +77,7 @@ fn status_edits(record: &PolicyRecord<'_>) -> Vec<(Index, bool)> {
             .any(|(at, said)| matches!(said.what, What::Withdrawn) && scope.precedes(*at, edit))
     };
     for at in record.published_edits().into_iter().filter(|at| !is_withdrawn(*at)) {
-        let mut fields = edit_of(scope.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
+        let mut fields = surviving_edit(scope.log, at).into_iter().flat_map(|edit| edit.fields);
         let Some((_, status)) = fields.find(|(path, _)| path == "status") else { continue };
         let cancels = status.as_ref().and_then(Leaf::as_str) == Some(Status::CANCELED);
         // Earlier releases did not index their reinstatements, and left no gap for them.

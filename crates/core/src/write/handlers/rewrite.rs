@@ -1,0 +1,164 @@
+//! Writes an event again after its history was erased, without putting any terms in force.
+//!
+//! An erasure voids all decisions and the days of cancellations, so the working copy alone would apply on every day.
+//!
+//! | Before | Written again |
+//! |---|---|
+//! | Adopted | The adopted version, and then any pending change as a proposal |
+//! | Adopted, but approval is required, or it was canceled on past days | The same versions as a draft |
+//! | Revoked, rejected or never adopted | The working copy as a draft |
+//!
+//! Ordinary events, and policies below the level of timelines, can have neither a draft nor a change that awaits its
+//! first approval. They become first proposals instead of drafts, and lose their pending change.
+
+use std::collections::BTreeSet;
+
+use crate::base::error::CommandError;
+use crate::events::event::{self, Flat};
+use crate::events::privacy::Privacy;
+use crate::events::status::Status;
+use crate::policy::timeline::Timeline;
+use crate::policy::{self, TIMELINES, marks};
+use crate::replication::replica::Replica;
+use crate::replication::statement::ERASED_MAX;
+use crate::state::CalendarState;
+use crate::state::approvals::{Approval, Ignoring, Propose, content, is_same_substance};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::{history, holds};
+use crate::write::transaction::Transaction;
+
+#[derive(Default)]
+pub(super) struct Rewrite {
+    /// Oldest first.
+    pub(super) versions: Vec<Flat>,
+    pub(super) warnings: Vec<String>,
+    is_draft: bool,
+    is_proposed: bool,
+}
+
+impl Rewrite {
+    /// The rewrite that must follow an erasure of the event's history.
+    pub(super) fn before_erasure(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
+        Self::of(&PolicyRecord::now(log, calendars, uid), calendars.shared_fields(log.graph(), uid))
+    }
+
+    /// The rewrite of an erased event whose entries a legal hold has preserved.
+    pub(super) fn after_erasure(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
+        let (all, precedes) =
+            (history::erasures(log, calendars, uid), |a, b| log.graph().is_ancestor(a, &[b]));
+        let earlier = all.iter().filter(|a| all.iter().any(|b| *a != b && precedes(**a, *b)));
+        let mut outdated = history::entries(calendars, uid);
+        outdated.retain(|at| earlier.clone().any(|erasure| !precedes(*erasure, *at)));
+        let includes = |at| !outdated.contains(&at);
+        let scope = Scope { includes: &includes, with_erased: true, ..Scope::now(log, calendars) };
+        let record = PolicyRecord::at(scope, uid, calendars.today());
+        Self::of(&record, holds::surviving_fields(log, calendars, uid))
+    }
+
+    pub(super) fn write(self, tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+        let mut previous = Flat::new();
+        for fields in self.versions {
+            let review = match self.is_draft {
+                true => Some(marks::DRAFT),
+                false => (!previous.is_empty()).then_some(marks::PROPOSAL),
+            };
+            tx.rewrite(uid, event::replace(&previous, &fields), review)?;
+            previous = fields;
+        }
+        if self.is_proposed {
+            let content = content(&event::unflatten(&previous));
+            // An error must not keep the erasure's other events from being written.
+            if let Err(error) = tx.append(Approval::Propose(Propose { uid: uid.into(), content })) {
+                tx.alarm(format!("{uid:?} could not be proposed after its erasure: {error}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn of(record: &PolicyRecord<'_>, stored: Flat) -> Self {
+        let (Scope { log, calendars, .. }, uid) = (record.scope, &record.uid);
+        // Removed amendments are history.
+        let mut working = marks::visible(stored);
+        let is_policy = policy::is_policy(uid, &working);
+        // An approved version would disclose an event that has become private.
+        let is_private = Privacy::is_restricted(working.get(Privacy::FIELD));
+        if working.is_empty() || !is_policy && (record.statements.said.is_empty() || is_private) {
+            return Self { versions: vec![working], ..Self::default() };
+        }
+        let (before, offices) = (record.timeline(), log.roster().identities());
+        let is_canceled = before.is_canceled(record.today);
+        let mut after = after_rewrite(record, is_canceled);
+        let obstacle = if !record.basis.is_adopted() || record.is_revoked {
+            Some("the erasure voids its revocation")
+        } else if !is_policy {
+            None
+        } else if calendars.settings().requires_approval(log.graph(), &|_| true) {
+            Some("the network requires approval")
+        } else {
+            let reason = "the erasure removes the days on which it was canceled";
+            after.exceeds(before, &offices).then_some(reason)
+        };
+        after.is_draft = obstacle.is_some();
+
+        let (name, mut warnings) = (policy::candidate_id(uid).unwrap_or(uid), Vec::new());
+        if is_policy && before.exceeds(&after, &offices) {
+            let reason = obstacle.unwrap_or("the erasure restores its supersession");
+            warnings.push(format!(
+                "policy {name:?} goes out of force, also on past days, until it is approved again: {reason}"
+            ));
+        }
+        let adopted = adopted_fields(record, &working);
+        if is_policy && log.levels().active() >= TIMELINES.level {
+            let was_running = record.basis.is_adopted() && !is_canceled;
+            let is_proposed = adopted.is_some() || after.is_draft && was_running;
+            let versions = adopted.into_iter().chain([working]).collect();
+            return Self { versions, warnings, is_draft: after.is_draft, is_proposed };
+        }
+        if let Some(adopted) = adopted {
+            warnings.push(format!(
+                "the erasure discards the pending change to {name:?}; approve it first to keep it"
+            ));
+            working = adopted;
+        }
+        if is_canceled {
+            let kind = fasti_calendar::Kind::of(&event::unflatten(&working));
+            working.extend(event::flatten(&Status::cancellation(kind)).unwrap_or_default());
+        }
+        let is_proposed = after.is_draft && (is_policy || !is_canceled);
+        Self { versions: vec![working], warnings, is_draft: false, is_proposed }
+    }
+}
+
+/// The warnings for an erasure of these events' history.
+pub(crate) fn warnings(
+    log: &Replica,
+    calendars: &CalendarState,
+    uids: &BTreeSet<String>,
+) -> Vec<String> {
+    let uids = uids.iter().take(ERASED_MAX);
+    uids.flat_map(|uid| Rewrite::before_erasure(log, calendars, uid).warnings).collect()
+}
+
+/// The timeline that the adopted version would have if it were published again today, without its entries.
+fn after_rewrite(record: &PolicyRecord<'_>, is_canceled: bool) -> Timeline {
+    let erased = history::entries(record.scope.calendars, &record.uid);
+    let includes = |at| !erased.contains(&at);
+    let scope = Scope { includes: &includes, with_erased: false, ..record.scope };
+    let rest = PolicyRecord::at(scope, &record.uid, record.today);
+    let mut timeline = Timeline::of(record.content());
+    timeline.successors.clone_from(&rest.timeline().successors);
+    timeline.cancellations.extend(is_canceled.then_some((record.today, true)));
+    timeline
+}
+
+/// The adopted version, if a change to it is pending.
+fn adopted_fields(record: &PolicyRecord<'_>, working: &Flat) -> Option<Flat> {
+    let adopted = record.protected()?;
+    let [old, new] = [adopted, &event::unflatten(working)].map(content);
+    let mut fields = event::flatten(adopted).ok()?;
+    // Approvals omit the preserved iCalendar lines.
+    let preserved = working.iter().filter(|(path, _)| event::is_kept(path));
+    fields.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
+    (!is_same_substance(&old, &new, Ignoring::ResponsesAndForm)).then_some(fields)
+}
