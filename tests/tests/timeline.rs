@@ -406,3 +406,54 @@ fn the_csv_report_keeps_a_superseded_approval() {
     let (_, by) = names.zip(cells).find(|(name, _)| *name == "approved_by").unwrap();
     assert!(by.contains("Ohio"), "{csv}");
 }
+
+#[test]
+fn an_urgent_stay_is_approved_while_another_offices_changes_wait() {
+    let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let [ohio, texas] = [0, 1].map(|office| &cluster.nodes[office]);
+    for (node, command) in [
+        (texas, "publish policy_start --policy A --start 2024-01-01 --title First"),
+        (ohio, "approve A"),
+        (ohio, "publish policy_update --policy A --from 2025-01-01 --title Second"),
+        (texas, "publish policy_update --policy A --from 2026-01-01 --title Third"),
+        (texas, "publish policy_update --policy A --from 2024-06-01 --suspend=Texas"),
+        (ohio, "approve A --only 2024-06-01"),
+        (ohio, "reject A --only 2026-01-01/title --reason Unfunded"),
+    ] {
+        run(node, &format!("policy {command}"));
+        cluster.wait_until_equal().unwrap();
+    }
+    assert_prints(texas, "policy terms A --on 2026-06-01", "suspended at Texas");
+    assert_prints(ohio, "policy terms A --on 2026-06-01", "First");
+    let shown = run(texas, "policy show A");
+    assert!(shown.contains("2025-01-01/title by Ohio") && !shown.contains("Third"), "{shown}");
+    for command in ["policy approve A", "policy approve A --only 2025-01-01"] {
+        let error = ohio.call(&command.split(' ').collect::<Vec<_>>()).unwrap_err().to_string();
+        assert!(error.contains("that you wrote"), "{error}");
+    }
+}
+
+#[test]
+fn an_erasures_plan_says_that_a_policy_goes_out_of_force() {
+    let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let [ohio, texas] = [0, 1].map(|office| &cluster.nodes[office]);
+    for (node, command) in [
+        (texas, "publish policy_start --policy A --start 2024-01-01 --title Kim"),
+        (ohio, "approve A"),
+        (texas, "publish policy_update --policy A --title Second"),
+        (ohio, "approve A"),
+        (ohio, "require-approval on"),
+    ] {
+        run(node, &format!("policy {command}"));
+        cluster.wait_until_equal().unwrap();
+    }
+    for target in ["--past policy-A", "--person Kim --void-approvals policy-A"] {
+        let command = format!("event erase {target} --dry-run");
+        let plan = fasti().says(ohio.dir(), &command.split(' ').collect::<Vec<_>>()).unwrap();
+        assert!(format!("{}{}", plan.out, plan.err).contains("out of force"), "{plan:?}");
+    }
+    assert_prints(texas, "policy terms A", "in force");
+    run(ohio, "event erase --past policy-A --yes");
+    cluster.wait_until_equal().unwrap();
+    assert_prints(texas, "policy terms A", "draft");
+}

@@ -190,6 +190,26 @@ fn each_author_learns_of_a_rejected_or_discarded_change() {
 }
 
 #[test]
+fn only_the_author_of_a_separately_rejected_change_learns_of_it() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let authors = ["ann", "bob", "cal"].map(|name| office.add(name, "editor"));
+    let kim = office.add("kim", "approver");
+    office.publish("P", json!({ "start_date": "2020-01-01" }));
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+    for (user, day) in authors.iter().zip(["2021-01-01", "2022-01-01", "2023-01-01"]) {
+        user.publish("P", json!({ "fasti:from": day, "fee": day, "fasti:review": "proposal" }));
+    }
+    kim.ok("POST /v1/policies/P/approve", json!({ "only": ["2023-01-01"] }));
+    let policy =
+        kim.ok("POST /v1/policies/P/reject", json!({ "reason": "No", "only": ["2021-01-01"] }));
+    assert_eq!(authors.each_ref().map(User::duties), ["revise P", "", ""]);
+    let [change] = &policy["pending_changes"].as_array().unwrap()[..] else { panic!("{policy}") };
+    assert_eq!([&change["name"], &change["by"][0]["person"]], ["2022-01-01/fee", "bob"]);
+    assert!(kim.duties().starts_with("approve"), "{}", kim.duties());
+}
+
+#[test]
 fn a_discarded_change_awaits_no_approval() {
     let node = TestNode::start();
     let office = User::office(&node);

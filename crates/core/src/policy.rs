@@ -20,6 +20,7 @@ pub(crate) mod paragraphs;
 pub(crate) mod parts;
 mod payload;
 pub(crate) mod readable;
+pub(crate) mod selection;
 mod succession;
 pub(crate) mod text;
 pub(crate) mod timeline;

@@ -130,6 +130,16 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Withdraw { policy: none() }.into(),
         RetractProposal { policy: none() }.into(),
         Revoke { policy: none() }.into(),
+        fasti_core::command::ApproveChanges {
+            approve: Approve { policy: none(), supersedes: vec![], condition: Condition::Always },
+            only: Vec::new(),
+        }
+        .into(),
+        fasti_core::command::RejectChanges {
+            reject: Reject { policy: none(), reason: none(), condition: Condition::Always },
+            only: Vec::new(),
+        }
+        .into(),
         RetractSignOff { policy: none(), note: none() }.into(),
         AnswerRequests {
             sign_off: SignOff { policy: none(), version: None, note: none() },

@@ -5,6 +5,7 @@ mod adoption;
 mod discards;
 mod erasure;
 mod outdated;
+mod selections;
 
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,

@@ -309,15 +309,30 @@ class SyncEngine:
         *,
         supersedes: Sequence[str] = (),
         if_match: str | None = None,
+        only: Sequence[str | date] | None = None,
     ) -> Policy:
-        """Approves the working copy. Pass the ETag that was reviewed as `if_match`."""
-        return self._decide(policy_id, "approve", {"supersedes": supersedes}, if_match)
+        """Approves the working copy. Pass the ETag that was reviewed as `if_match`.
+
+        `only` names some of `Policy.pending_changes`, or the days of amendments. The
+        other changes stay pending.
+        """
+        body = {"supersedes": supersedes, **self._selection(policy_id, only)}
+        return self._decide(policy_id, "approve", body, if_match)
 
     def reject(
-        self, policy_id: str, reason: str, *, if_match: str | None = None
+        self,
+        policy_id: str,
+        reason: str,
+        *,
+        if_match: str | None = None,
+        only: Sequence[str | date] | None = None,
     ) -> Policy:
-        """Discards a pending change, or cancels a policy that was never approved."""
-        return self._decide(policy_id, "reject", {"reason": reason}, if_match)
+        """Discards a pending change, or cancels a policy that was never approved.
+
+        `only` works as for `approve`.
+        """
+        body = {"reason": reason, **self._selection(policy_id, only)}
+        return self._decide(policy_id, "reject", body, if_match)
 
     def withdraw(self, policy_id: str) -> Policy:
         """Withdraws the caller's open proposal, if there is one.
@@ -444,6 +459,17 @@ class SyncEngine:
         if from_day is not None:
             payload["fasti:from"] = from_day
         return self.publish_event("policy_update", payload, **options)
+
+    def _selection(
+        self, policy_id: str, only: Sequence[str | date] | None
+    ) -> dict[str, list[str]]:
+        if only is None:
+            return {}
+        # An older node would ignore the selection, and approve every change.
+        if "pending_changes" not in self._transport.request("GET", _path(policy_id)):
+            raise SyncEngineError("`only` needs a newer node; upgrade it")
+        names = [only] if isinstance(only, str) else only
+        return {"only": [str(name) for name in names]}
 
     def _decide(
         self, policy_id: str, action: str, body: Mapping[str, Any], if_match: str | None

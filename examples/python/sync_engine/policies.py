@@ -69,6 +69,21 @@ class Rejection:
 
 
 @dataclass(frozen=True)
+class PendingChange:
+    """A change that can be approved or rejected separately."""
+
+    name: str
+    """A field such as `limit`, or an amendment's such as `2027-07-01/limit`."""
+    label: str
+    by: tuple[Signature, ...]
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        authors = tuple(map(Signature.from_json, json["by"]))
+        return cls(json["name"], json["label"], authors)
+
+
+@dataclass(frozen=True)
 class Policy:
     """A policy's working copy and its approval state."""
 
@@ -88,6 +103,7 @@ class Policy:
     changed_by: tuple[Signature, ...]
     disputed: bool
     rejections: tuple[Rejection, ...]
+    pending_changes: tuple[PendingChange, ...] = ()
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
@@ -107,6 +123,9 @@ class Policy:
                     item["version"], item["reason"], Signature.from_json(item["by"])
                 )
                 for item in json.get("rejected", ())
+            ),
+            pending_changes=tuple(
+                map(PendingChange.from_json, json.get("pending_changes", ()))
             ),
         )
 

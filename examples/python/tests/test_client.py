@@ -305,6 +305,27 @@ class PolicyTest(NodeTest):
         self.assertEqual(engine.withdraw("D/1").state, "withdrawn")
         self.assertEqual(engine.effective_version("D/1")["status"], "cancelled")
 
+    def test_pending_changes_are_decided_separately(self):
+        engine, july = self.engine, date(2030, 7, 1)
+        engine.publish_event("policy_start", start("SEP"))
+        engine.approve("SEP")
+        self.change("SEP", "New")
+        with self.assertWarnsRegex(PublishWarning, "pending"):
+            engine.amend("SEP", july, {"limit": 75, "cap": 9})
+        changes = engine.policy("SEP").pending_changes
+        names = ["2030-07-01/cap", "2030-07-01/limit", "title"]
+        self.assertEqual([change.name for change in changes], names)
+        self.assertEqual(changes[0].by[0].office, "Core")
+        with self.assertRaisesRegex(RequestError, "at least one"):
+            engine.approve("SEP", only=[])
+
+        engine.reject("SEP", "Too low", only=[names[0]])
+        left = engine.approve("SEP", only=[july]).pending_changes
+        self.assertEqual([change.name for change in left], ["title"])
+        terms = engine.terms("SEP", on=july).payload
+        self.assertEqual((terms["limit"], "cap" in terms), (75, False))
+        self.assertNotEqual(terms["title"], "New")
+
     def test_an_approval_can_supersede_another_policy(self):
         for policy_id in ["S1", "S2"]:
             self.engine.publish_event("policy_start", start(policy_id))

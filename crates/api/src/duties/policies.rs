@@ -112,8 +112,11 @@ async fn revisions(
                 is_same_user(&edit.by, author) && (outline.changed || edit.decision.is_some())
             })
         };
-        let authors = rejected_work(earlier).into_iter().map(|edit| edit.by.clone());
-        let authors = Vec::from_iter(authors.filter(|author| !has_resubmitted(author)));
+        let mut authors = outline.rejected_authors.clone();
+        if authors.is_empty() {
+            authors.extend(rejected_work(earlier).into_iter().map(|edit| edit.by.clone()));
+        }
+        authors.retain(|author| !has_resubmitted(author));
         all.push((Duty::revise(id, &outline.title, by, Some(reason.as_str())), authors));
     }
     let revert = history.iter().rfind(|edit| edit.decision.is_none()).map(|edit| &edit.by);

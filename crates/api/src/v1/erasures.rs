@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
-    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once, PersonErasureView, PersonErasures,
-    PlanErasure, StatusWithoutConflicts, Subscriptions,
+    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once,
+    PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
 };
 use fasti_core::outbox::{Target, TargetKind};
 use fasti_core::query::ListErasures;

@@ -4,8 +4,8 @@ mod in_range;
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    Approve, DatedPolicy, FourEyes, PolicyRange, PolicyView, Propose, ReadPlan, ReadScope, Reject,
-    RetractProposal, Revoke, RoomClashes, Withdraw,
+    Approve, ApproveChanges, DatedPolicy, FourEyes, PolicyRange, PolicyView, Propose, ReadPlan,
+    ReadScope, Reject, RejectChanges, RetractProposal, Revoke, RoomClashes, Withdraw,
 };
 use fasti_core::query::Page;
 use schemars::JsonSchema;
@@ -133,11 +133,12 @@ pub(crate) async fn propose(
 pub(crate) struct ApprovePolicyBody {
     /// The policies that this one replaces.
     supersedes: Option<Vec<String>>,
+    /// Approve only these of the `pending_changes`, by name or by an amendment's day. The default is the whole working copy.
+    only: Option<Vec<String>>,
 }
 
 impl Expected for ApprovePolicyBody {
-    const DETAIL: &'static str =
-        "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"]";
+    const DETAIL: &'static str = "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"], and \"only\" a list of pending changes";
 }
 
 pub(crate) const APPROVE: Doc = Doc::new("approvePolicy", "Approve a policy's current version")
@@ -152,7 +153,11 @@ pub(crate) async fn approve(
 ) -> Result<(Extension<Did>, Json<ApprovedPolicy>), Problem> {
     let supersedes = request.supersedes.unwrap_or_default();
     let done = audit::did(format!("approved policy {policy:?}"));
-    let policy = app.handle.ask(Approve { policy, supersedes, condition }).await?;
+    let approve = Approve { policy, supersedes, condition };
+    let policy = match request.only {
+        Some(only) => app.handle.ask(ApproveChanges { approve, only }).await?,
+        None => app.handle.ask(approve).await?,
+    };
     // The approval stands even if this fails.
     let warnings =
         app.handle.ask(RoomClashes { uid: policy.uid.clone() }).await.unwrap_or_default();
@@ -175,6 +180,8 @@ pub(crate) struct ApprovedPolicy {
 pub(crate) struct RejectPolicyBody {
     /// The explanation for the change's authors. All offices can read it.
     reason: String,
+    /// Reject only these of the `pending_changes`, by name or by an amendment's day. The default is all of them.
+    only: Option<Vec<String>>,
 }
 
 pub(crate) const REJECT: Doc = Doc::new("rejectPolicy", "Reject a proposal or a pending change")
@@ -186,10 +193,15 @@ pub(crate) async fn reject(
     app: AppState,
     Id(policy): Id,
     Precondition(condition): Precondition,
-    JsonBody(RejectPolicyBody { reason }): JsonBody<RejectPolicyBody>,
+    JsonBody(RejectPolicyBody { reason, only }): JsonBody<RejectPolicyBody>,
 ) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
     let done = audit::did(format!("rejected policy {policy:?}"));
-    Ok((done, decided(&app, app.handle.ask(Reject { policy, reason, condition }).await?).await?))
+    let reject = Reject { policy, reason, condition };
+    let policy = match only {
+        Some(only) => app.handle.ask(RejectChanges { reject, only }).await?,
+        None => app.handle.ask(reject).await?,
+    };
+    Ok((done, decided(&app, policy).await?))
 }
 
 pub(crate) const FOUR_EYES: Doc = Doc::new("setFourEyes", "Turn the four-eyes rule on or off")

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::base::ids::{NetworkId, OfficeId};
 use crate::base::level::Level;
 use crate::replication::log::entry::{Ed25519, RULES, Signer, Verifier};
+use crate::replication::notice::Presence;
 use crate::replication::replica::Limits;
 
 /// A node's identity and settings. All its randomness comes from `seed`.
@@ -39,7 +40,7 @@ impl Config {
             network,
             signer,
             seed,
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: Presence::own_version(),
             bootstrap: BTreeMap::new(),
             verifier: Arc::new(Ed25519),
             room: Limits::default().cached_entries,

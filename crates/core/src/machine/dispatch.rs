@@ -22,10 +22,11 @@ use crate::replication::gossip::clocks::ClockView;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{self, history};
+use crate::write::handlers::selection::Selection;
 use crate::write::handlers::{
     app_splits, approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import,
-    hand_over, import, levels, members, plan, resources, retention, rewrite, settings, sign_off, split,
-    undo,
+    hand_over, import, levels, members, plan, resources, retention, rewrite, settings, sign_off,
+    split, undo,
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
@@ -185,16 +186,26 @@ impl Dispatcher<'_> {
                 policy(tx, &request.policy)
             }),
             Command::Approve(request) => self.write(actor, request, |tx, request| {
-                approvals::approve(tx, &request.policy, &request.supersedes, &request.condition)?;
+                approvals::approve(tx, &request, None)?;
                 policy(tx, &request.policy)
+            }),
+            Command::ApproveChanges(request) => self.write(actor, request, |tx, request| {
+                let only = Selection { names: &request.only, gossip };
+                approvals::approve(tx, &request.approve, Some(only))?;
+                policy(tx, &request.approve.policy)
             }),
             Command::Withdraw(request) => self.write(actor, request, |tx, request| {
                 approvals::withdraw(tx, &request.policy)?;
                 policy(tx, &request.policy)
             }),
             Command::Reject(request) => self.write(actor, request, |tx, request| {
-                approvals::reject(tx, &request.policy, &request.reason, &request.condition)?;
+                approvals::reject(tx, &request, None)?;
                 policy(tx, &request.policy)
+            }),
+            Command::RejectChanges(request) => self.write(actor, request, |tx, request| {
+                let only = Selection { names: &request.only, gossip };
+                approvals::reject(tx, &request.reject, Some(only))?;
+                policy(tx, &request.reject.policy)
             }),
             Command::RetractProposal(request) => self.write(actor, request, |tx, request| {
                 approvals::retract(tx, &request.policy)?;

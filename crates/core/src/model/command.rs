@@ -143,7 +143,8 @@ commands! {
     /// [`CONFLICTS_AT_ONCE`], those of one kind together; else there are no more.
     Conflicts(Vec<ConflictView>) for Conflicts(ConflictsQuery);
     /// The policy as it stands now.
-    Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke;
+    Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke,
+        ApproveChanges, RejectChanges;
     /// By uid: [`POLICIES_AT_ONCE`], unless there are no more.
     Policies(Vec<PolicyView>) for Policies;
     /// The report, or what it is to be made of.

@@ -10,7 +10,7 @@ use crate::base::level::Level;
 use crate::model::AsOf;
 use crate::replication::log::entry::{Signature, Signer};
 use crate::replication::log::graph::{Clock, Index};
-use crate::replication::notice::SignedNotice;
+use crate::replication::notice::{SELECTIONS_TAG, SignedNotice};
 
 /// Marks the version of a bundle whose report has receipts. Fasti 0.1 could not decode another field.
 const REPORT_TAG: &str = "+report.2";
@@ -52,7 +52,15 @@ impl Question {
     /// The exporting program's version, without tags.
     pub fn program_version(&self) -> &str {
         let version = Level::untag(&self.version).0;
-        version.trim_end_matches(REPORT_TAG).trim_end_matches(RULES_TAG)
+        version
+            .trim_end_matches(REPORT_TAG)
+            .trim_end_matches(RULES_TAG)
+            .trim_end_matches(SELECTIONS_TAG)
+    }
+
+    /// Whether release 0.3 or an earlier one exported it, or its report must suit release 0.1.
+    pub(crate) fn is_before_selections(&self) -> bool {
+        !self.version.contains(SELECTIONS_TAG)
     }
 
     /// Whether release 0.2 exported it. A bundle's report keeps the rules of its release.
@@ -63,8 +71,11 @@ impl Question {
 
     /// The `version` of this release's bundles in a network at this level.
     pub(crate) fn version_at(level: Level) -> String {
-        let tag =
-            if level > Level::BASE { [RULES_TAG, REPORT_TAG].concat() } else { String::new() };
+        let tag = if level > Level::BASE {
+            [SELECTIONS_TAG, RULES_TAG, REPORT_TAG].concat()
+        } else {
+            String::new()
+        };
         level.tag(&[env!("CARGO_PKG_VERSION"), &tag].concat())
     }
 

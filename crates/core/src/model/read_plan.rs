@@ -109,6 +109,8 @@ pub struct PolicyOutline {
     pub duties: Vec<DutyView>,
     /// The last rejection and its reason, unless it concerns a draft that was submitted again.
     pub rejection: Option<(SignatureView, String)>,
+    /// The authors and proposers of the changes that it refused. Empty if it refused the whole policy.
+    pub rejected_authors: Vec<SignatureView>,
     /// Whether a change awaits approval.
     pub changed: bool,
     /// Whether an edit reverted a proposed change before any decision.

@@ -6,7 +6,7 @@ use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ApprovalView, PolicyView, SignOff, SignOffView, SignatureView};
+use super::{ApprovalView, Approve, PolicyView, Reject, SignOff, SignOffView, SignatureView};
 use crate::base::error::Object;
 use crate::base::ids::{EntryHash, OfficeId};
 use crate::policy::{ChangedParagraph, DutyState, Standing, text};
@@ -21,6 +21,20 @@ requests! {
     Revoke {
         /// The policy ID, or an event's UID.
         policy: String,
+    } for Approver;
+    /// Approve some of a policy's pending changes. The others stay pending.
+    ApproveChanges {
+        /// The policy, its predecessors and the precondition.
+        approve: Approve,
+        /// Names of [`PendingChange`]s, or days of amendments.
+        only: Vec<String>,
+    } for Approver;
+    /// Revert some of a policy's pending changes. The others stay pending.
+    RejectChanges {
+        /// The policy, the reason and the precondition.
+        reject: Reject,
+        /// Names of [`PendingChange`]s, or days of amendments.
+        only: Vec<String>,
     } for Approver;
     /// Sign off a policy in answer to its sign-off requests.
     AnswerRequests {
@@ -186,6 +200,21 @@ pub struct DatedPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub outdated_amendment: Option<String>,
+    /// The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute.
+    #[serde(default)]
+    pub pending_changes: Vec<PendingChange>,
+}
+
+/// A pending change that can be approved or rejected separately.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PendingChange {
+    /// A field such as `limit`, or an amendment's field such as `2027-07-01/limit`. The day alone names the whole amendment.
+    pub name: String,
+    /// Its name in English.
+    pub label: String,
+    /// Its authors, each with their last edit, oldest first.
+    pub by: Vec<SignatureView>,
 }
 
 /// A sign-off, and the requests that it answers.

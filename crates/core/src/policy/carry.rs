@@ -70,5 +70,9 @@ fn keep_stays(before: &Value, after: &Value, own: &Value) -> Option<Value> {
     }
     let count = offices.len();
     offices.extend(new.into_iter().filter(|(key, _)| !old.contains_key(key)));
-    Some(if offices.len() == count { own.clone() } else { offices.into_values().cloned().collect() })
+    Some(if offices.len() == count {
+        own.clone()
+    } else {
+        offices.into_values().cloned().collect()
+    })
 }

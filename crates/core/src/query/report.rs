@@ -281,6 +281,7 @@ fn describe(
             && !calendars.awaits_merge(log, uid);
         let mut record = PolicyRecord::at(scope, uid, today);
         (record.ignoring, record.is_brief) = (ignoring, !is_full);
+        record.is_before_selections = question.is_before_selections();
         if let Some(copy) = is_stored.then(|| calendars.projection().working_copy(uid)).flatten() {
             record = record.with_working(copy);
         }
@@ -301,8 +302,9 @@ fn describe(
         let approved = policy.approved.first();
         let approval = approved.and_then(|version| log.graph().index(&version.by.first()?.entry));
         let under = approval.map_or(cut.heads.clone(), |at| log.graph().node(at).parents.to_vec());
-        let mut written = if is_full { authors::written(&record, &under) } else { Vec::new() };
         let content = approved.map_or(&policy.content, |version| &version.content);
+        let mut written =
+            if is_full { authors::written(&record, &under, content) } else { Vec::new() };
         let entry =
             is_full.then(|| approval.or_else(|| last_edit(log, calendars, cut, uid))).flatten();
         let holders = entry.map_or_else(Vec::new, |at| match legacy {

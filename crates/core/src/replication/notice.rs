@@ -76,10 +76,21 @@ impl Presence {
         format!("{version}{TZDB_TAG}{tzdb}")
     }
 
+    /// This release's version, with the tag of [`Self::supports_selections`].
+    pub(crate) fn own_version() -> String {
+        format!("{}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
+    }
+
+    /// Whether the node knows that a decision can leave earlier edits unreviewed.
+    pub(crate) fn supports_selections(&self) -> bool {
+        self.version.split('+').any(|tag| tag == &SELECTIONS_TAG[1..])
+    }
+
     /// The program's version without tags.
     pub fn program_version(&self) -> &str {
         let version = Level::untag(&self.version).0;
-        version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version)
+        let version = version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version);
+        version.trim_end_matches(SELECTIONS_TAG)
     }
 
     /// The version of the time zone database, such as `2025b`. Fasti 0.1 does not report it.
@@ -89,6 +100,9 @@ impl Presence {
 }
 
 const TZDB_TAG: &str = "+tzdb.";
+
+/// Precedes [`TZDB_TAG`], so release 0.3 takes it for part of the program's version.
+pub(crate) const SELECTIONS_TAG: &str = "+selections";
 
 /// The calendar addresses of an office's users: the parts before the last `@`, by domain.
 ///

@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 pub(crate) use self::quoted::Quoted;
+use crate::base::error::Object;
 use crate::base::ids::{OfficeId, OfficeIdentity};
+use crate::events::event::Flat;
 use crate::events::origin::INVITE;
 use crate::events::personal::{self, Aspect};
 use crate::events::{event, responses};
@@ -28,20 +30,24 @@ pub(crate) enum Ignoring {
 
 /// Whether two contents are the same version.
 pub(crate) fn is_same_substance(one: &[u8], other: &[u8], ignoring: Ignoring) -> bool {
-    let substance = |content: &[u8]| {
-        let mut event = match ignoring {
-            Ignoring::Nothing => return None,
-            Ignoring::Responses => object(content),
-            Ignoring::ResponsesAndForm => comparable(&object(content)),
-        };
-        let parts = Aspect::COMMON.map(|aspect| aspect.take(&mut event));
-        let ids = parts.iter().flat_map(personal::occurrences_in).collect();
-        personal::remove_empty_overrides(&mut event, &ids);
-        let mut fields = event::flatten(&event).ok()?;
-        fields.retain(|path, _| !responses::is_response(path) && path != INVITE);
-        Some(fields)
+    let fields = |content: &[u8]| substance(&object(content), ignoring);
+    one == other || fields(one).is_some_and(|own| Some(own) == fields(other))
+}
+
+/// The fields by which versions are compared. `None` if only equal bytes are the same version.
+pub(crate) fn substance(event: &Object, ignoring: Ignoring) -> Option<Flat> {
+    let mut event = match ignoring {
+        Ignoring::Nothing => return None,
+        Ignoring::Responses => event.clone(),
+        Ignoring::ResponsesAndForm => comparable(event),
     };
-    one == other || substance(one).is_some_and(|fields| Some(fields) == substance(other))
+    event.retain(|name, _| !UNSIGNED.contains(&name.as_str()));
+    let parts = Aspect::COMMON.map(|aspect| aspect.take(&mut event));
+    let ids = parts.iter().flat_map(personal::occurrences_in).collect();
+    personal::remove_empty_overrides(&mut event, &ids);
+    let mut fields = event::flatten(&event).ok()?;
+    fields.retain(|path, _| !responses::is_response(path) && path != INVITE);
+    Some(fields)
 }
 
 /// Something that was said.

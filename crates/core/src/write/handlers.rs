@@ -23,6 +23,7 @@ mod reconcile;
 pub(crate) mod resources;
 pub(crate) mod retention;
 pub(crate) mod rewrite;
+pub(crate) mod selection;
 pub(crate) mod settings;
 pub(crate) mod sign_off;
 pub(crate) mod split;

@@ -106,7 +106,7 @@ pub struct Office {
 
 pub struct World {
     pub network: NetworkId,
-    /// The program version of the offices that start next.
+    /// The program version of the offices that start next. Empty for this release's.
     pub version: String,
     pub offices: BTreeMap<OfficeId, Office>,
     links: BTreeSet<(OfficeId, OfficeId)>,
@@ -151,7 +151,7 @@ impl World {
         let founder = signer(1);
         let (network, writes) = fasti_core::found(&founder, "Core", [7; 16], now.wall).unwrap();
         let mut world = Self {
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: String::new(),
             network,
             offices: BTreeMap::new(),
             links: BTreeSet::new(),
@@ -199,7 +199,9 @@ impl World {
         random[1..9].copy_from_slice(&self.requests.to_le_bytes());
         let mut config = Config::new(self.network, signer.clone(), random);
         config.bootstrap = bootstrap;
-        config.version.clone_from(&self.version);
+        if !self.version.is_empty() {
+            config.version.clone_from(&self.version);
+        }
         config.verifier = self.verifier.clone();
         config.rules = self.rules;
         config.level = self.level;
@@ -306,7 +308,7 @@ impl World {
     /// A world of one office with another's disk, and none of its memory.
     pub fn copy_of(&self, id: OfficeId, seed: u8) -> Self {
         let mut world = Self {
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: String::new(),
             network: self.network,
             offices: BTreeMap::new(),
             links: BTreeSet::new(),

@@ -82,7 +82,11 @@ impl Network {
                 isolate(&mut self.world, admin);
                 self.world.ask(admin, Erase { uids, keep: false }).unwrap();
                 let hold = Some(Some("case 1".into()));
-                set(&mut self.world, core, KeepEdit { what: Kept::Event(UID.into()), months: None, hold });
+                set(
+                    &mut self.world,
+                    core,
+                    KeepEdit { what: Kept::Event(UID.into()), months: None, hold },
+                );
                 heal(&mut self.world);
             }
         }
@@ -102,7 +106,11 @@ fn check_erasure(history: &str, route: &str, has_timelines: bool, stays: bool) {
     network.calls("limit");
     network.erase_by(route);
     let case = format!("{history}, by {route}");
-    assert_eq!(network.in_force(), if stays { before.clone() } else { Default::default() }, "{case}");
+    assert_eq!(
+        network.in_force(),
+        if stays { before.clone() } else { Default::default() },
+        "{case}"
+    );
     let goes_out = !stays && before.iter().any(Option::is_some);
     assert_eq!(warnings.contains("out of force"), goes_out, "{case}: {warnings}");
     let policy = network.world.ask(network.branch, Policy { policy: "A".into() }).unwrap();

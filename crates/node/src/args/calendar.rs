@@ -47,6 +47,7 @@ pub enum PolicyCall {
     /// Approve and sign a policy's current version; requires an approver office
     ///
     ///   fasti policy approve YSP-2024
+    ///   fasti policy approve YSP-2024 --only 2024-10-01
     ///   fasti policy approve YSP-2025 --supersedes YSP-2024
     #[command(verbatim_doc_comment)]
     Approve {
@@ -56,6 +57,9 @@ pub enum PolicyCall {
         /// A policy that this one replaces (repeatable)
         #[arg(long, value_name = "POLICY")]
         supersedes: Vec<String>,
+        /// Approve only this pending change: an amendment's day, or a name from `fasti policy show` (repeatable)
+        #[arg(long, value_name = "CHANGE")]
+        only: Vec<String>,
     },
     /// Reject a proposal or a pending change; requires an approver office
     ///
@@ -67,6 +71,9 @@ pub enum PolicyCall {
         /// The explanation for the change's authors
         #[arg(long, value_name = "TEXT")]
         reason: String,
+        /// Reject only this pending change: an amendment's day, or a name from `fasti policy show` (repeatable)
+        #[arg(long, value_name = "CHANGE")]
+        only: Vec<String>,
     },
     /// Withdraw your proposal or, as an approver without one, the policy's approval
     Withdraw {

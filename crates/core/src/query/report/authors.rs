@@ -2,23 +2,45 @@
 
 use std::collections::BTreeMap;
 
-use crate::events::event::Leaf;
+use crate::base::error::Object;
+use crate::events::event::{self, Flat, Leaf};
+use crate::events::policy_terms::Policy;
 use crate::model::WrittenView;
 use crate::policy::amendments::path_in;
 use crate::policy::marks;
+use crate::policy::selection::{self, covers};
 use crate::replication::log::graph::Index;
-use crate::state::approvals::{Ignoring, What};
+use crate::state::approvals::{Ignoring, What, substance};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 
-/// The fields at `heads`, by the edit that wrote each. Reports of releases 0.1 and 0.2 list them as stored.
-pub(super) fn written(record: &PolicyRecord<'_>, heads: &[Index]) -> Vec<WrittenView> {
+/// The fields of `content`, which the edits up to `heads` wrote, by the edit that wrote each. Reports of releases 0.1 and 0.2 list them as stored.
+pub(super) fn written(
+    record: &PolicyRecord<'_>,
+    heads: &[Index],
+    content: &Object,
+) -> Vec<WrittenView> {
     let (Scope { log, calendars, .. }, uid) = (record.scope, &record.uid);
     let graph = log.graph();
     let mut fields = history::values_at(log, calendars, uid, |at| graph.is_ancestor(at, heads))
         .unwrap_or_default();
+    // The approved values of the parts whose changes the approval left pending.
+    let mut unchanged = Flat::new();
+    if !record.view().approved.is_empty() && !record.is_before_selections {
+        let merged = event::unflatten(&history::visible(fields.clone()));
+        let [old, new] = [content, &merged]
+            .map(|version| substance(version, record.ignoring).unwrap_or_default());
+        let left = selection::differences(&old, &new);
+        let is_left = |path: &String| {
+            selection::key_of(path).is_some_and(|key| left.keys().any(|part| covers(&key, part)))
+        };
+        fields.retain(|path, _| !is_left(path) && (left.is_empty() || path != Policy::KIND_PATH));
+        unchanged.extend(
+            old.into_iter().filter(|(path, _)| is_left(path) && !marks::is_bookkeeping(path)),
+        );
+    }
     let mut reverts = Vec::new();
     if record.ignoring == Ignoring::ResponsesAndForm {
         let visible = marks::visible(
@@ -32,20 +54,25 @@ pub(super) fn written(record: &PolicyRecord<'_>, heads: &[Index]) -> Vec<Written
         reverts = rejection_reverts(record);
     }
     // A rejection restores a value that an earlier edit wrote.
-    let original = |revert: Index, field: (String, Option<Leaf>)| {
+    let original = |later: &[Index], field: (String, Option<Leaf>)| {
         let wrote_it = |at: &Index| {
             !reverts.contains(at)
-                && graph.is_ancestor(*at, &[revert])
+                && graph.is_ancestor(*at, later)
                 && edit_of(graph, *at).is_some_and(|edit| edit.fields.contains(&field))
         };
         let writers = history::edits(log, calendars, uid).into_iter().filter(wrote_it);
         writers.max_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
     };
     let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
+    for (path, leaf) in unchanged {
+        if let Some(at) = original(heads, (path.clone(), Some(leaf))) {
+            by_edit.entry(at).or_default().push(path);
+        }
+    }
     for (path, value) in fields {
         let Some(mut at) = graph.index_by_prefix(&value.by) else { continue };
         if reverts.contains(&at) {
-            match original(at, (path.clone(), Some(value.leaf))) {
+            match original(&[at], (path.clone(), Some(value.leaf))) {
                 Some(earlier) => at = earlier,
                 // A rejected amendment never applied.
                 None if marks::removal(&path).is_some() => continue,

@@ -22,7 +22,7 @@ use crate::replication::statement::Role;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Scope, approvals_in};
-use crate::state::rules::conflicts::outdated::{self, Outdated};
+use crate::state::rules::conflicts::outdated;
 use crate::state::rules::history::{self, signature};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::sign_offs::Signed;
@@ -194,7 +194,9 @@ fn conflicts(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<String> {
         return Vec::new();
     }
     let mut paths = history::contested_at(log, calendars, &record.uid, includes);
-    paths.extend(outdated::find(record.scope, &record.uid).iter().map(Outdated::path));
+    let found = outdated::find(record.scope, &record.uid).into_iter();
+    let found = found.filter(|found| !(found.is_stay() && record.is_before_selections));
+    paths.extend(found.map(|found| found.path()));
     labels(paths.iter())
 }
 

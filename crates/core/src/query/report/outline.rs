@@ -37,6 +37,10 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
     let record = PolicyRecord::now(log, calendars, uid).existing()?;
     let (view, timeline, today) = (record.reviewed(), record.timeline(), record.today);
     let requests = Request::all(record.content()).into_iter().filter(|_| !timeline.is_draft);
+    let rejection = view
+        .filter(|view| !timeline.is_draft || view.proposed.is_empty())
+        .and_then(|view| view.rejected.last());
+    let entry = rejection.and_then(|rejection| log.graph().index(&rejection.by.entry));
     Some(PolicyOutline {
         title: record.title(today).unwrap_or(id).to_owned(),
         disputed: view.is_some_and(|view| view.disputed),
@@ -44,10 +48,10 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
         changed: view.is_some_and(|view| view.changed),
         discarded: !approval::discarded(&record).is_empty(),
-        rejection: view
-            .filter(|view| !timeline.is_draft || view.proposed.is_empty())
-            .and_then(|view| view.rejected.last())
-            .map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
+        rejection: rejection.map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
+        rejected_authors: entry
+            .map(|at| approval::rejected_authors(&record, at))
+            .unwrap_or_default(),
     })
 }
 

@@ -114,7 +114,8 @@ impl ReadPlan {
             opened.refresh_verdicts(&cut, std::slice::from_ref(&copy.uid));
         }
         opened.finish(|log, calendars| {
-            let scope = Scope { includes: &|at| cut.has(log.graph(), at), ..Scope::now(log, calendars) };
+            let scope =
+                Scope { includes: &|at| cut.has(log.graph(), at), ..Scope::now(log, calendars) };
             let today = scope.day_at(cut.time(log.graph(), &question));
             let mut record = PolicyRecord::at(scope, &copy.uid, today);
             if question.as_of == AsOf::Now {

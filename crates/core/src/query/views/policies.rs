@@ -16,7 +16,7 @@ use crate::state::present::{Access, Audience, present};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated;
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{meetings, permissions, policies};
+use crate::state::rules::{four_eyes, meetings, permissions, policies};
 
 pub(crate) fn one(
     log: &Replica,
@@ -68,7 +68,7 @@ fn actions(record: &PolicyRecord<'_>, actor: &Actor) -> Vec<Act> {
     let is_open = !is_settled && permissions::check_public(calendars, uid).is_ok();
     let may_approve = is_open
         && permissions::check_approver(log, actor, "").is_ok()
-        && permissions::check_four_eyes(log, calendars, actor, uid).is_ok()
+        && four_eyes::check(record, actor, None).is_ok()
         && outdated::in_content(record.scope, uid, &view.content).is_empty();
     let may_reject = view.can_be_rejected()
         && log.levels().active() >= REJECTIONS.level

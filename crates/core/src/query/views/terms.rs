@@ -6,7 +6,7 @@ use crate::base::actor::Actor;
 use crate::base::error::Object;
 use crate::base::ids::OfficeIdentity;
 use crate::model::{
-    ApprovalView, DatedPolicy, FieldView, PeriodView, PolicySettingsView, TermsView,
+    ApprovalView, DatedPolicy, FieldView, PendingChange, PeriodView, PolicySettingsView, TermsView,
 };
 use crate::policy::fields::ID;
 use crate::policy::timeline::Period;
@@ -57,8 +57,23 @@ pub(crate) fn dated(
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
     let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);
     let outdated_amendment = conflicts.first().map(|found| found.day.to_string());
+    let changes = policy.changed.then(|| &record.pending().changes).filter(|_| !policy.disputed);
+    let pending_changes =
+        Vec::from_iter(changes.into_iter().flatten().map(|change| PendingChange {
+            name: change.name.clone(),
+            label: change.label.clone(),
+            by: approval::authors(scope.log, change.edits.iter().copied()),
+        }));
     let policy = super::policies::view(record, actor);
-    DatedPolicy { policy, terms, adopted, content_today, discarded, outdated_amendment }
+    DatedPolicy {
+        policy,
+        terms,
+        adopted,
+        content_today,
+        discarded,
+        outdated_amendment,
+        pending_changes,
+    }
 }
 
 pub(crate) fn view(

@@ -17,6 +17,9 @@ pub const REASON_BYTES_MAX: usize = 2000;
 /// The feature of [`Reject`] and [`Approval::Retract`].
 pub(crate) const REJECTIONS: Feature = Feature { name: "rejecting policies", level: Level(2) };
 
+/// The members of an event that proposals and decisions omit.
+pub(crate) const UNSIGNED: [&str; 4] = ["uid", "created", "updated", "fasti:icalendar"];
+
 /// What is said of a policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Approval {
@@ -140,7 +143,7 @@ pub struct FourEyes {
 /// another program.
 pub fn content(event: &Object) -> Vec<u8> {
     let mut content = event.clone();
-    for name in ["uid", "created", "updated", "fasti:icalendar"] {
+    for name in UNSIGNED {
         content.shift_remove(name);
     }
     event::canonical(&Value::Object(content))

@@ -51,15 +51,15 @@ impl<'a> Scope<'a> {
 
     /// Whether an entry is in the scope and valid.
     pub(crate) fn counts(self, at: Index) -> bool {
-        let is_erased = || self.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased);
+        let is_erased =
+            || self.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased);
         (self.includes)(at) && (self.log.is_accepted(at) || self.with_erased && is_erased())
     }
 
     /// The fields that some of the edits merge to, as users saw them. `None` if `selects` accepts none.
     pub(crate) fn fields(self, uid: &str, selects: impl Fn(Index) -> bool) -> Option<Flat> {
-        let read = |at| {
-            (selects(at) && self.counts(at)).then(|| history::surviving_edit(self.log, at))?
-        };
+        let read =
+            |at| (selects(at) && self.counts(at)).then(|| history::surviving_edit(self.log, at))?;
         self.calendars.documents().fields_of(self.log.graph(), uid, read).map(history::visible)
     }
 
@@ -216,6 +216,12 @@ impl<'a> Scope<'a> {
         self.log.graph().is_ancestor(first, &[second])
     }
 
+    /// Whether an edit was written in one transaction with a decision, just before it.
+    pub(crate) fn is_written_with(self, edit: Index, decision: Index) -> bool {
+        let (edited, node) = (self.log.graph().node(edit), self.log.graph().node(decision));
+        node.parents.contains(&edit) && node.time == edited.time
+    }
+
     /// The basis without any approval, and the edits that await one.
     pub(super) fn review(
         self,
@@ -291,6 +297,6 @@ pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(In
     latest.into_iter().min_by_key(rank)
 }
 
-pub(super) fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {
+pub(crate) fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {
     policy.said.iter().filter(move |(_, said)| test(&said.what)).map(|(at, _)| *at)
 }

@@ -94,7 +94,7 @@ pub(crate) fn fields_at(
 }
 
 /// The fields that users see of merged values.
-pub(super) fn visible(values: BTreeMap<String, Written>) -> Flat {
+pub(crate) fn visible(values: BTreeMap<String, Written>) -> Flat {
     let fields = values.into_iter().map(|(path, value)| (path, value.leaf)).collect();
     without_orphans(responses::settle(marks::visible(fields)))
 }

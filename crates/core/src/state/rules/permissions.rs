@@ -7,16 +7,14 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::adoption::{Basis, approvals_in};
 use super::conflicts::Conflict;
-use super::record::{self, PolicyRecord, approval, discards};
-use super::{bookings, history, holds, meetings, policies};
-use crate::base::actor::{Actor, is_user_name};
+use super::record::{self, PolicyRecord};
+use super::{bookings, four_eyes, holds, policies};
+use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
-use crate::base::person::{Person, PersonRole};
+use crate::base::person::PersonRole;
 use crate::booking::Key;
-use crate::events::address;
 use crate::model::Act;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -59,89 +57,6 @@ pub(crate) fn check_public(calendars: &CalendarState, uid: &str) -> Result<(), C
         return Err(CommandError::NotAllowed(format!(
             "event {uid:?} is private, and proposals and approvals are shared with all offices; make it public first"
         )));
-    }
-    Ok(())
-}
-
-/// Refuses an approval by a user who wrote or proposed the unapproved changes.
-pub(crate) fn check_four_eyes(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    uid: &str,
-) -> Result<(), CommandError> {
-    if actor.is_node() {
-        return Ok(());
-    }
-    let (graph, none) = (log.graph(), Policy::default());
-    let policy = calendars.approvals().policy(uid).unwrap_or(&none);
-    // A publisher adopts only its own edit, so it reviews no other edit or proposal.
-    let is_by_publisher =
-        |at: &Index| log.person_of(*at).is_some_and(|name| Person::publisher_name(&name).is_some());
-    let adoptions: BTreeSet<Index> = approvals_in(policy).filter(is_by_publisher).collect();
-    let without_adoptions = (!adoptions.is_empty()).then(|| {
-        let mut rest = Policy::default();
-        for (at, said) in policy.said.iter().filter(|(at, _)| !adoptions.contains(*at)) {
-            rest.add(graph, said.clone(), *at);
-        }
-        rest
-    });
-    let reviewed = without_adoptions.as_ref().unwrap_or(policy);
-    let is_adopted = |edit: &Index| {
-        adoptions.iter().any(|at| graph.node(*at).parents.contains(edit)) && is_by_publisher(edit)
-    };
-    let mut reviews = approval::reviews(log, reviewed);
-    for review in &mut reviews {
-        *review = approval::original_approval(log, calendars, uid, policy, *review);
-    }
-    reviews.retain(|at| !adoptions.contains(at));
-    let keys = log.roster().keys(&log.origin());
-    // Rejecting a change to a published policy writes an edit, but no new content.
-    let record = PolicyRecord::now(log, calendars, uid);
-    let restores = |edit: Index| {
-        let mut rejections =
-            policy.said.iter().filter(|(_, said)| matches!(said.what, What::Rejected { .. }));
-        record.basis == Basis::Published
-            && record
-                .awaiting
-                .iter()
-                .any(|pending| *pending != edit && graph.is_ancestor(*pending, &[edit]))
-            && rejections.any(|(at, _)| {
-                graph.node(*at).parents.contains(&edit)
-                    && graph.node(*at).time == graph.node(edit).time
-            })
-    };
-    let user = meetings::user(log, actor);
-    let is_same_person = |at: Index| {
-        let (author, office) = (log.person_of(at).unwrap_or_default(), graph.author(at));
-        if keys.contains(&office) {
-            // A proxy can pass one person's name in several spellings, and each gets an account.
-            return actor.wrote(&author)
-                || actor.account().is_some_and(|account| account.resembles(&author));
-        }
-        user.as_ref().filter(|_| is_user_name(&author)).is_some_and(|user| {
-            let address = address::of_person(&author, &log.address_name_of(&office));
-            let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
-            all.any(|address| user.has_address(address))
-        })
-    };
-    let is_by_user =
-        |at: &Index| !graph.is_ancestor(*at, &reviews) && !restores(*at) && is_same_person(*at);
-    let edits = history::edits(log, calendars, uid);
-    let discarded = discards::edits(&record, &reviews);
-    // A proposal of a discarded change does not propose the edits after it.
-    let is_obsolete = |proposal: Index| {
-        let proposed = edits.iter().rfind(|at| graph.is_ancestor(**at, &[proposal]));
-        proposed.is_some_and(|at| discarded.contains(at)) && proposed != edits.last()
-    };
-    let is_involved = reviewed
-        .proposals
-        .iter()
-        .filter(|at| !is_obsolete(**at))
-        .chain(edits.iter().filter(|at| !is_adopted(at) && !discarded.contains(*at)))
-        .any(is_by_user);
-    if is_involved && calendars.approvals().take_four_eyes(graph) {
-        return Err(only(Who::Others, "approve a change that you wrote or proposed"));
     }
     Ok(())
 }
@@ -268,7 +183,7 @@ pub(crate) fn check_decision(
         (Conflict::Policy { uid }, "withdraw") => check_withdrawal(log, calendars, actor, uid),
         (Conflict::Policy { uid }, "approve") => {
             check_approver(log, actor, "approve policies")?;
-            check_four_eyes(log, calendars, actor, uid)
+            four_eyes::check(&PolicyRecord::now(log, calendars, uid), actor, None)
         }
         (Conflict::Policy { .. }, _) => check_approver(log, actor, "approve policies"),
         (Conflict::Booking { resource, key }, choice) => {

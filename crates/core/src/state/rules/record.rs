@@ -5,7 +5,8 @@
 
 pub(crate) mod approval;
 mod audience;
-pub(crate) mod discards;
+mod discards;
+pub(crate) mod pending;
 pub(crate) mod sign_offs;
 mod timelines;
 pub(crate) mod versions;
@@ -18,6 +19,7 @@ use fasti_calendar::Kind;
 use jiff::civil::Date;
 use serde_json::json;
 
+use self::pending::Pending;
 use self::sign_offs::Signed;
 use self::versions::PolicyVersions;
 use super::adoption::{Basis, Scope, approvals_in, last_approval, matching};
@@ -56,6 +58,8 @@ pub(crate) struct PolicyRecord<'a> {
     pub(crate) awaiting: BTreeSet<Index>,
     /// An old bundle keeps the rules of its release.
     pub(crate) ignoring: Ignoring,
+    /// Whether it is for a bundle of release 0.3 or earlier, in whose report a decision reviews every earlier edit.
+    pub(crate) is_before_selections: bool,
     /// Whether [`Self::versions`] may list only the newest one.
     pub(crate) is_brief: bool,
     has_status_edits: bool,
@@ -71,6 +75,7 @@ struct Cache {
     /// With whether the event exists.
     working: OnceCell<(WorkingCopy, bool)>,
     view: OnceCell<PolicyView>,
+    pending: OnceCell<Pending>,
     timeline: OnceCell<Timeline>,
     working_timeline: OnceCell<Timeline>,
     proposed_timeline: OnceCell<Timeline>,
@@ -116,6 +121,7 @@ impl<'a> PolicyRecord<'a> {
             is_revoked,
             awaiting,
             ignoring: Ignoring::ResponsesAndForm,
+            is_before_selections: false,
             is_brief: false,
             has_status_edits: notable.values().any(|edit| *edit == Notable::Status),
             is_current: false,
@@ -202,8 +208,9 @@ impl<'a> PolicyRecord<'a> {
         self.cache.working.get_or_init(|| {
             let found = match self.is_current {
                 true => calendars.event(log, uid),
-                false => self.scope.fields(uid, |_| true)
-                    .map(|fields| copy(event::unflatten(&fields))),
+                false => {
+                    self.scope.fields(uid, |_| true).map(|fields| copy(event::unflatten(&fields)))
+                }
             };
             found.map_or_else(|| (copy(Object::new()), false), |found| (found, true))
         })
@@ -247,6 +254,11 @@ impl<'a> PolicyRecord<'a> {
     /// The approval state, with the approved and proposed versions and the authors of the pending change.
     pub(crate) fn view(&self) -> &PolicyView {
         self.cache.view.get_or_init(|| approval::describe(self))
+    }
+
+    /// The pending changes, and the edits that await a decision.
+    pub(crate) fn pending(&self) -> &Pending {
+        self.cache.pending.get_or_init(|| Pending::of(self))
     }
 
     pub(crate) fn into_view(mut self) -> PolicyView {

@@ -6,24 +6,28 @@ use std::collections::BTreeSet;
 
 use super::claims;
 use super::events::write;
-use super::submission::{ENTRY_OVERHEAD, predecessor};
+use super::selection::{Selection, keys};
+use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::Feature;
-use crate::policy::TIMELINES;
+use crate::events::policy_terms::Policy;
+use crate::model;
+use crate::policy::fields::REVIEW;
+use crate::policy::selection::{combine, key_of};
+use crate::policy::{TIMELINES, marks};
 use crate::replication::statement::Role;
 use crate::state::approvals::{
-    Approval, Approve, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX,
-    Withdraw, content,
+    Approval, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX, Withdraw,
+    content,
 };
-use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::adoption::{Basis, Scope};
-use crate::state::rules::conflicts::outdated;
+use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
+use crate::state::rules::adoption::Basis;
+use crate::state::rules::conflicts::outdated::{self, Outdated};
 use crate::state::rules::permissions::{
-    check_admin, check_approver, check_four_eyes, check_public, check_withdrawal,
-    withdraws_as_proposer,
+    check_admin, check_approver, check_public, check_withdrawal, withdraws_as_proposer,
 };
-use crate::state::rules::{effective, policies};
-use crate::write::interpret::{Change, check_condition, check_not_part};
+use crate::state::rules::{effective, four_eyes, policies};
+use crate::write::interpret::{Change, Interpretation, check_condition, check_not_part};
 use crate::write::transaction::Transaction;
 
 pub(crate) fn propose(
@@ -35,25 +39,35 @@ pub(crate) fn propose(
     tx.append(Approval::Propose(Propose { uid, content: content(event.object()) })).map(drop)
 }
 
+/// Approves the working copy, or the adopted version with only some of the pending changes.
 pub(crate) fn approve(
     tx: &mut Transaction<'_>,
-    id: &str,
-    supersedes: &[String],
-    condition: &Condition,
+    model::Approve { policy: id, supersedes, condition }: &model::Approve,
+    only: Option<Selection<'_>>,
 ) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "approve policies")?;
-    let policy = find_public(tx, id, condition)?;
-    check_four_eyes(tx.log(), tx.calendars(), tx.actor(), &policy.uid)?;
-    if let Some(found) = outdated::open(Scope::now(tx.log(), tx.calendars()), &policy.uid).first() {
+    let uid = find_public(tx, id, condition)?.uid;
+    let record = tx.policy(&uid);
+    let selected = only.map(|only| only.resolve(&record)).transpose()?;
+    four_eyes::check(&record, tx.actor(), selected.as_deref())?;
+    let keys = selected.as_deref().map(keys);
+    let is_decided = |found: &Outdated| {
+        keys.as_ref().zip(key_of(&found.path())).is_none_or(|(keys, key)| keys.contains(&key))
+    };
+    if let Some(found) = outdated::open(record.scope, &uid).into_iter().find(is_decided) {
         return Err(CommandError::NotAllowed(format!(
             "{}; ask its author to resolve that conflict before you approve",
             found.problem()
         )));
     }
-    let mut superseded = BTreeSet::from_iter(predecessor(tx, &policy.uid, policy.event.object())?);
+    let approved = match keys.filter(|keys| keys.len() < record.pending().changes.len()) {
+        Some(keys) => combine(record.content(), record.working().event.object(), &keys)?,
+        None => record.working().event.object().clone(),
+    };
+    let mut superseded = BTreeSet::from_iter(predecessor(tx, &uid, &approved)?);
     for other in supersedes {
         let other = policies::find(tx.log(), tx.calendars(), other)?.uid;
-        if other == policy.uid {
+        if other == uid {
             return Err(invalid("supersedes", "a policy cannot supersede itself"));
         }
         superseded.insert(other);
@@ -62,7 +76,8 @@ pub(crate) fn approve(
         let problem = format!("an approval can supersede at most {SUPERSEDED_MAX} policies");
         return Err(invalid("supersedes", problem));
     }
-    sign(tx, policy, superseded)
+    let before = effective::scheduled(tx.log(), tx.calendars(), &uid);
+    sign(tx, &uid, approved, superseded, before)
 }
 
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
@@ -105,12 +120,11 @@ pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandEr
     tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)
 }
 
-/// Rejects the working copy. If a version is adopted, the working copy returns to it.
+/// Rejects the working copy, or only some of the pending changes. What is rejected returns to the adopted version, if any.
 pub(crate) fn reject(
     tx: &mut Transaction<'_>,
-    id: &str,
-    reason: &str,
-    condition: &Condition,
+    model::Reject { policy: id, reason, condition }: &model::Reject,
+    only: Option<Selection<'_>>,
 ) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "reject policies")?;
     tx.log().levels().require(tx.log().graph(), REJECTIONS)?;
@@ -121,6 +135,7 @@ pub(crate) fn reject(
     }
     let WorkingCopy { uid, event, .. } = find_public(tx, id, condition)?;
     let record = tx.policy(&uid);
+    let keys = only.map(|only| only.resolve(&record)).transpose()?.as_deref().map(keys);
     let policy = record.view();
     if !policy.can_be_rejected() {
         return Err(CommandError::NotAllowed(format!(
@@ -128,7 +143,20 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
-    let content = content(event.object());
+    let (adopted, working) = (record.content(), event.object());
+    let (content, restored) = match keys.filter(|keys| keys.len() < record.pending().changes.len())
+    {
+        None => (content(working), record.protected().filter(|_| policy.changed).cloned()),
+        Some(keys) => {
+            let mut rest = combine(working, adopted, &keys)?;
+            remove_derived(&mut rest);
+            // As a published edit, the revert could change the published terms of a partly rejected amendment.
+            if record.basis == Basis::Published {
+                rest[Policy::FIELD][REVIEW.name] = marks::PROPOSAL.into();
+            }
+            (content(&combine(adopted, working, &keys)?), Some(rest))
+        }
+    };
     // The revert cannot be taken back, so the rejection must be known to fit first.
     if content.len() + uid.len() + reason.len() + ENTRY_OVERHEAD > tx.log().capacity().bytes {
         return Err(CommandError::NotAllowed(format!(
@@ -136,8 +164,13 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
-    if let Some(approved) = record.protected().filter(|_| policy.changed).cloned() {
-        write(tx, &uid, Change::Revert(approved), &Condition::Always)?;
+    // Unlike other edits, the revert does not propose the changes that remain.
+    if let Some(restored) = restored
+        && let Interpretation::Edit(edit) =
+            tx.interpret(&uid, Change::Revert(restored), &Condition::Always)?
+    {
+        let (_, effect) = tx.commit(*edit)?;
+        claims::follow_edit(tx, &uid, effect.before.as_ref(), &effect.after)?;
     }
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)
 }
@@ -163,7 +196,8 @@ pub(super) fn approve_again(
     check_public(tx.calendars(), uid)?;
     write(tx, uid, Change::Revert(content), &Condition::Always)?;
     let policy = policies::find(tx.log(), tx.calendars(), uid)?;
-    sign(tx, policy, BTreeSet::new())
+    let before = effective::scheduled(tx.log(), tx.calendars(), uid);
+    sign(tx, uid, policy.event.into_object(), BTreeSet::new(), before)
 }
 
 fn find_public(
@@ -176,15 +210,4 @@ fn find_public(
     check_condition(condition, Some(&policy))?;
     check_public(tx.calendars(), &policy.uid)?;
     Ok(policy)
-}
-
-fn sign(
-    tx: &mut Transaction<'_>,
-    WorkingCopy { uid, event, .. }: WorkingCopy,
-    supersedes: BTreeSet<String>,
-) -> Result<(), CommandError> {
-    let (content, supersedes) = (content(event.object()), supersedes.into_iter().collect());
-    let before = effective::scheduled(tx.log(), tx.calendars(), &uid);
-    tx.append(Approval::Approve(Approve { uid: uid.clone(), content, supersedes }))?;
-    claims::follow_change(tx, &uid, before.as_ref(), &event)
 }

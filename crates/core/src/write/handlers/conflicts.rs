@@ -12,6 +12,7 @@ use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::overrides;
 use crate::events::status::Status;
 use crate::events::time_fields::{self, EXCLUDED};
+use crate::model::Approve;
 use crate::query::views;
 use crate::replication::statement::{REVIEWED_MAX, Remove, Review};
 use crate::state::rules::adoption::Scope;
@@ -225,7 +226,10 @@ fn resolve_policy(tx: &mut Transaction<'_>, uid: &str, choice: &str) -> Result<(
         tx.policy(uid).existing().ok_or_else(|| CommandError::UnknownPolicy(uid.to_owned()))?;
     match choice {
         "withdraw" => approvals::withdraw(tx, uid),
-        "approve" => approvals::approve(tx, uid, &[], &Condition::Always),
+        "approve" => {
+            let (policy, condition) = (uid.to_owned(), Condition::Always);
+            approvals::approve(tx, &Approve { policy, supersedes: Vec::new(), condition }, None)
+        }
         "restore" => {
             let content = record.protected().cloned().unwrap_or_default();
             write(tx, uid, Change::Revert(content), &Condition::Always).map(drop)

@@ -108,8 +108,7 @@ pub(crate) fn erase(
             add_kept(plan, tx, uid, reason);
             continue;
         }
-        if search.is_in(uid) || is_still_named || search.mentions(&json(&new_whole))
-        {
+        if search.is_in(uid) || is_still_named || search.mentions(&json(&new_whole)) {
             add_kept(plan, tx, uid, KeepReason::Text);
         }
         if rewrites || edits_private {

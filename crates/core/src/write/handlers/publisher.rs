@@ -2,16 +2,14 @@
 
 use serde_json::Value;
 
-use super::claims;
-use super::submission::{ENTRY_OVERHEAD, predecessor};
+use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
 use crate::base::error::{CommandError, Who, Written, only};
 use crate::base::level::Feature;
 use crate::base::person::Person;
-use crate::events::parsed::Event;
 use crate::policy::fields::REVIEW;
 use crate::policy::{PolicyEvent, TIMELINES};
 use crate::replication::statement::Role;
-use crate::state::approvals::{Approval, Approve, Ignoring, content, is_same_substance, object};
+use crate::state::approvals::{Ignoring, content, is_same_substance, object};
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::{check_admin, check_public};
 use crate::state::rules::{effective, history};
@@ -75,7 +73,7 @@ pub(super) fn adopt<'a>(
     // Approving the same version again would end its supersession.
     let is_repeat = record.basis == Basis::Approved
         && record.adopted.is_some_and(|previous| is_same(&content(&previous), &adopted));
-    let supersedes = Vec::from_iter(predecessor(tx, &uid, &object(&adopted))?);
+    let supersedes = predecessor(tx, &uid, &object(&adopted))?.into_iter().collect();
     let before = effective::scheduled(log, calendars, &uid);
 
     let (entry, mut warnings) = match interpretation {
@@ -104,9 +102,7 @@ pub(super) fn adopt<'a>(
     if !is_repeat {
         // A new policy takes the privacy of its calendar.
         check_public(tx.calendars(), &uid)?;
-        let after = Event::new(object(&adopted));
-        tx.append(Approval::Approve(Approve { uid: uid.clone(), content: adopted, supersedes }))?;
-        claims::follow_change(tx, &uid, before.as_ref(), &after)?;
+        sign(tx, &uid, object(&adopted), supersedes, before)?;
     }
     Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, working.is_none()) })
 }

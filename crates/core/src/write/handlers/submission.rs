@@ -1,8 +1,12 @@
-//! Proposes the edits that await approval, so that approvers learn of them.
+//! The proposals and approvals that several commands write.
 
+use std::collections::BTreeSet;
+
+use super::claims;
 use crate::base::error::{CommandError, Object};
+use crate::events::parsed::Event;
 use crate::policy::fields::REPLACES;
-use crate::state::approvals::{Approval, Propose, content};
+use crate::state::approvals::{Approval, Approve, Propose, content};
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::check_public;
 use crate::state::rules::policies;
@@ -55,4 +59,17 @@ pub(super) fn predecessor(
         && record.adopted.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
     let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
     Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
+}
+
+/// Writes an approval, which need not be of the working copy. `before` is the version that the bookings follow so far.
+pub(super) fn sign(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    approved: Object,
+    supersedes: BTreeSet<String>,
+    before: Option<Event>,
+) -> Result<(), CommandError> {
+    let (content, supersedes) = (content(&approved), supersedes.into_iter().collect());
+    tx.append(Approval::Approve(Approve { uid: uid.to_owned(), content, supersedes }))?;
+    claims::follow_change(tx, uid, before.as_ref(), &Event::new(approved))
 }

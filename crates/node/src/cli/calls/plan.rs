@@ -40,7 +40,9 @@ fn kept_heading(reason: KeepReason) -> &'static str {
         KeepReason::InEffect => "Kept while the policy is in effect",
         KeepReason::Moved => "Kept after a recent move",
         KeepReason::Conflict => "Kept until a conflict is resolved",
-        KeepReason::Supersedes => "Kept until the superseded policy is revoked and its history is erased",
+        KeepReason::Supersedes => {
+            "Kept until the superseded policy is revoked and its history is erased"
+        }
         KeepReason::Private => "Private to another office, which applies the rules itself",
         KeepReason::ExpiresSoon => "Expiring within 30 days",
         KeepReason::Approved => {

@@ -59,9 +59,13 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
         PolicyCall::Propose(args) => {
             say("propose", &args.policy, args.if_match.as_deref(), json!({}))
         }
-        PolicyCall::Approve { args, supersedes } => approve(client, &args, &supersedes, json),
-        PolicyCall::Reject { args, reason } => {
-            say("reject", &args.policy, args.if_match.as_deref(), json!({ "reason": reason }))
+        PolicyCall::Approve { args, supersedes, only } => {
+            let body = select(client, &args.policy, &only, json!({ "supersedes": supersedes }))?;
+            approve(client, &args, &body, json)
+        }
+        PolicyCall::Reject { args, reason, only } => {
+            let body = select(client, &args.policy, &only, json!({ "reason": reason }))?;
+            say("reject", &args.policy, args.if_match.as_deref(), body)
         }
         PolicyCall::Withdraw { policy } => say("withdraw", &policy, None, json!({})),
         PolicyCall::Retract { policy } => say("retract", &policy, None, json!({})),
@@ -138,18 +142,30 @@ fn with_option(message: &str, data: &Object) -> Option<String> {
     Some(format!("{option}: {problem}"))
 }
 
+/// Limits a decision to some pending changes. An older node would ignore that, and approve all of them.
+fn select(client: &Client, id: &str, only: &[String], mut body: Value) -> anyhow::Result<Value> {
+    if !only.is_empty() {
+        let policy = client.get(&format!("/v1/policies/{}", path_segment(id)))?;
+        anyhow::ensure!(
+            policy["pending_changes"].is_array(),
+            "--only needs a newer node; upgrade it"
+        );
+        body["only"] = json!(only);
+    }
+    Ok(body)
+}
+
 fn approve(
     client: &Client,
     args: &ApprovalArgs,
-    supersedes: &[String],
+    body: &Value,
     json: bool,
 ) -> anyhow::Result<String> {
     let path = format!("/v1/policies/{}", path_segment(&args.policy));
     let before: PolicyView = read(&client.get(&path)?)?;
     let conflicts: Vec<ConflictView> = client.all("/v1/conflicts?", "conflicts")?;
-    let body = json!({ "supersedes": supersedes });
     let (answer, _) =
-        client.ask("POST", &format!("{path}/approve"), args.if_match.as_deref(), Some(&body))?;
+        client.ask("POST", &format!("{path}/approve"), args.if_match.as_deref(), Some(body))?;
     let approved: PolicyView = read(&answer)?;
     for conflict in conflicts.iter().filter(|conflict| conflict.uid == approved.uid) {
         if matches!(
@@ -162,7 +178,8 @@ fn approve(
             ));
         }
     }
-    let edits = since_proposal(&PolicyView { proposed: before.proposed, ..approved });
+    let proposed = if body["only"].is_null() { before.proposed } else { Vec::new() };
+    let edits = since_proposal(&PolicyView { proposed, ..approved });
     if json {
         edits.iter().for_each(|edit| warning(&format!("edited since the proposal: {edit}")));
     }
@@ -257,7 +274,7 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
         return Ok(pretty(answer));
     }
     crate::cli::print::warnings(answer);
-    let DatedPolicy { policy, terms, adopted, .. } = read(answer)?;
+    let DatedPolicy { policy, terms, adopted, pending_changes: separate, .. } = read(answer)?;
     let mut facts = vec![("state", state(&policy, terms.as_ref()))];
     for (by, when) in signatures(&policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
@@ -274,6 +291,10 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     let changes = pending_changes(&policy, adopted.as_ref());
     facts.extend(changes.into_iter().map(|change| ("changed", cell(change))));
+    facts.extend(separate.iter().map(|change| {
+        let authors = change.by.iter().map(|by| signer(&by.name, by.person.as_deref()));
+        ("to decide", cell(format!("{} by {}", change.name, Vec::from_iter(authors).join("; "))))
+    }));
     facts.extend(since_proposal(&policy).into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
     if let Some(by) = &policy.superseded_by {
         let applies = terms

@@ -43,7 +43,8 @@ pub(super) fn contested(
             |path: &String| (path.clone(), fields.get(path).map_or(Value::Null, Leaf::to_json));
         Value::Object(paths.iter().map(value).collect())
     };
-    let edit = last_unapproved_edit(log, calendars, policy);
+    let pending = policy.changed_by.last().and_then(|by| log.graph().index(&by.entry));
+    let edit = pending.or_else(|| last_unapproved_edit(log, calendars, policy));
     let mut values =
         Vec::from_iter(edit.map(|at| conflict_value(log, at, excerpt(&policy.content), label)));
     for version in &policy.approved {

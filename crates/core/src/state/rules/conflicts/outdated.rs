@@ -47,11 +47,15 @@ impl Outdated {
         path_in(self.day, self.name)
     }
 
+    pub(crate) fn is_stay(&self) -> bool {
+        self.name == SUSPENDED.name
+    }
+
     pub(crate) fn problem(&self) -> String {
         let effect = match self.name {
             text::FIELD => "undoes a concurrent change to the earlier text",
-            name if name == DOCUMENTS.name => "undoes a concurrent change to the earlier documents",
-            _ => "lifts a stay that was entered concurrently",
+            _ if self.is_stay() => "lifts a stay that was entered concurrently",
+            _ => "undoes a concurrent change to the earlier documents",
         };
         format!("the amendment from {} {effect}", self.day)
     }

@@ -2,22 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{PolicyRecord, discards};
-use crate::events::event::unflatten;
+use super::{PolicyRecord, discards, pending};
 use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
-use crate::policy;
+use crate::policy::{self, selection};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
-use crate::state::CalendarState;
 use crate::state::approvals::{self, Ignoring, What, content, is_same_substance, object, version};
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::adoption::{Basis, Scope, last_approval};
+use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history::{self, signature};
 use crate::state::rules::policies::label;
 
 pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
     let (scope, policy, ignoring) = (record.scope, &*record.statements, record.ignoring);
-    let Scope { log, calendars, includes, .. } = scope;
+    let Scope { log, calendars, .. } = scope;
     let WorkingCopy { uid, event, etag, .. } = record.working();
     let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
         What::Approved(content) => Some(content),
@@ -60,15 +58,12 @@ pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
         }
         _ => false,
     };
-    let discarded = if changed && ignoring == Ignoring::ResponsesAndForm {
-        discards::edits(record, &reviews(log, policy))
-    } else {
-        BTreeSet::new()
-    };
+    let none = BTreeSet::new();
+    let has_discards = changed && ignoring == Ignoring::ResponsesAndForm;
+    let discarded = if has_discards { &record.pending().discarded } else { &none };
     let mut open = policy.proposals.clone();
     if ignoring == Ignoring::ResponsesAndForm {
-        let edits = changed.then_some(&discarded);
-        open = &open - &discards::proposals(record, edits);
+        open = &open - &discards::proposals(record, changed.then_some(discarded));
     }
     let proposed = proposed_versions(log, policy, &open);
     let state = if !approved.is_empty() && superseded_by.is_none() || is_contested {
@@ -84,14 +79,7 @@ pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
     } else {
         PolicyState::Draft
     };
-    let is_change = |at: Index| {
-        includes(at)
-            && !discarded.contains(&at)
-            && (record.basis == Basis::Approved || record.awaiting.contains(&at))
-            && !(ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, at))
-    };
-    let changed_by =
-        if changed { pending_authors(log, calendars, policy, uid, &is_change) } else { Vec::new() };
+    let changed_by = if changed { pending_authors(record, discarded) } else { Vec::new() };
     let differ = |pair: &[ApprovalView]| {
         ignoring != Ignoring::ResponsesAndForm
             || policy::comparable(&pair[0].content) != policy::comparable(&pair[1].content)
@@ -126,61 +114,45 @@ pub(crate) fn discarded(record: &PolicyRecord<'_>) -> Vec<ApprovalView> {
     proposed_versions(record.scope.log, &record.statements, &discards::proposals(record, None))
 }
 
-/// The decisions whose ancestors are no longer pending: approvals, and rejections that restored one.
-pub(crate) fn reviews(log: &Replica, policy: &approvals::Policy) -> Vec<Index> {
-    let mut approvals = Vec::from_iter(policy.approvals());
-    if policy.decisions.iter().all(|at| matches!(policy.said[at].what, What::Superseded(_))) {
-        approvals.extend(last_approval(log, policy).map(|(at, _)| at));
-    }
-    let restores = |at: &Index| {
-        matches!(policy.said[at].what, What::Rejected { .. })
-            && approvals.iter().any(|approval| log.graph().is_ancestor(*approval, &[*at]))
+/// The authors of the unreviewed edits.
+fn pending_authors(record: &PolicyRecord<'_>, discarded: &BTreeSet<Index>) -> Vec<SignatureView> {
+    let (log, pending) = (record.scope.log, record.pending());
+    let decisions = pending.last_decisions(record);
+    let is_change = |at: &Index| {
+        !log.graph().is_ancestor(*at, &decisions)
+            && !discarded.contains(at)
+            && (record.basis == Basis::Approved || record.awaiting.contains(at))
+            && !(record.ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, *at))
     };
-    approvals.iter().copied().chain(policy.said.keys().copied().filter(restores)).collect()
+    let edits = record.scope.edits(&record.uid).into_iter().filter(is_change);
+    authors(log, edits.chain(pending.left_over.iter().copied()))
 }
 
-/// The approval that an undo repeated in this entry, or else the entry itself. A repetition that
-/// differs from the working copy has not reviewed the edits in between.
-pub(crate) fn original_approval(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    policy: &approvals::Policy,
-    entry: Index,
-) -> Index {
-    let What::Approved(approved) = &policy.said[&entry].what else { return entry };
-    let mut earlier =
-        policy.said.range(..entry).filter(|(at, _)| log.graph().is_ancestor(**at, &[entry]));
-    let original =
-        earlier.find(|(_, said)| matches!(&said.what, What::Approved(other) if other == approved));
-    let approves_working_copy = || {
-        history::fields_at(log, calendars, uid, |at| log.graph().is_ancestor(at, &[entry]))
-            .is_some_and(|fields| {
-                is_same_substance(
-                    &approved.bytes(log.graph()),
-                    &content(&unflatten(&fields)),
-                    Ignoring::ResponsesAndForm,
-                )
-            })
+/// The authors and proposers of the changes that a rejection refused. Empty if it refused the whole policy.
+pub(crate) fn rejected_authors(record: &PolicyRecord<'_>, rejection: Index) -> Vec<SignatureView> {
+    let (scope, graph) = (record.scope, record.scope.log.graph());
+    let includes = |at| {
+        at != rejection && scope.precedes(at, rejection) && !scope.is_written_with(at, rejection)
     };
-    original.filter(|_| !approves_working_copy()).map_or(entry, |(at, _)| *at)
+    let before =
+        PolicyRecord::at(Scope { includes: &includes, ..scope }, &record.uid, record.today);
+    let (What::Rejected { content, .. }, Some(adopted)) =
+        (&record.statements.said[&rejection].what, before.protected())
+    else {
+        return Vec::new();
+    };
+    let [old, new] = [adopted, &content.object(graph)]
+        .map(|version| approvals::substance(version, record.ignoring).unwrap_or_default());
+    let refused = selection::differences(&old, &new);
+    let changes =
+        before.pending().changes.iter().filter(|change| refused.contains_key(&change.key));
+    let edits = changes.flat_map(|change| change.edits.clone()).collect();
+    authors(scope.log, pending::first_proposals(&before, &edits).into_iter().chain(edits))
 }
 
-/// The last unreviewed edit of each user.
-fn pending_authors(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &approvals::Policy,
-    uid: &str,
-    includes: &dyn Fn(Index) -> bool,
-) -> Vec<SignatureView> {
-    let mut reviews = reviews(log, policy);
-    if reviews.is_empty() {
-        reviews.extend(&policy.rejections);
-    }
-    let is_pending = |at: &Index| includes(*at) && !log.graph().is_ancestor(*at, &reviews);
-    let edits = history::edits(log, calendars, uid).into_iter().filter(is_pending);
-    let mut authors: Vec<SignatureView> = edits.map(|at| signature(log, at)).collect();
+/// The last of these entries by each user, oldest first.
+pub(crate) fn authors(log: &Replica, entries: impl Iterator<Item = Index>) -> Vec<SignatureView> {
+    let mut authors: Vec<SignatureView> = entries.map(|at| signature(log, at)).collect();
     authors.sort_by_key(|author| std::cmp::Reverse((author.time, author.entry)));
     let mut seen = BTreeSet::new();
     authors.retain(|author| seen.insert((author.office, author.person.clone())));

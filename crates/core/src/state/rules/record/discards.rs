@@ -19,7 +19,7 @@ use crate::state::rules::history;
 const CANDIDATES_MAX: usize = 16;
 
 /// The discarded edits and those that discarded them, apart from the ancestors of `reviews`.
-pub(crate) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<Index> {
+pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<Index> {
     let (scope, uid) = (record.scope, &record.uid);
     let Some(adopted) = record.protected() else { return BTreeSet::new() };
     let all = scope.edits(uid);

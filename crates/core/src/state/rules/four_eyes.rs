@@ -1,0 +1,78 @@
+//! The four-eyes rule: users cannot approve content that they wrote or proposed.
+
+use std::collections::BTreeSet;
+
+use super::adoption::{Basis, Scope, matching};
+use super::meetings;
+use super::record::PolicyRecord;
+use super::record::pending::{self, Change, Pending};
+use crate::base::actor::{Actor, is_user_name};
+use crate::base::error::{CommandError, Who, only};
+use crate::events::address;
+use crate::replication::log::graph::Index;
+use crate::state::approvals::What;
+
+/// Refuses an approval by an author of the selected changes, or without a selection, of any unreviewed edit.
+pub(crate) fn check(
+    record: &PolicyRecord<'_>,
+    actor: &Actor,
+    selected: Option<&[&Change]>,
+) -> Result<(), CommandError> {
+    let Scope { log, calendars, .. } = record.scope;
+    if actor.is_node() || !calendars.approvals().take_four_eyes(log.graph()) {
+        return Ok(());
+    }
+    let (keys, user) = (log.roster().keys(&log.origin()), meetings::user(log, actor));
+    let is_same_person = |at: Index| {
+        let (author, office) = (log.person_of(at).unwrap_or_default(), log.graph().author(at));
+        if keys.contains(&office) {
+            // A proxy can pass one person's name in several spellings, and each gets an account.
+            return actor.wrote(&author)
+                || actor.account().is_some_and(|account| account.resembles(&author));
+        }
+        user.as_ref().filter(|_| is_user_name(&author)).is_some_and(|user| {
+            let address = address::of_person(&author, &log.address_name_of(&office));
+            let mut all = calendars.directory().addresses_of(&address).iter().chain([&address]);
+            all.any(|address| user.has_address(address))
+        })
+    };
+    if contributions(record, selected).into_iter().any(is_same_person) {
+        return Err(only(Who::Others, "approve a change that you wrote or proposed"));
+    }
+    Ok(())
+}
+
+/// The edits and proposals that an approval would be the first to review.
+fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTreeSet<Index> {
+    let (graph, edits) = (record.scope.log.graph(), record.scope.edits(&record.uid));
+    let Pending { reviews, left_over, discarded, .. } = record.pending();
+    let is_open = |at: &Index| {
+        !graph.is_ancestor(*at, reviews) && !discarded.contains(at) && !restores(record, *at)
+    };
+    let mut found = match selected {
+        Some(changes) => changes.iter().flat_map(|change| change.edits.clone()).collect(),
+        None => left_over.clone(),
+    };
+    found.extend(pending::first_proposals(record, &found));
+    if selected.is_none() {
+        // A proposal of a discarded change does not propose the edits after it.
+        let is_obsolete = |proposal: &Index| {
+            let proposed = edits.iter().rfind(|at| graph.is_ancestor(**at, &[*proposal]));
+            proposed.is_some_and(|at| discarded.contains(at)) && proposed != edits.last()
+        };
+        let proposals = record.statements.proposals.iter().filter(|at| !is_obsolete(at));
+        found.extend(proposals.chain(&edits).copied().filter(is_open));
+    } else if record.basis == Basis::Published {
+        // A first approval also signs the published terms.
+        found.extend(record.published_edits().into_iter().filter(is_open));
+    }
+    found
+}
+
+/// Whether an edit belongs to the rejection of a change to a published policy. It has no new content.
+fn restores(record: &PolicyRecord<'_>, edit: Index) -> bool {
+    let mut rejections = matching(&record.statements, |what| matches!(what, What::Rejected { .. }));
+    record.basis == Basis::Published
+        && rejections.any(|at| record.scope.is_written_with(edit, at))
+        && record.awaiting.iter().any(|other| *other != edit && record.scope.precedes(*other, edit))
+}

@@ -1,0 +1,76 @@
+//! The pending changes that a decision names.
+
+use std::collections::BTreeSet;
+
+use crate::base::error::{CommandError, invalid};
+use crate::policy::selection::covers;
+use crate::replication::gossip::Gossip;
+use crate::replication::notice::{SignedNotice, Topic};
+use crate::replication::replica::Replica;
+use crate::replication::statement::Role;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::pending::Change;
+
+/// The limit on the names in an error message.
+const LISTED_MAX: usize = 20;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Selection<'a> {
+    pub(crate) names: &'a [String],
+    pub(crate) gossip: &'a Gossip,
+}
+
+impl Selection<'_> {
+    /// The changes that the names cover. Each name must cover one.
+    pub(super) fn resolve<'r>(
+        self,
+        record: &'r PolicyRecord<'_>,
+    ) -> Result<Vec<&'r Change>, CommandError> {
+        self.check_support(record.scope.log)?;
+        if !record.basis.is_adopted() || record.is_revoked || record.view().disputed {
+            return Err(CommandError::NotAllowed(format!(
+                "policy {:?} has no adopted version, or a disputed one; decide on it as a whole",
+                record.view().policy
+            )));
+        }
+        let all = &record.pending().changes;
+        let is_unknown = |name: &&String| !all.iter().any(|change| covers(name, &change.name));
+        let problem = match self.names.iter().find(is_unknown) {
+            Some(name) => format!("no change to {name:?} is pending"),
+            None if self.names.is_empty() => "expected at least one name".to_owned(),
+            None => {
+                let is_named =
+                    |change: &&Change| self.names.iter().any(|name| covers(name, &change.name));
+                return Ok(all.iter().filter(is_named).collect());
+            }
+        };
+        let names = Vec::from_iter(all.iter().take(LISTED_MAX).map(|change| &change.name));
+        Err(invalid("only", format!("{problem}; the pending changes include {names:?}")))
+    }
+
+    /// Older nodes count every edit before a decision as reviewed, so an author could approve the rest there.
+    fn check_support(self, log: &Replica) -> Result<(), CommandError> {
+        let is_supported = |office| {
+            let notice = self.gossip.latest.about(office, Topic::Presence);
+            notice.and_then(SignedNotice::presence).is_some_and(|found| found.supports_selections())
+        };
+        let members = log.roster().members().iter();
+        let outdated = members.filter(|(office, member)| {
+            member.roles.contains(&Role::Approver)
+                && !log.is_own_key(office)
+                && !is_supported(office)
+        });
+        let names = BTreeSet::from_iter(outdated.map(|(_, member)| member.name.as_str()));
+        if names.is_empty() {
+            return Ok(());
+        }
+        Err(CommandError::NotAllowed(format!(
+            "changes can be decided separately only after these approver offices have upgraded: {}",
+            Vec::from_iter(names).join(", ")
+        )))
+    }
+}
+
+pub(super) fn keys(changes: &[&Change]) -> BTreeSet<String> {
+    changes.iter().map(|change| change.key.clone()).collect()
+}
