@@ -81,8 +81,11 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     ("core/replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
-    ("core/state", &["approvals retention settings", "present", "calendars", "rules", "derive"]),
-    ("core/write", &["interpret", "transaction", "handlers"]),
+    (
+        "core/state",
+        &["approvals retention settings", "present", "calendars", "rules", "derive snapshot"],
+    ),
+    ("core/write", &["interpret", "watch", "transaction", "handlers"]),
     (
         "store",
         &[

@@ -36,19 +36,21 @@ fn the_quick_start_prints_what_it_documents() {
     let (root, scratch) = (tests_dir().join(".."), tempfile::tempdir().unwrap());
     let page = fs::read_to_string(root.join("docs/quickstart.md")).unwrap();
     let binaries = Path::new(env!("CARGO_BIN_EXE_fasti")).parent().unwrap();
-    let log = scratch.path().join("output");
+    let [log, errors] = ["output", "errors"].map(|name| scratch.path().join(name));
     let script = isolated(&mut Command::new("timeout"))
         .args(["170", "bash", "-ec", &code_blocks(&page, "sh").concat()])
         .env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()))
         .env("TMPDIR", scratch.path())
         .current_dir(root)
         .stdout(File::create(&log).unwrap())
+        .stderr(File::create(&errors).unwrap())
         .process_group(0)
         .spawn();
     let status = ProcessGroup(script.unwrap()).0.wait().unwrap();
     let (output, expected) =
         (fs::read_to_string(log).unwrap(), code_blocks(&page, "text").concat());
-    assert!(status.success(), "{status}\n{output}");
+    let errors = fs::read_to_string(errors).unwrap();
+    assert!(status.success() && !errors.contains("PublishWarning"), "{status}\n{output}\n{errors}");
     assert!(expected.contains("Denver YSP-2024 2024-05-01"));
     assert!(output.ends_with(&expected), "{output}");
 }

@@ -75,6 +75,55 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
 }
 
 #[test]
+fn commands_print_effects_and_have_dry_runs() {
+    let cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
+    let (ohio, texas) = (&cluster.nodes[0], &cluster.nodes[1]);
+    run(ohio, "policy four-eyes off");
+    run(
+        ohio,
+        "policy publish policy_start --policy A --start 2020-01-01 --deadline Audit=2090-01-18",
+    );
+    run(ohio, "policy publish policy_update --policy A --from 2021-01-01 --suspend=Texas");
+    let (before, stay) = (
+        run(ohio, "policy show A"),
+        "policy publish policy_update --policy A --from 2022-01-01 --suspend=Ohio",
+    );
+    let mut command = Command::new(env!("CARGO_BIN_EXE_fasti"));
+    isolated(&mut command).arg("--dir").arg(ohio.dir()).args(stay.split(' ')).arg("--dry-run");
+    let output = command.output().unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        "Effects on A
+  All offices, from 2022-01-01: Suspended for: Texas -> Ohio
+  Ohio, from 2022-01-01: in force -> suspended
+  Texas, from 2022-01-01: suspended -> in force
+Dry run: nothing was changed.
+"
+    );
+    assert!(String::from_utf8_lossy(&output.stderr).contains("lifts a stay of \"A\": Texas"));
+    for (command, phrase) in [
+        ("policy revoke A", "in force -> canceled"),
+        ("policy propose A", "in force -> draft"),
+        ("event cancel policy-A", "suspended -> canceled"),
+        ("event edit policy-A title=Meals", "Title: \"A\" -> \"Meals\""),
+        ("event erase policy-A", "in force -> none"),
+    ] {
+        assert_prints(ohio, &format!("{command} --dry-run"), phrase);
+    }
+    assert_eq!(run(ohio, "policy show A"), before);
+
+    cluster.wait_until_equal().unwrap();
+    let removal = "All offices, all days: Deadline \"Audit\": 2090-01-18 -> none";
+    let data = r#"--data {"fasti:deadlines":null}"#;
+    assert_prints(texas, &format!("policy publish policy_update --policy A {data}"), removal);
+    cluster.wait_until_equal().unwrap();
+    for command in ["event history policy-A", "report", "policy compare A --from 2"] {
+        assert_prints(ohio, command, removal);
+    }
+    assert_prints(ohio, "policy compare A", "the versions have the same terms");
+}
+
+#[test]
 fn removing_a_missing_amendment_reports_no_write() {
     let cluster = Cluster::of(&fasti(), &["Ohio"]).unwrap();
     let ohio = &cluster.nodes[0];
@@ -107,6 +156,9 @@ fn the_overtime_example_gives_the_documented_thresholds() {
             .output()
             .unwrap();
         assert!(output.status.success(), "{output:?}");
+        let warnings = String::from_utf8_lossy(&output.stderr);
+        let is_expected = |line: &str| line.contains("is pending");
+        assert!(warnings.lines().all(is_expected), "{warnings}");
         cluster.wait_until_equal().unwrap();
         assert_eq!(thresholds(texas, office), json!(expected), "step {step}");
     }

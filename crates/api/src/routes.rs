@@ -27,7 +27,7 @@ use crate::v1::{
     report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo,
     users,
 };
-use crate::v1::{credentials, hand_over, tickets};
+use crate::v1::{compare, credentials, hand_over, tickets};
 use crate::{caldav, openapi, page};
 
 /// The OpenAPI 3.1 description that every node serves at `/v1/openapi.json`.
@@ -121,6 +121,7 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/policies/{id}/terms"          timeline::{terms, TERMS};
         READER   get    "/v1/policies/{id}/versions/{number}" timeline::{version, VERSION};
         READER   get    "/v1/policies/{id}/review"         timeline::{review, REVIEW};
+        READER   get    "/v1/policies/{id}/compare"        compare::{compare, COMPARE};
         EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
         APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
         APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};

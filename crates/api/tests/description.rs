@@ -223,6 +223,7 @@ fn timeline(tour: &mut Tour) {
     tour.get("/v1/policies/YSP-2025/terms?on=2090-01-01&office=Boston");
     tour.get("/v1/policies/YSP-2025/versions/1");
     tour.get("/v1/policies/YSP-2025/review");
+    tour.get("/v1/policies/YSP-2025/compare");
     tour.ask("POST /v1/policies/YSP-2025/retract", Value::Null);
     tour.ask("POST /v1/policies/YSP-2025/revoke", Value::Null);
 }

@@ -8,7 +8,18 @@ use crate::common::{agent, json, send};
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// The places in which the manual offers a flag.
-const SUPPORTED: [(&str, &str, &str); 13] = [
+const SUPPORTED: [(&str, &str, &str); 24] = [
+    ("/v1/publish", "query", "dry_run"),
+    ("/v1/events", "query", "dry_run"),
+    ("/v1/events/{uid}", "query", "dry_run"),
+    ("/v1/events/{uid}/restore", "query", "dry_run"),
+    ("/v1/conflicts/{id}/resolve", "query", "dry_run"),
+    ("/v1/policies/{id}/propose", "query", "dry_run"),
+    ("/v1/policies/{id}/approve", "query", "dry_run"),
+    ("/v1/policies/{id}/reject", "query", "dry_run"),
+    ("/v1/policies/{id}/withdraw", "query", "dry_run"),
+    ("/v1/policies/{id}/retract", "query", "dry_run"),
+    ("/v1/policies/{id}/revoke", "query", "dry_run"),
     ("/v1/import/events", "query", "dry_run"),
     ("/v1/import/events", "query", "preview"),
     ("/v1/import/policies", "query", "dry_run"),
@@ -91,10 +102,10 @@ fn a_misplaced_flag_changes_nothing() {
         ("POST /v1/erasures?dry_run=true", erase, r#""dry_run": true in the body"#),
         ("POST /v1/erasures?a=b&dry%5Frun", erase, "in the body"),
         ("POST /v1/erasures?dryRun=All", erase, "in the body"),
-        ("DELETE /v1/events/a?dry-run=1", "", "no dry run"),
-        ("DELETE /v1/events/a", "dry_run=true", "no dry run"),
+        ("DELETE /v1/events/a?dry-run=1", "", "?dry_run=true in the query"),
+        ("DELETE /v1/events/a", "dry_run=true", "?dry_run=true in the query"),
         ("DELETE /dav/calendars/default/a.ics?dry_run=true", "", "no dry run"),
-        ("POST /v1/publish", batch.as_str(), "no dry run"),
+        ("POST /v1/publish", batch.as_str(), "?dry_run=true in the query"),
     ] {
         json(&node, request, body).assert_problem(400, "malformed", hint);
     }

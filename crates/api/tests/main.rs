@@ -12,6 +12,7 @@ mod description;
 mod documents;
 mod dry_runs;
 mod duties;
+mod effects;
 mod guard;
 mod holds;
 mod import;

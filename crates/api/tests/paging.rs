@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::common::{ask, json, send};
 
 /// Routes whose responses have an array, but that describe one thing.
-const NOT_LISTS: [&str; 10] = [
+const NOT_LISTS: [&str; 11] = [
     "/v1/people/busy",
     "/v1/doctor",
     "/v1/status",
@@ -18,6 +18,7 @@ const NOT_LISTS: [&str; 10] = [
     "/v1/members/{office}/removal",
     "/v1/me",
     "/v1/policies/{id}",
+    "/v1/policies/{id}/compare",
     "/v1/policies/{id}/review",
     "/v1/policies/{id}/terms",
     "/v1/subscriptions/{name}",

@@ -48,6 +48,16 @@ fn approve_policy(node: &TestNode) {
     send(node, "POST /v1/policies/YSP/approve", &Value::Null);
 }
 
+/// Splits a row of CSV at the commas outside quotes.
+fn cells(line: &str) -> Vec<&str> {
+    let mut is_quoted = false;
+    let is_separator = |c| {
+        is_quoted ^= c == '"';
+        c == ',' && !is_quoted
+    };
+    line.split(is_separator).collect()
+}
+
 #[test]
 fn sign_off_refuses_bad_requests_by_name() {
     let node = TestNode::start();
@@ -89,7 +99,7 @@ fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
     assert!(!html.contains("<b>") && !html.contains("<draft>"));
 
     let csv = report(&node, "csv");
-    let rows: Vec<Vec<&str>> = csv.lines().map(|line| line.split(',').collect()).collect();
+    let rows: Vec<Vec<&str>> = csv.lines().map(cells).collect();
     assert!(rows.iter().all(|row| row.len() == rows[0].len()), "{csv}");
     assert_eq!(rows[0][13..18], ["office", "office_key", "holds", "holds_since", "proof_entry"]);
     // Denver's two versions, then Boston's.

@@ -58,6 +58,7 @@ pub(crate) trait People {
     fn is_admin(&self, at: Index) -> bool;
 }
 
+#[derive(Clone)]
 pub(crate) struct Bookings {
     rows: Rows,
     summaries: BTreeMap<ResourceId, Summary>,

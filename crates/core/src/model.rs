@@ -28,6 +28,7 @@ mod status;
 pub(crate) mod systems;
 mod timeline;
 mod users;
+mod versions;
 
 pub use bookings::*;
 pub use caldav::*;
@@ -46,3 +47,4 @@ pub use single_import::*;
 pub use status::*;
 pub(crate) use timeline::*;
 pub use users::*;
+pub(crate) use versions::*;

@@ -109,6 +109,7 @@ enum Affected {
     Calendars,
 }
 
+#[derive(Clone)]
 pub(crate) struct Outbox {
     pages: Pages,
     lines: BTreeMap<SubscriptionId, Line>,

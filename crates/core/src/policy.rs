@@ -12,6 +12,7 @@ pub(crate) mod days;
 pub(crate) mod display;
 pub mod documents;
 pub(crate) mod duties;
+pub(crate) mod effects;
 pub(crate) mod fields;
 mod id;
 pub(crate) mod marks;
@@ -37,6 +38,7 @@ pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
 pub use self::display::{differences, path_label};
 pub use self::duties::DutyState;
+pub use self::effects::{EffectKind, Effects, PolicyEffect};
 #[doc(hidden)]
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;

@@ -7,5 +7,6 @@ pub(crate) mod present;
 pub(crate) mod retention;
 pub(crate) mod rules;
 pub(crate) mod settings;
+pub(crate) mod snapshot;
 
 pub(crate) use calendars::CalendarState;

@@ -3,3 +3,4 @@
 pub(crate) mod handlers;
 pub(crate) mod interpret;
 pub(crate) mod transaction;
+pub(crate) mod watch;

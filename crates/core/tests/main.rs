@@ -10,6 +10,7 @@ mod collection;
 mod conflicts;
 mod copies;
 mod effective;
+mod effects;
 mod erasing;
 mod found;
 mod garbage;

@@ -10,7 +10,7 @@ mod selections;
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,
     Patch, ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
-    Written,
+    WithEffects, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::policy::{DutyState, PolicyEvent, Standing};
@@ -412,8 +412,10 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     assert_eq!(network.duties(), [DutyState::Late]);
     network.update(json!({"fasti:implement_by": "2023-11-20"}));
     assert_eq!(network.duties(), [DutyState::Signed]);
-    let written = network.update(json!({"limit": 75, "fasti:implement_by": "2023-11-25"}));
-    assert!(written.warnings.concat().contains("must sign off again"));
+    let payload = json!({"policy_id": "A", "limit": 75, "fasti:implement_by": "2023-11-25"});
+    let renewal = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
+    let written = network.world.ask(network.core, WithEffects(renewal.unwrap())).unwrap().answer;
+    assert!(written.warnings.concat().contains("stops a sign-off from counting"));
     network.update(
         json!({"fasti:from": "2024-07-01", "limit": 80, "fasti:implement_by": "2024-06-20"}),
     );

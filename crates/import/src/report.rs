@@ -1,6 +1,7 @@
 //! The result of an import, or of a dry run.
 
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
+use fasti_core::policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -40,6 +41,9 @@ pub struct Report {
     /// How each sheet of a spreadsheet was read.
     #[serde(default)]
     pub sheets: Vec<SheetReading>,
+    /// The effects on policies.
+    #[serde(flatten)]
+    pub effects: Effects,
 }
 
 /// A message about a place in a file.
@@ -83,6 +87,7 @@ impl Report {
         self.kept += other.kept;
         self.canceled += other.canceled;
         self.pending_cancellations += other.pending_cancellations;
+        self.effects.append(other.effects);
         let lists = [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing];
         for (list, more) in
             lists.into_iter().zip([other.problems, other.warnings, other.changes, other.missing])

@@ -2,6 +2,7 @@
 
 from .client import SyncEngine
 from .documents import Document
+from .effects import Effect
 from .errors import (
     DeliveryTimeoutError,
     NodeUnavailableError,
@@ -29,6 +30,7 @@ __all__ = [
     "DeliveryTimeoutError",
     "Document",
     "Duty",
+    "Effect",
     "Evidence",
     "Meeting",
     "NodeUnavailableError",

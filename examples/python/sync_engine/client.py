@@ -13,6 +13,7 @@ from urllib.parse import quote, urlencode
 
 from .discovery import Locator
 from .documents import Document
+from .effects import effects_in
 from .errors import DeliveryTimeoutError, PublishWarning, RequestError, SyncEngineError
 from .policies import Meeting, Policy, PolicyReport, SignOff
 from .results import DeliveryStatus, Publication, Subscription, SystemStatus
@@ -23,10 +24,11 @@ POLL_SECONDS = 0.2
 
 
 class WriteOptions(TypedDict, total=False):
-    """The arguments of `publish_event` for retries and concurrent changes."""
+    """The arguments of `publish_event` for retries, concurrency and dry runs."""
 
     idempotency_key: str | None
     if_match: str | None
+    dry_run: bool
 
 
 class TermOptions(WriteOptions, total=False):
@@ -134,6 +136,7 @@ class SyncEngine:
         base: str | None = None,
         idempotency_key: str | None = None,
         if_match: str | None = None,
+        dry_run: bool = False,
     ) -> Publication:
         """Publishes a policy event, and returns once the node has stored it.
 
@@ -150,6 +153,9 @@ class SyncEngine:
         Retries within the call are applied once. To retry across calls or processes,
         pass your own `idempotency_key`. With `if_match`, the call fails with status 412
         unless the policy still has that ETag.
+
+        With `dry_run`, the call returns its effects and warnings, and changes nothing.
+        Every method that publishes or decides has this argument.
         """
         headers = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())}
         headers |= _precondition(if_match)
@@ -162,7 +168,8 @@ class SyncEngine:
         }
         given = {name: value for name, value in terms.items() if value is not None}
         body = {"type": event_type, "payload": {**payload, **given}, "base": base}
-        written = self._transport.request("POST", "/v1/publish", body, headers)
+        path = _write_path("/v1/publish", dry_run)
+        written = self._transport.request("POST", path, body, headers)
         messages = tuple(written.get("warnings", ()))
         for message in messages:
             warnings.warn(message, PublishWarning, stacklevel=2)
@@ -173,6 +180,9 @@ class SyncEngine:
             messages,
             written.get("replayed", False),
             written.get("pending", False),
+            effects_in(written),
+            written.get("omitted_effects", 0),
+            dry_run,
         )
 
     def upload(self, file: str | Path | bytes, name: str | None = None) -> Document:
@@ -299,9 +309,11 @@ class SyncEngine:
         proposal = {**payload, "fasti:review": "proposal"}
         return self.publish_event(event_type, proposal, **options)
 
-    def propose(self, policy_id: str, *, if_match: str | None = None) -> Policy:
+    def propose(
+        self, policy_id: str, *, if_match: str | None = None, dry_run: bool = False
+    ) -> Policy:
         """Requests approval of the working copy."""
-        return self._decide(policy_id, "propose", {}, if_match)
+        return self._decide(policy_id, "propose", {}, if_match, dry_run)
 
     def approve(
         self,
@@ -310,6 +322,7 @@ class SyncEngine:
         supersedes: Sequence[str] = (),
         if_match: str | None = None,
         only: Sequence[str | date] | None = None,
+        dry_run: bool = False,
     ) -> Policy:
         """Approves the working copy. Pass the ETag that was reviewed as `if_match`.
 
@@ -317,7 +330,7 @@ class SyncEngine:
         other changes stay pending.
         """
         body = {"supersedes": supersedes, **self._selection(policy_id, only)}
-        return self._decide(policy_id, "approve", body, if_match)
+        return self._decide(policy_id, "approve", body, if_match, dry_run)
 
     def reject(
         self,
@@ -326,28 +339,29 @@ class SyncEngine:
         *,
         if_match: str | None = None,
         only: Sequence[str | date] | None = None,
+        dry_run: bool = False,
     ) -> Policy:
         """Discards a pending change, or cancels a policy that was never approved.
 
         `only` works as for `approve`.
         """
         body = {"reason": reason, **self._selection(policy_id, only)}
-        return self._decide(policy_id, "reject", body, if_match)
+        return self._decide(policy_id, "reject", body, if_match, dry_run)
 
-    def withdraw(self, policy_id: str) -> Policy:
+    def withdraw(self, policy_id: str, *, dry_run: bool = False) -> Policy:
         """Withdraws the caller's open proposal, if there is one.
 
         Otherwise it ends the approval, and calendars show the policy as canceled.
         """
-        return self._decide(policy_id, "withdraw", {}, None)
+        return self._decide(policy_id, "withdraw", {}, None, dry_run)
 
-    def retract(self, policy_id: str) -> Policy:
+    def retract(self, policy_id: str, *, dry_run: bool = False) -> Policy:
         """Ends this office's proposal. It never ends the policy."""
-        return self._decide(policy_id, "retract", {}, None)
+        return self._decide(policy_id, "retract", {}, None, dry_run)
 
-    def revoke(self, policy_id: str) -> Policy:
+    def revoke(self, policy_id: str, *, dry_run: bool = False) -> Policy:
         """Withdraws the policy at every office from today on."""
-        return self._decide(policy_id, "revoke", {}, None)
+        return self._decide(policy_id, "revoke", {}, None, dry_run)
 
     def sign_off(
         self,
@@ -472,17 +486,27 @@ class SyncEngine:
         return {"only": [str(name) for name in names]}
 
     def _decide(
-        self, policy_id: str, action: str, body: Mapping[str, Any], if_match: str | None
+        self,
+        policy_id: str,
+        action: str,
+        body: Mapping[str, Any],
+        if_match: str | None,
+        dry_run: bool,
     ) -> Policy:
         # Decisions have no idempotency key. Withdrawing twice would end the approval.
-        path, headers = f"{_path(policy_id)}/{action}", _precondition(if_match)
+        path = _write_path(f"{_path(policy_id)}/{action}", dry_run)
+        headers = _precondition(if_match)
         return Policy.from_json(
-            self._transport.request("POST", path, body, headers, repeatable=False)
+            self._transport.request("POST", path, body, headers, repeatable=dry_run)
         )
 
 
 def _path(policy_id: str) -> str:
     return f"/v1/policies/{quote(policy_id, safe='')}"
+
+
+def _write_path(path: str, dry_run: bool) -> str:
+    return f"{path}?dry_run=true" if dry_run else path
 
 
 def _query(**parameters: str | date | None) -> str:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
 from typing import Any, Literal, Self
 
+from .effects import Effect, effects_in
 from .timeline import OfficeDuties, SignOffRequest, Standing
 
 Json = Mapping[str, Any]
@@ -104,6 +105,11 @@ class Policy:
     disputed: bool
     rejections: tuple[Rejection, ...]
     pending_changes: tuple[PendingChange, ...] = ()
+    effects: tuple[Effect, ...] = field(default=(), compare=False)
+    """Up to 100 effects of the decision that returned this value."""
+    omitted_effects: int = field(default=0, compare=False)
+    warnings: tuple[str, ...] = field(default=(), compare=False)
+    """The surprising ones among them."""
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
@@ -127,6 +133,9 @@ class Policy:
             pending_changes=tuple(
                 map(PendingChange.from_json, json.get("pending_changes", ()))
             ),
+            effects=effects_in(json),
+            omitted_effects=json.get("omitted_effects", 0),
+            warnings=tuple(json.get("warnings", ())),
         )
 
 

@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Literal
 
+from .effects import Effect
+
 
 @dataclass(frozen=True)
 class Subscription:
@@ -26,6 +28,11 @@ class Publication:
     """Whether the node had already applied this request."""
     pending: bool = False
     """Whether calendars keep showing the approved version until this is approved."""
+    effects: tuple[Effect, ...] = field(default=(), compare=False)
+    """Up to 100 changes to terms, standings and duties. Empty if it was replayed."""
+    omitted_effects: int = field(default=0, compare=False)
+    dry_run: bool = False
+    """Whether nothing was stored. Then `etag` is the current one, or empty."""
 
 
 @dataclass(frozen=True)

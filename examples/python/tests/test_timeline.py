@@ -43,6 +43,24 @@ class TimelineTest(unittest.TestCase):
         with self.assertRaisesRegex(RequestError, "HTTP 404"):
             engine.download("0" * 64)
 
+    def test_a_dry_run_returns_effects_and_changes_nothing(self):
+        first = publish("DRY", limit=50)
+        engine.suspend("DRY", date(2021, 1, 1), offices=["Texas"])
+        etag = engine.policy("DRY").etag
+        with self.assertWarnsRegex(PublishWarning, "lifts a stay.*Texas"):
+            stay = engine.suspend(
+                "DRY", date(2022, 1, 1), offices=["Ohio"], dry_run=True
+            )
+        lifted = next(effect for effect in stay.effects if effect.after == "in force")
+        self.assertEqual(
+            (lifted.kind, lifted.offices, lifted.from_day, lifted.until),
+            ("standing", ("Texas",), date(2022, 1, 1), None),
+        )
+        self.assertEqual((first.dry_run, stay.dry_run, stay.etag), (False, True, etag))
+        revoked = engine.revoke("DRY", dry_run=True)
+        self.assertEqual({effect.after for effect in revoked.effects}, {"canceled"})
+        self.assertEqual(limit("DRY"), ("in_force", 50))
+
     def test_a_rule_rises_in_stages_and_is_stayed(self):
         july, november, january = date(2024, 7, 1), date(2024, 11, 15), date(2025, 1, 1)
         first = publish("OT/24", july, limit=844)

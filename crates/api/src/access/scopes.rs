@@ -39,6 +39,7 @@ const READS: &[&str] = &[
     "/v1/openapi.json",
     "/v1/policies",
     "/v1/policies/{id}",
+    "/v1/policies/{id}/compare",
     "/v1/policies/{id}/documents",
     "/v1/policies/{id}/review",
     "/v1/policies/{id}/terms",

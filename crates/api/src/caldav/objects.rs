@@ -10,7 +10,8 @@ use fasti_calendar::ical::components_of;
 use fasti_core::CommandError;
 use fasti_core::collection::{CalendarObject, ObjectError, Place, is_name};
 use fasti_core::command::{
-    CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext, Written,
+    CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext,
+    WithEffects, Written,
 };
 use fasti_core::query::Reader;
 use fasti_core::reader::Item;
@@ -24,6 +25,7 @@ use super::request::{Asked, Refusal, prefers};
 use super::view::{Resource, View};
 use super::xml::Xml;
 use crate::http::conditions;
+use crate::http::response::{Warning, header_text};
 use crate::listing;
 
 const SCHEDULE_TAG: HeaderName = HeaderName::from_static("schedule-tag");
@@ -216,8 +218,8 @@ pub(crate) async fn put(
     };
     let schedule_tag = expected_tag(headers);
     let request = PutObject { place: place.clone(), object, condition, schedule_tag, scheduling };
-    let Written { created: is_new, pending, .. } =
-        asked.handle.ask(request).await.map_err(refused)?;
+    let Written { created: is_new, pending, warnings, .. } =
+        asked.handle.ask(WithEffects(request)).await.map_err(refused)?.answer;
     let status = if is_new { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
     if prefers(headers, "return=representation") {
         let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
@@ -234,7 +236,7 @@ pub(crate) async fn put(
     }
     // No ETag: lines may come out in another order than they came in, and a strong one would say that they don't
     // (RFC 4791, section 5.3.4).
-    let mut response = status.into_response();
+    let mut response = (header_text(&warnings).map(Warning), status).into_response();
     if pending {
         // Otherwise Outlook looks up the approved version's ETag, and takes its own copy for that version.
         response.headers_mut().insert(header::ETAG, HeaderValue::from_static("W/\"pending\""));

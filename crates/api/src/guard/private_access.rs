@@ -8,6 +8,7 @@ use fasti_core::command::ErasurePlan;
 use fasti_core::query::Reader;
 
 use crate::guard::audit;
+use crate::http::dry_run;
 use crate::http::extract::Id;
 use crate::state::AppState;
 
@@ -20,6 +21,7 @@ pub(super) fn is_bulk(path: &str) -> bool {
 pub(crate) async fn of_event(app: AppState, Id(uid): Id, request: Request, next: Next) -> Response {
     let verb = match request.method().as_str() {
         "GET" | "HEAD" => "read",
+        _ if dry_run::is_in_query(request.uri()) => "made a dry run on",
         "DELETE" => "deleted",
         _ => "changed",
     };

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use axum::body::HttpBody as _;
 use axum::extract::{Request, State};
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, Uri};
 use axum::middleware::Next;
 use axum::response::Response;
 use percent_encoding::percent_decode_str;
@@ -71,6 +71,11 @@ pub(crate) async fn guard(
     // Other bodies are checked when the handler reads them, within its own size limit.
     let check: body::Check = Box::new(move |bytes| rule.places().check_json(bytes));
     Ok(body::CHECK.scope(check, next.run(Request::from_parts(parts, content))).await)
+}
+
+/// Whether a query asks for a dry run. On a route that reads `dry_run`, [`guard`] has refused every other spelling.
+pub(crate) fn is_in_query(uri: &Uri) -> bool {
+    in_form(uri.query().unwrap_or_default(), &[]).is_some()
 }
 
 /// The flags that a route reads.

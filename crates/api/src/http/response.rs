@@ -190,11 +190,22 @@ headers! {
     ETag = "ETag", "The entity tag, in double quotes.";
     Location = "Location", "The URL of the new resource, or the redirect target.";
     Pending = "Fasti-Pending", "`true` if the event is approved, so that the change awaits approval.";
-    Warning = "Fasti-Warning", "Explains a name that matched nothing.";
+    Warning = "Fasti-Warning", "The warnings of a response that has no member for them, in ASCII.";
+    EffectList = "Fasti-Effects", "The effects on a policy, in ASCII and separated by semicolons. A dry run has the whole list.";
     DocumentUrl = "Fasti-Document", "The document's `automerge:` URL.";
     Disposition = "Content-Disposition", "Makes browsers save the file under its name.";
     Length = "Content-Length", "The size in bytes.";
     SetCookie = "Set-Cookie", "Sets or clears a cookie of the web UI.";
+}
+
+/// Joins lines into a header's value, unless there are none. Proxies accept only short ASCII headers.
+pub(crate) fn header_text(lines: &[String]) -> Option<HeaderValue> {
+    const BYTES_MAX: usize = 1000;
+    let text = lines.join("; ");
+    let ascii = text.chars().map(|c| if matches!(c, ' '..='~') { c } else { '?' });
+    HeaderValue::try_from(String::from_iter(ascii.take(BYTES_MAX)))
+        .ok()
+        .filter(|_| !text.is_empty())
 }
 
 /// Headers that instruct browsers and caches, and are not described.
@@ -219,3 +230,4 @@ macro_rules! tuples {
 tuples!(A);
 tuples!(A B);
 tuples!(A B C);
+tuples!(A B C D);

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_core::CommandError;
-use fasti_core::command::{ClaimKey, IdempotencyKey, Once, Request, Written};
+use fasti_core::command::{ClaimKey, IdempotencyKey, Once, Outcome, Request, Written};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -12,6 +12,7 @@ use crate::http::operation::Operation;
 use crate::http::problem::{Problem, ProblemDocument};
 use crate::http::response::{Created, MultiStatus, responses};
 use crate::state::AppState;
+use crate::v1::effects::{DRY_RUN_MAX, Mode, WriteOutcome};
 
 /// The result that the item would have had in a request of its own.
 #[derive(Serialize, JsonSchema)]
@@ -25,7 +26,7 @@ pub(crate) enum BatchItem {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct BatchWritten {
     #[serde(flatten)]
-    written: Written,
+    written: WriteOutcome,
     /// Always 201.
     status: u16,
 }
@@ -65,11 +66,15 @@ pub(crate) fn describe_body<T: JsonSchema>(
 /// error of the core is told.
 pub(crate) async fn write<R: Request<Answer = Written>>(
     app: &AppState,
+    mode: Mode,
     key: Option<IdempotencyKey>,
     items: Vec<Result<R, Problem>>,
     refused: fn(CommandError) -> Problem,
 ) -> Result<BatchResponse, Problem> {
-    if let Some(key) = key {
+    if mode.dry_run && items.len() > DRY_RUN_MAX {
+        return Err(Problem::malformed(format!("a dry run takes at most {DRY_RUN_MAX} items")));
+    }
+    if let Some(key) = key.filter(|_| !mode.dry_run) {
         // Refuses a different batch as a whole. A retry goes on, to finish an interrupted batch.
         app.handle.ask(ClaimKey { key }).await?;
     }
@@ -79,11 +84,11 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
     let mut requests = Vec::with_capacity(items.len());
     let unread: Vec<Result<(), Problem>> =
         items.map(|item| item.map(|request| requests.push(request))).collect();
-    let mut answers = app.handle.ask_all(requests).await.into_iter();
+    let mut answers = mode.write_all(app, requests).await.into_iter();
     let answer = |item: Result<(), Problem>| {
         item.and_then(|()| answers.next().ok_or_else(Problem::unexpected)?.map_err(refused))
     };
-    let answers: Vec<Result<Written, Problem>> = unread.into_iter().map(answer).collect();
+    let answers: Vec<Result<Outcome<Written>, Problem>> = unread.into_iter().map(answer).collect();
     let is_written = answers.iter().any(Result::is_ok);
     let failure = answers.iter().filter_map(|it| it.as_ref().err());
     if let Some(failure) = failure.clone().find(|it| !is_written && it.status().is_server_error()) {
@@ -91,8 +96,9 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
         return Err(failure.clone());
     }
     let is_complete = failure.count() == 0;
-    let item = |answer: Result<Written, Problem>| match answer {
-        Ok(written) => {
+    let item = |answer: Result<Outcome<Written>, Problem>| match answer {
+        Ok(outcome) => {
+            let written = mode.outcome(outcome);
             BatchItem::Written(BatchWritten { written, status: StatusCode::CREATED.as_u16() })
         }
         Err(problem) => BatchItem::Failed(problem.into_document()),

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::guard::audit::{self, Did};
+use crate::guard::audit::Did;
 use crate::http::body;
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonObject;
@@ -17,7 +17,7 @@ use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::Rendered;
 use crate::state::AppState;
-use crate::v1::events::{self, WriteResult};
+use crate::v1::effects::{Mode, WriteResult};
 
 /// Decisions that the audit log names.
 const DECISIONS: [&str; 7] =
@@ -88,6 +88,7 @@ pub(crate) const RESOLVE: Doc = Doc::new("resolveConflict", "Resolve a conflict"
 
 pub(crate) async fn resolve(
     app: AppState,
+    mode: Mode,
     Id(conflict): Id,
     ResolveConflictBody { keep }: ResolveConflictBody,
 ) -> Result<(Extension<Did>, WriteResult), Problem> {
@@ -96,11 +97,11 @@ pub(crate) async fn resolve(
     let is_told = |it: &&str| DECISIONS.contains(it) || is_version(it);
     let what = keep.as_str().filter(is_told).unwrap_or("a value");
     let what = what.to_owned();
-    let written = app.handle.ask(Resolve { conflict: conflict.clone(), keep }).await?;
-    let about = match &*written.uid {
+    let outcome = mode.write(&app, Resolve { conflict: conflict.clone(), keep }).await?;
+    let about = match &*outcome.answer.uid {
         "" => String::new(),
         uid => format!(" about event {uid:?}"),
     };
-    let done = audit::did(format!("resolved conflict {conflict:?}{about}: {what}"));
-    Ok((done, events::write_result(written)?))
+    let done = mode.did(format!("resolved conflict {conflict:?}{about}: {what}"));
+    Ok((done, mode.result(outcome)?))
 }

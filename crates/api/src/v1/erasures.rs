@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
-    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once,
+    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once, Outcome,
     PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
 };
 use fasti_core::outbox::{Target, TargetKind};
+use fasti_core::policy::Effects;
 use fasti_core::query::ListErasures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,7 @@ use crate::http::paging::{Next, Paging, time_key};
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
+use crate::v1::effects::Mode;
 use crate::v1::idempotency::KeyHeader;
 
 /// Erasures per request to the core. Writes run between requests.
@@ -75,9 +77,18 @@ struct Listed<T> {
 pub(crate) struct WithWarnings<T> {
     #[serde(flatten)]
     result: T,
+    #[serde(flatten)]
+    effects: Effects,
     /// Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+}
+
+impl<T> WithWarnings<T> {
+    fn new<A>(result: T, outcome: &mut Outcome<A>, mut warnings: Vec<String>) -> Json<Self> {
+        warnings.append(&mut outcome.warnings);
+        Json(Self { result, effects: std::mem::take(&mut outcome.effects), warnings })
+    }
 }
 
 responses! {
@@ -134,17 +145,22 @@ pub(crate) async fn add(
             );
         }
     };
-    let (action, done, result) = if asked.dry_run {
-        let plan = app.handle.ask(PlanErasure { uids }).await;
-        let result =
-            plan.map(|result| EraseResponse::Plan(Json(WithWarnings { result, warnings })));
+    let mode = Mode { dry_run: asked.dry_run };
+    let (action, done, result) = if mode.dry_run {
+        let preview = async {
+            let plan = app.handle.ask(PlanErasure { uids: uids.clone() }).await?;
+            let mut outcome = mode.write(&app, Erase { uids, keep }).await?;
+            Ok(EraseResponse::Plan(WithWarnings::new(plan, &mut outcome, warnings)))
+        };
+        let result = preview.await;
         ("preview the erasure of", format!("previewed an erasure of {listed}"), result)
     } else {
         let (done, key) =
             (format!("erased {scope}: {}", json!(uids)), header.key(&json!([uids, keep])));
-        let erasure = app.handle.ask(Once { key, request: Erase { uids, keep } }).await;
-        let erasure = erasure.map(|result| WithWarnings { result, warnings });
-        ("erase", done, erasure.map(|erasure| EraseResponse::Started(Accepted(Json(erasure)))))
+        let erasure = mode.write(&app, Once { key, request: Erase { uids, keep } }).await;
+        let erasure =
+            erasure.map(|mut done| WithWarnings::new(done.answer.clone(), &mut done, warnings));
+        ("erase", done, erasure.map(|erasure| EraseResponse::Started(Accepted(erasure))))
     };
     match result.map_err(Problem::from) {
         Ok(response) => (audit::did(done), Ok(response)),

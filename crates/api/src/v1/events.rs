@@ -6,8 +6,8 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, Once, Patch,
-    Put, ReadScope, Restore, Version, Written, WrittenView,
+    AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, HistoryEntry,
+    Once, Patch, Put, ReadScope, Restore, Version,
 };
 use fasti_core::query::{Page, Reader};
 use fasti_core::reader;
@@ -28,9 +28,13 @@ use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::{Problem, invalid};
-use crate::http::response::{Created, ETag, Location, NotModified, Pending, Rendered, responses};
+use crate::http::response::{
+    Accepted, Created, ETag, EffectList, Location, NotModified, Pending, Rendered, Warning,
+    header_text, responses,
+};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
+use crate::v1::effects::{Mode, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::{me, report};
 
@@ -241,6 +245,7 @@ pub(crate) const CREATE: Doc = Doc::new("createEvent", "Create events")
 
 pub(crate) async fn create(
     app: AppState,
+    mode: Mode,
     header: KeyHeader,
     Events(value): Events,
 ) -> Result<CreateResponse, Problem> {
@@ -248,15 +253,17 @@ pub(crate) async fn create(
     let event = match value {
         Value::Array(events) => {
             let all = events.into_iter().map(creation).collect();
-            return batch::write(&app, key, all, not_created).await.map(CreateResponse::Batch);
+            return batch::write(&app, mode, key, all, not_created)
+                .await
+                .map(CreateResponse::Batch);
         }
         event => event,
     };
-    let written =
-        app.handle.ask(Once { key, request: creation(event)? }).await.map_err(not_created)?;
-    let location = format!("/v1/events/{}", path_segment(&written.uid));
+    let outcome =
+        mode.write(&app, Once { key, request: creation(event)? }).await.map_err(not_created)?;
+    let location = format!("/v1/events/{}", path_segment(&outcome.answer.uid));
     let location = HeaderValue::try_from(location).ok().map(Location);
-    Ok(CreateResponse::One(Created((location, write_result(written)?))))
+    Ok(CreateResponse::One(Created((location, mode.result(outcome)?))))
 }
 
 fn creation(event: Value) -> Result<Put, Problem> {
@@ -315,7 +322,7 @@ pub(crate) async fn read(
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct HistoryQuery {
-    /// The maximum number of edits. The latest are returned.
+    /// The maximum number of edits. The latest are returned. A policy with many edits has shorter pages.
     #[schemars(range(min = 1, max = PAGE_MAX), extend("default" = PAGE))]
     limit: Option<usize>,
     /// The value of `next` from the previous page. The following page has earlier edits.
@@ -325,7 +332,7 @@ pub(crate) struct HistoryQuery {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct EventHistory {
     /// The accepted edits, ordered by their authors' clocks.
-    edits: Vec<WrittenView>,
+    edits: Vec<HistoryEntry>,
     /// Whether there are earlier edits.
     more: bool,
     #[serde(flatten)]
@@ -342,8 +349,9 @@ pub(crate) async fn history(
     let paging = Paging::new(query.limit, query.after);
     let (limit, before) = (paging.limit(PAGE_MAX)?.unwrap_or(PAGE), paging.position()?);
     let scope = ReadScope::One(uid);
-    let reading =
-        app.handle.read_planned(scope, move |plan, disk| plan.history_page(disk, before, limit));
+    let reading = app
+        .handle
+        .read_planned(scope, move |plan, disk| plan.history_with_effects(disk, before, limit));
     let Page { items: edits, next } = reading.await?;
     Ok(Json(EventHistory { edits, more: next.is_some(), next: Next::at(next) }))
 }
@@ -366,12 +374,13 @@ pub(crate) const RESTORE: Doc = Doc::new("restoreEvent", "Restore an earlier sta
 
 pub(crate) async fn restore(
     app: AppState,
+    mode: Mode,
     Id(uid): Id,
     Precondition(condition): Precondition,
     JsonBody(RestoreEventBody { as_of, fields }): JsonBody<RestoreEventBody>,
 ) -> Result<WriteResult, Problem> {
     let restore = Restore { uid, as_of: report::as_of(&as_of)?, fields, condition };
-    write_result(app.handle.ask(restore).await?)
+    mode.result(mode.write(&app, restore).await?)
 }
 
 responses! {
@@ -386,14 +395,15 @@ pub(crate) const PUT: Doc = Doc::new("putEvent", "Create or replace an event")
 
 pub(crate) async fn put(
     app: AppState,
+    mode: Mode,
     Id(uid): Id,
     Precondition(condition): Precondition,
     Event(event): Event,
 ) -> Result<PutResponse, Problem> {
-    let written = app.handle.ask(Put { uid, event, condition }).await?;
-    Ok(match written.created {
-        true => PutResponse::New(Created(write_result(written)?)),
-        false => PutResponse::Replaced(write_result(written)?),
+    let outcome = mode.write(&app, Put { uid, event, condition }).await?;
+    Ok(match outcome.answer.created {
+        true => PutResponse::New(Created(mode.result(outcome)?)),
+        false => PutResponse::Replaced(mode.result(outcome)?),
     })
 }
 
@@ -401,32 +411,42 @@ pub(crate) const PATCH: Doc = Doc::new("patchEvent", "Change fields of an event"
 
 pub(crate) async fn patch(
     app: AppState,
+    mode: Mode,
     Id(uid): Id,
     Precondition(condition): Precondition,
     EventPatch(patch): EventPatch,
 ) -> Result<WriteResult, Problem> {
-    write_result(app.handle.ask(Patch { uid, patch, condition }).await?)
+    mode.result(mode.write(&app, Patch { uid, patch, condition }).await?)
+}
+
+responses! {
+    pub(crate) enum CancelResponse {
+        Canceled((ETag, Option<Pending>, Option<Warning>, Option<EffectList>, Event)),
+        DryRun(Accepted<WriteResult>),
+    }
 }
 
 pub(crate) const CANCEL: Doc = Doc::new("cancelEvent", "Cancel an event")
     .details("Sets the status to `cancelled` and returns the event. No data is removed. For an approved policy, the cancellation is pending until it is approved.")
+    .outcomes(&[(200, "The event."), (202, "The result of a dry run.")])
     .errors(&[404]);
 
 pub(crate) async fn cancel(
     app: AppState,
+    mode: Mode,
     Id(uid): Id,
     Precondition(condition): Precondition,
-) -> Result<(ETag, Option<Pending>, Event), Problem> {
-    let written = app.handle.ask(Cancel { uid: uid.clone(), condition }).await?;
-    let pending = written.pending.then(|| Pending(HeaderValue::from_static("true")));
+) -> Result<CancelResponse, Problem> {
+    let outcome = mode.write(&app, Cancel { uid: uid.clone(), condition }).await?;
+    if mode.dry_run {
+        return Ok(CancelResponse::DryRun(Accepted(mode.result(outcome)?)));
+    }
+    let pending = outcome.answer.pending.then(|| Pending(HeaderValue::from_static("true")));
+    let warning = header_text(&outcome.answer.warnings).map(Warning);
+    let effects = header_text(&outcome.effects.lines()).map(EffectList);
     let view = event(&app, uid, Version::Working).await?;
-    Ok((typed_etag(&view.etag)?, pending, Event(view.event)))
-}
-
-pub(crate) type WriteResult = (ETag, Json<Written>);
-
-pub(crate) fn write_result(written: Written) -> Result<WriteResult, Problem> {
-    Ok((typed_etag(&written.etag)?, Json(written)))
+    let etag = typed_etag(&view.etag)?;
+    Ok(CancelResponse::Canceled((etag, pending, warning, effects, Event(view.event))))
 }
 
 async fn event(app: &AppState, uid: String, version: Version) -> Result<EventView, Problem> {

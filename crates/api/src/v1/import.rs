@@ -11,7 +11,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use fasti_calendar::merge::Incoming;
 use fasti_core::command::{
-    ImportContext, Predictions, SourceImport, SourceImported, SourceItem, SourceOutcome,
+    ImportContext, Outcome, Predictions, SourceImport, SourceImported, SourceItem, SourceOutcome,
 };
 use fasti_import::{Item, Mapping, Message, Report, Subject};
 use jiff::Timestamp;
@@ -30,6 +30,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::{Problem, ProblemDocument};
 use crate::http::response::{MultiStatus, responses};
 use crate::state::AppState;
+use crate::v1::effects::{DRY_RUN_MAX, Mode};
 
 /// The items that the core is given at a time. Other requests wait behind them.
 const BATCH: usize = 200;
@@ -60,6 +61,9 @@ pub(crate) struct ImportResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ImportStop")]
     stopped: Option<ImportStop>,
+    /// The rows of a dry run that would change a policy. They decide the effects of removing a missing row.
+    #[serde(skip)]
+    predicted: Vec<SourceImport>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -155,16 +159,18 @@ async fn finish_source(
     let items = Vec::from_iter(mapping.into_iter().chain(missing));
     let place = file_message(String::new());
     for batch in items.chunks(BATCH) {
-        let requests = Vec::from_iter(batch.iter().map(|item| SourceImport {
+        let mut requests = result.predicted.clone();
+        requests.extend(batch.iter().map(|item| SourceImport {
             item: Box::new(item.clone()),
-            dry_run: query.dry_run,
+            dry_run: false,
             predictions: Predictions::default(),
             context: Box::new(query.context()),
         }));
         let mut report = Report::default();
-        for answer in app.handle.ask_all(requests).await {
+        let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
+        for answer in answers.into_iter().skip(result.predicted.len()) {
             match answer.map_err(Problem::from) {
-                Ok(imported) if imported.outcome == SourceOutcome::Unchanged => {}
+                Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
                 Ok(imported) => count(&mut report, &place, imported),
                 Err(problem) if problem.status().is_client_error() => {
                     report.problems.push(file_message(format!(
@@ -256,7 +262,7 @@ async fn import_file(
         Err(fasti_import::Error::Columns { problem, sheets }) if is_preview => {
             let report =
                 Report { problems: vec![file_message(problem)], sheets, ..Report::default() };
-            return Ok(respond(ImportResult { report, stopped: None }));
+            return Ok(respond(ImportResult { report, ..ImportResult::default() }));
         }
         other => other,
     };
@@ -296,12 +302,6 @@ fn respond(result: ImportResult) -> ImportResponse {
     }
 }
 
-/// Items that are imported one after the other.
-struct Group {
-    items: std::vec::IntoIter<Item>,
-    predictions: Predictions,
-}
-
 /// Fails only if the node fails before anything was imported.
 async fn write(
     app: &AppState,
@@ -309,36 +309,41 @@ async fn write(
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
-    let start =
-        |items: Vec<Item>| Group { items: items.into_iter(), predictions: Predictions::default() };
-    let mut groups: Vec<Group> = groups.into_iter().map(start).collect();
-    while !groups.is_empty() && result.stopped.is_none() {
-        write_next(app, &mut groups, query, result).await?;
-        groups.retain(|group| group.items.len() > 0);
+    let (mut groups, mut items) = (groups.into_iter(), Vec::new());
+    while result.stopped.is_none()
+        && let Some(group) = groups.next()
+    {
+        // A dry run forgets its writes after each batch, so a group stays together.
+        items.extend(group);
+        if items.len() >= BATCH || groups.len() == 0 {
+            write_batch(app, std::mem::take(&mut items), query, result).await?;
+        }
     }
     Ok(())
 }
 
-/// Imports the next item of each group.
-async fn write_next(
+async fn write_batch(
     app: &AppState,
-    groups: &mut [Group],
+    items: Vec<Item>,
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
-    let items = groups.iter_mut().filter_map(|group| group.items.next()).collect();
-    let items = legacy::find_former_uids(app, items).await?.into_iter().zip(&*groups);
+    let items = legacy::find_former_uids(app, items).await?.into_iter();
     let (places, requests): (Vec<Message>, Vec<SourceImport>) =
-        items.map(|(item, group)| request(item, query, group.predictions.clone())).unzip();
-    let answers = app.handle.ask_all(requests).await;
+        items.map(|item| request(item, query)).unzip();
+    let is_kept = query.dry_run && query.cancel_missing && query.subject == Subject::Policies;
+    let copies = if is_kept { requests.clone() } else { Vec::new() };
+    let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
+    let changes = copies.into_iter().zip(&answers).filter(|(_, answer)| {
+        answer.as_ref().is_ok_and(|outcome| outcome.answer.outcome != SourceOutcome::Unchanged)
+    });
+    result.predicted.extend(changes.map(|(request, _)| request));
+    result.predicted.truncate(DRY_RUN_MAX - BATCH);
     let (mut report, mut failure) = (Report::default(), None);
-    for ((place, answer), group) in places.into_iter().zip(answers).zip(groups) {
+    for (place, answer) in places.into_iter().zip(answers) {
         report.found += 1;
         match answer.map_err(Problem::from) {
-            Ok(mut imported) => {
-                group.predictions = std::mem::take(&mut imported.predictions);
-                count(&mut report, &place, imported);
-            }
+            Ok(imported) => count(&mut report, &place, imported),
             Err(problem)
                 if matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422) =>
             {
@@ -361,7 +366,7 @@ async fn write_next(
 }
 
 /// The core's request, and a message without a reason that locates the item.
-fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message, SourceImport) {
+fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
     let traits = item.traits().unwrap_or_default();
     let Item {
         content,
@@ -406,17 +411,20 @@ fn request(item: Item, query: &ItemsQuery, predictions: Predictions) -> (Message
         }
     };
     let place = Message { source, line, item: name, reason: String::new(), is_error: false };
-    (place, SourceImport { item: Box::new(item), dry_run: query.dry_run, predictions, context })
+    let predictions = Predictions::default();
+    (place, SourceImport { item: Box::new(item), dry_run: false, predictions, context })
 }
 
-fn count(report: &mut Report, place: &Message, imported: SourceImported) {
+fn count(report: &mut Report, place: &Message, outcome: Outcome<SourceImported>) {
+    let Outcome { answer: imported, effects, warnings, .. } = outcome;
+    report.effects.append(effects);
     let item = match &imported.outcome {
         SourceOutcome::Missing { label, .. } => Some(label.chars().take(200).collect()),
         _ => place.item.clone(),
     };
     let message = |reason: String| Message { reason, item: item.clone(), ..place.clone() };
     report.kept += usize::from(imported.kept_edits);
-    report.warnings.extend(imported.warnings.into_iter().map(message));
+    report.warnings.extend(imported.warnings.into_iter().chain(warnings).map(message));
     match imported.outcome {
         SourceOutcome::Created => report.created += 1,
         SourceOutcome::Unchanged => report.updated += 1,

@@ -7,8 +7,9 @@ use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
     ClaimKey, ErasePerson, EraseUser, ErasureView, KeepReason, Once, PERSON_EVENTS_AT_ONCE,
-    PersonErasureView, RequestPersonErasure, StatusWithoutConflicts, UserErasurePlan,
+    PersonErasureView, RequestPersonErasure, StatusWithoutConflicts, UserErasurePlan, WithEffects,
 };
+use fasti_core::policy::Effects;
 use fasti_core::query::{ListErasures, PageRange};
 use fasti_core::reader::PersonMatches;
 use fasti_core::retention::cleanup::PERSON_ERASURE;
@@ -22,6 +23,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Accepted, responses};
 use crate::state::AppState;
+use crate::v1::effects::Mode;
 use crate::v1::erasures::subscription_warnings;
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::records::{check_person, other_offices};
@@ -47,6 +49,8 @@ pub(crate) struct PersonOutcome {
     /// The name and addresses that were searched for.
     names: Vec<String>,
     plan: UserErasurePlan,
+    #[serde(flatten)]
+    effects: Effects,
     /// The number of records that cannot be erased, such as bookings.
     other_records: u64,
     /// The offices whose private events this node cannot search.
@@ -153,8 +157,18 @@ async fn erase(
     let earlier = app.handle.page(ListErasures::new(PageRange::default())).await?.items;
     let earlier: BTreeSet<_> = earlier.iter().map(|erasure| erasure.by.entry).collect();
     let uids: Vec<String> = uids.into_iter().collect();
+    let mut effects = Effects::default();
     for uids in uids.chunks(PERSON_EVENTS_AT_ONCE) {
-        plan.merge(app.handle.ask(batch(uids)).await?);
+        let mut request = batch(uids);
+        let mut outcome = app.handle.ask(WithEffects(request.clone())).await?;
+        plan.merge(std::mem::take(&mut outcome.answer));
+        if dry_run {
+            // A plan writes nothing, so it has no effects. It stays available while the erasure itself would be refused.
+            request.erasure.dry_run = false;
+            outcome = Mode { dry_run }.write(&app, request).await.unwrap_or(outcome);
+        }
+        effects.append(outcome.effects);
+        warnings.extend(outcome.warnings);
     }
     warnings.append(&mut plan.warnings);
     let (offices, active) =
@@ -193,6 +207,7 @@ async fn erase(
     let mut outcome = PersonOutcome {
         names: names.iter().cloned().collect(),
         plan,
+        effects,
         other_records,
         other_offices: offices,
         matched: user.as_ref().map(|user| user.label()),

@@ -4,9 +4,11 @@ mod in_range;
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    Approve, ApproveChanges, DatedPolicy, FourEyes, PolicyRange, PolicyView, Propose, ReadPlan,
-    ReadScope, Reject, RejectChanges, RetractProposal, Revoke, RoomClashes, Withdraw,
+    Approve, ApproveChanges, DatedPolicy, FourEyes, Outcome, PolicyRange, PolicyView, Propose,
+    ReadPlan, ReadScope, Reject, RejectChanges, Request, RetractProposal, Revoke, RoomClashes,
+    Withdraw,
 };
+use fasti_core::policy::Effects;
 use fasti_core::query::Page;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,6 +22,7 @@ use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
+use crate::v1::effects::Mode;
 
 pub(super) const POLICY: &str = "The publisher's policy ID, or the event's UID.";
 
@@ -100,11 +103,34 @@ async fn dated(app: &AppState, id: String) -> Result<DatedPolicy, Problem> {
     found.pop().ok_or_else(Problem::unexpected)
 }
 
-/// Adds the terms to a decision's result. Its ETag stays that of the decided version, even if an edit has followed.
-async fn decided(app: &AppState, view: PolicyView) -> Result<Json<DatedPolicy>, Problem> {
+/// A policy after a decision, or before it in a dry run.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "ApprovedPolicy")]
+pub(crate) struct DecidedPolicy {
+    #[serde(flatten)]
+    policy: DatedPolicy,
+    #[serde(flatten)]
+    effects: Effects,
+    /// The surprising effects, and the rooms that an approved meeting needs while they are taken. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+    /// Whether nothing was changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    dry_run: bool,
+}
+
+/// The result's ETag stays that of the decided version, even if an edit has followed.
+async fn decide(
+    app: &AppState,
+    mode: Mode,
+    request: impl Request<Answer = PolicyView>,
+) -> Result<Json<DecidedPolicy>, Problem> {
+    let Outcome { answer: view, effects, warnings, .. } = mode.write(app, request).await?;
     let mut policy = dated(app, view.policy.clone()).await?;
-    policy.policy = view;
-    Ok(Json(policy))
+    if !mode.dry_run {
+        policy.policy = view;
+    }
+    Ok(Json(DecidedPolicy { policy, effects, warnings, dry_run: mode.dry_run }))
 }
 
 pub(crate) const READ: Doc =
@@ -123,10 +149,11 @@ pub(crate) const PROPOSE: Doc =
 
 pub(crate) async fn propose(
     app: AppState,
+    mode: Mode,
     Id(policy): Id,
     Precondition(condition): Precondition,
-) -> Result<Json<DatedPolicy>, Problem> {
-    decided(&app, app.handle.ask(Propose { policy, condition }).await?).await
+) -> Result<Json<DecidedPolicy>, Problem> {
+    decide(&app, mode, Propose { policy, condition }).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -147,32 +174,24 @@ pub(crate) const APPROVE: Doc = Doc::new("approvePolicy", "Approve a policy's cu
 
 pub(crate) async fn approve(
     app: AppState,
+    mode: Mode,
     Id(policy): Id,
     Precondition(condition): Precondition,
     OptionalBody(request): OptionalBody<ApprovePolicyBody>,
-) -> Result<(Extension<Did>, Json<ApprovedPolicy>), Problem> {
+) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let supersedes = request.supersedes.unwrap_or_default();
-    let done = audit::did(format!("approved policy {policy:?}"));
+    let done = mode.did(format!("approved policy {policy:?}"));
     let approve = Approve { policy, supersedes, condition };
-    let policy = match request.only {
-        Some(only) => app.handle.ask(ApproveChanges { approve, only }).await?,
-        None => app.handle.ask(approve).await?,
+    let mut decided = match request.only {
+        Some(only) => decide(&app, mode, ApproveChanges { approve, only }).await?,
+        None => decide(&app, mode, approve).await?,
     };
-    // The approval stands even if this fails.
-    let warnings =
-        app.handle.ask(RoomClashes { uid: policy.uid.clone() }).await.unwrap_or_default();
-    let Json(policy) = decided(&app, policy).await?;
-    Ok((done, Json(ApprovedPolicy { policy, warnings })))
-}
-
-/// A policy after its approval.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ApprovedPolicy {
-    #[serde(flatten)]
-    policy: DatedPolicy,
-    /// The rooms that its meeting needs while they are taken. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    if !mode.dry_run {
+        // The approval stands even if this fails.
+        let clashes = app.handle.ask(RoomClashes { uid: decided.policy.policy.uid.clone() }).await;
+        decided.warnings.extend(clashes.unwrap_or_default());
+    }
+    Ok((done, decided))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -191,17 +210,18 @@ pub(crate) const REJECT: Doc = Doc::new("rejectPolicy", "Reject a proposal or a 
 
 pub(crate) async fn reject(
     app: AppState,
+    mode: Mode,
     Id(policy): Id,
     Precondition(condition): Precondition,
     JsonBody(RejectPolicyBody { reason, only }): JsonBody<RejectPolicyBody>,
-) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
-    let done = audit::did(format!("rejected policy {policy:?}"));
+) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
+    let done = mode.did(format!("rejected policy {policy:?}"));
     let reject = Reject { policy, reason, condition };
     let policy = match only {
-        Some(only) => app.handle.ask(RejectChanges { reject, only }).await?,
-        None => app.handle.ask(reject).await?,
+        Some(only) => decide(&app, mode, RejectChanges { reject, only }).await?,
+        None => decide(&app, mode, reject).await?,
     };
-    Ok((done, decided(&app, policy).await?))
+    Ok((done, policy))
 }
 
 pub(crate) const FOUR_EYES: Doc = Doc::new("setFourEyes", "Turn the four-eyes rule on or off")
@@ -224,10 +244,11 @@ pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Withdraw a proposal
 
 pub(crate) async fn withdraw(
     app: AppState,
+    mode: Mode,
     Id(policy): Id,
-) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
-    let done = audit::did(format!("withdrew policy {policy:?}"));
-    Ok((done, decided(&app, app.handle.ask(Withdraw { policy }).await?).await?))
+) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
+    let done = mode.did(format!("withdrew policy {policy:?}"));
+    Ok((done, decide(&app, mode, Withdraw { policy }).await?))
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's proposal")
@@ -237,10 +258,11 @@ pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's p
 
 pub(crate) async fn retract(
     app: AppState,
+    mode: Mode,
     Id(policy): Id,
-) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
-    let done = audit::did(format!("retracted the proposal of policy {policy:?}"));
-    Ok((done, decided(&app, app.handle.ask(RetractProposal { policy }).await?).await?))
+) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
+    let done = mode.did(format!("retracted the proposal of policy {policy:?}"));
+    Ok((done, decide(&app, mode, RetractProposal { policy }).await?))
 }
 
 pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from today on")
@@ -250,8 +272,9 @@ pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from 
 
 pub(crate) async fn revoke(
     app: AppState,
+    mode: Mode,
     Id(policy): Id,
-) -> Result<(Extension<Did>, Json<DatedPolicy>), Problem> {
-    let done = audit::did(format!("revoked policy {policy:?}"));
-    Ok((done, decided(&app, app.handle.ask(Revoke { policy }).await?).await?))
+) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
+    let done = mode.did(format!("revoked policy {policy:?}"));
+    Ok((done, decide(&app, mode, Revoke { policy }).await?))
 }

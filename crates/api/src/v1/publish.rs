@@ -24,7 +24,7 @@ use crate::http::response::{Created, responses};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
 use crate::v1::documents::published;
-use crate::v1::events::{WriteResult, write_result};
+use crate::v1::effects::{Mode, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 
 const ONE: &str = "application/cloudevents+json";
@@ -70,6 +70,7 @@ pub(crate) const PUBLISH: Doc = Doc::new("publish", "Publish policy events")
 
 pub(crate) async fn publish(
     app: AppState,
+    mode: Mode,
     Precondition(condition): Precondition,
     header: KeyHeader,
     Publications { value, allows_batch }: Publications,
@@ -77,7 +78,7 @@ pub(crate) async fn publish(
     let key = header.key(&value);
     let mut budget = ParseBudget::new();
     let done = |uids: &[String]| {
-        app.token_name().map(|_| audit::did(format!("sent publications for {}", audit::uids(uids))))
+        app.token_name().map(|_| mode.did(format!("sent publications for {}", audit::uids(uids))))
     };
     match value {
         Value::Array(items) if allows_batch => {
@@ -100,7 +101,7 @@ pub(crate) async fn publish(
                 }
             }
             let uids: Vec<_> = items.iter().flatten().map(|item| item.request.uid()).collect();
-            let results = batch::write(&app, key, items, Problem::from).await?;
+            let results = batch::write(&app, mode, key, items, Problem::from).await?;
             published::finish(&app, documents).await;
             Ok((done(&uids), PublishResponse::Batch(results)))
         }
@@ -108,11 +109,11 @@ pub(crate) async fn publish(
             let request = publication(value, condition, &mut budget)?;
             let documents = Document::in_publication(&request.request);
             published::check(&app, documents.clone()).await?;
-            let written = app.handle.ask(Once { key, request }).await?;
+            let outcome = mode.write(&app, Once { key, request }).await?;
             published::finish(&app, documents).await;
             Ok((
-                done(std::slice::from_ref(&written.uid)),
-                PublishResponse::One(Created(write_result(written)?)),
+                done(std::slice::from_ref(&outcome.answer.uid)),
+                PublishResponse::One(Created(mode.result(outcome)?)),
             ))
         }
     }

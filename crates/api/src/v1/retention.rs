@@ -1,6 +1,5 @@
 //! How long calendars are kept, and what must not go. What stands of that is in the status.
 
-use axum::http::HeaderValue;
 use axum::{Extension, Json};
 use fasti_core::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
 use fasti_core::retention::Kept;
@@ -12,7 +11,7 @@ use crate::guard::private_access;
 use crate::http::json::{JsonBody, nullable};
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
-use crate::http::response::{NoContent, Warning, responses};
+use crate::http::response::{NoContent, Warning, header_text, responses};
 use crate::state::AppState;
 
 /// A change to the retention of a calendar or an event. Absent fields keep their values.
@@ -85,15 +84,7 @@ pub(crate) async fn edit(
         Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,
         None => app.handle.ask(edit).await?,
     }
-    let warning = if warnings.is_empty() { None } else { header(&warnings.join("; ")) };
-    Ok((done, KeepResponse::Applied((warning, NoContent))))
-}
-
-/// Proxies accept only short ASCII headers. A dry run has the whole text.
-fn header(warning: &str) -> Option<Warning> {
-    const BYTES_MAX: usize = 1000;
-    let ascii = warning.chars().map(|c| if matches!(c, ' '..='~') { c } else { '?' });
-    HeaderValue::try_from(ascii.take(BYTES_MAX).collect::<String>()).ok().map(Warning)
+    Ok((done, KeepResponse::Applied((header_text(&warnings).map(Warning), NoContent))))
 }
 
 fn describe(edit: &KeepEdit, released: &[String]) -> String {

@@ -11,7 +11,7 @@ use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::state::AppState;
-use crate::v1::events::{WriteResult, write_result};
+use crate::v1::effects::{Mode, WriteResult};
 use crate::v1::split::parse_recurrence_id;
 
 #[derive(Deserialize, JsonSchema)]
@@ -56,7 +56,7 @@ pub(crate) async fn respond(
         RsvpResponse::Declined => Response::Declined,
         RsvpResponse::NeedsAction => Response::NeedsAction,
     };
-    write_result(
-        app.handle.ask(Respond { uid, attendee, recurrence_id, response, condition }).await?,
-    )
+    let mode = Mode { dry_run: false };
+    let request = Respond { uid, attendee, recurrence_id, response, condition };
+    mode.result(mode.write(&app, request).await?)
 }

@@ -2,6 +2,7 @@
 
 use axum::{Extension, Json};
 use fasti_core::command::{Undo, UndoOutcome, UndoWithEffects};
+use fasti_core::policy::Effects;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,7 @@ use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
+use crate::v1::effects::Mode;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -29,9 +31,14 @@ pub(crate) struct UndoBody {
     preview: bool,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Default, Serialize, JsonSchema)]
 pub(crate) struct UndoResult {
     events: Vec<UndoOutcome>,
+    #[serde(flatten)]
+    effects: Effects,
+    /// The surprising effects. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 /// Milliseconds since 1970.
@@ -67,19 +74,22 @@ pub(crate) async fn undo(
             None => Timestamp::now().as_millisecond(),
         },
         after: String::new(),
-        preview: asked.preview,
+        preview: false,
     };
-    let mut events = Vec::new();
+    let (mode, mut result) = (Mode { dry_run: asked.preview }, UndoResult::default());
     loop {
-        let (some, more) = app.handle.ask(UndoWithEffects { undo: undo.clone() }).await?;
+        let outcome = mode.write(&app, UndoWithEffects { undo: undo.clone() }).await?;
+        let (some, more) = outcome.answer;
         undo.after = some.last().map(|it| it.event.uid.clone()).unwrap_or_default();
-        events.extend(some);
+        result.events.extend(some);
+        result.effects.append(outcome.effects);
+        result.warnings.extend(outcome.warnings);
         if !more || undo.after.is_empty() {
             break;
         }
     }
-    let answer = Json(UndoResult { events });
-    Ok(match undo.preview {
+    let answer = Json(result);
+    Ok(match mode.dry_run {
         true => (None, answer),
         false => {
             let whose = match undo.person.is_empty() {

@@ -289,6 +289,7 @@ impl Disk for Memory {
 
 /// The disk as the core sees it: with what it has written since the last step. Reading goes on after an error as if
 /// nothing were there; but then the step is not to be persisted, and nobody ever sees what came of that.
+#[derive(Clone)]
 pub(crate) struct Pages {
     disk: Arc<dyn Disk>,
     written: BTreeMap<(Table, Vec<u8>), Option<Vec<u8>>>,

@@ -77,6 +77,7 @@ impl Kind {
 /// A resource and one of its bookings.
 type BookingId = (Index, Index);
 
+#[derive(Clone)]
 pub(super) struct Rows {
     pub(super) pages: Pages,
     /// The resources and events of the claims that were tried in this step and have to wait.
@@ -90,7 +91,7 @@ pub(super) struct Rows {
 }
 
 /// Rows that were read in this step.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Cache {
     bookings: BTreeMap<BookingId, Arc<Booked>>,
     weight: usize,

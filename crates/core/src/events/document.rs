@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
 use automerge::legacy::{Key, ObjectId, Op, OpId, OpType};
 use automerge::{
@@ -55,11 +56,11 @@ pub(crate) struct Edit<'a> {
 }
 
 /// Why a document can't be used any more.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum Broken {
     /// Automerge refused a change, or what it had saved.
     #[error(transparent)]
-    Refused(#[from] AutomergeError),
+    Refused(Arc<AutomergeError>),
     /// Automerge panicked.
     #[error("{0}")]
     Panicked(String),
@@ -73,7 +74,7 @@ pub(super) fn caught<T>(work: impl FnOnce() -> Result<T, AutomergeError>) -> Res
             let text = text.or_else(|| payload.downcast_ref().copied()).unwrap_or("a panic");
             Broken::Panicked(text.to_owned())
         })?
-        .map_err(Broken::from)
+        .map_err(|error| Broken::Refused(Arc::new(error)))
 }
 
 /// See above.

@@ -6,12 +6,12 @@ use super::upkeep::Upkeep;
 use crate::base::actor::Actor;
 use crate::base::disk::Pages;
 use crate::base::error::CommandError;
-use crate::base::ids::{Incarnation, OfficeId};
+use crate::base::ids::{EntryHash, Incarnation, OfficeId};
 use crate::base::person::Tag;
 use crate::base::time::{Now, Rng};
 use crate::events::origin::{ONLY_A_COPY, REDELIVER};
 use crate::machine::idempotency::{self, Created, Lookup};
-use crate::model::command::{Answer, Command, IdempotencyKey, Reply, Request};
+use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Request};
 use crate::model::read_plan::ReadPlan;
 use crate::model::{AnswerRequests, CopyOwner, ImportEdit, PrivateVisibility, StatusView};
 use crate::outbox::{self, Outbox};
@@ -30,6 +30,7 @@ use crate::write::handlers::{
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
+use crate::write::watch::Watch;
 
 /// The parts of a node that commands use.
 pub(super) struct Dispatcher<'a> {
@@ -68,6 +69,8 @@ impl Dispatcher<'_> {
                 self.execute(&actor, *command)
             }
             Command::Once { key, command } => self.execute_once(actor, &key, *command),
+            Command::WithEffects(command) => self.execute_with_effects(actor, *command),
+            Command::DryRun(commands) => self.dry_run(actor, commands),
             Command::ClaimKey(claim) => {
                 claim.reply(|claim| idempotency::claim(self.pages, self.now.wall, &claim.key))
             }
@@ -504,7 +507,11 @@ impl Dispatcher<'_> {
                 Context { log: self.log, calendars: self.calendars, actor, now: self.now.wall };
             created.reply(cx, self.gossip, self.outbox)?
         } else {
-            let answer = self.execute(actor, command)?;
+            let mut answer = self.execute(actor, command)?;
+            if let Answer::Written(written) = &mut answer {
+                // A retry gets these warnings too.
+                written.warnings.extend(self.compare_policies());
+            }
             idempotency::record(self.pages, self.now.wall, key, Created::of(&answer));
             answer
         };
@@ -512,6 +519,49 @@ impl Dispatcher<'_> {
             written.warnings.push(idempotency::REUSED_ID.into());
         }
         Ok(answer)
+    }
+
+    fn execute_with_effects(&mut self, actor: &Actor, command: Command) -> Reply {
+        self.notes.watch = Some(Watch::default());
+        let reply = self.execute(actor, command);
+        let mut warnings = self.compare_policies();
+        let effects = self.notes.watch.take().unwrap_or_default().effects;
+        let mut answer = reply?;
+        if let Answer::Written(written) = &mut answer {
+            written.warnings.append(&mut warnings);
+        }
+        Ok(Answer::WithEffects(Box::new(Outcome::new(answer, effects, warnings))))
+    }
+
+    fn compare_policies(&mut self) -> Vec<String> {
+        let Self { log, calendars, notes, .. } = self;
+        notes.watch.as_mut().map(|watch| watch.compare(log, calendars)).unwrap_or_default()
+    }
+
+    /// The copies share the disk with the originals, and their write buffers never reach it.
+    fn dry_run(&mut self, actor: &Actor, commands: Vec<Command>) -> Reply {
+        let mut copy = Dispatcher {
+            log: &mut self.log.clone(),
+            calendars: &mut self.calendars.clone(),
+            outbox: &mut self.outbox.clone(),
+            pages: &mut self.pages.clone(),
+            recovery: &mut self.recovery.clone(),
+            notes: &mut Notes::default(),
+            rng: &mut self.rng.clone(),
+            introductions: &mut self.introductions.clone(),
+            ..*self
+        };
+        let mut replies =
+            Vec::from_iter(commands.into_iter().map(|command| copy.execute(actor, command)));
+        // A failed read looks like missing data until the write buffers are taken.
+        copy.log.take_writes()?;
+        copy.calendars.take_writes()?;
+        for written in replies.iter_mut().flatten().filter_map(Answer::written_mut) {
+            let current = views::event(self.log, self.calendars, actor, &written.uid);
+            written.etag = current.map(|view| view.etag).unwrap_or_default();
+            written.entry = EntryHash([0; 32]);
+        }
+        Ok(Answer::DryRun(replies))
     }
 
     /// Returns false if the system must send its copy again later.

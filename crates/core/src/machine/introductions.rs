@@ -24,6 +24,7 @@ const CHAIN_MAX: usize = 32;
 /// One guest is enough to fetch the log, so the oldest makes room for a new one.
 const GUESTS_MAX: usize = 16;
 
+#[derive(Clone)]
 pub(super) struct Introductions {
     /// The members from the ticket, which a newcomer trusts until its log knows them.
     bootstrap: BTreeSet<OfficeId>,
@@ -33,6 +34,7 @@ pub(super) struct Introductions {
     has_changed: bool,
 }
 
+#[derive(Clone)]
 struct Guest {
     key: OfficeId,
     /// The key that admitted it, the key that admitted that one, and so on.

@@ -8,6 +8,7 @@ use crate::replication::gossip::catch_up::CatchUp;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
+#[derive(Clone)]
 pub(super) enum Recovery {
     CatchingUp(CatchUp),
     /// Catching up has just ended, so the suspended work is due.

@@ -3,11 +3,13 @@
 #[macro_use]
 mod table;
 pub(crate) mod compat;
+mod effects;
 mod once;
 mod slices;
 
 use std::sync::Arc;
 
+pub use self::effects::{DryRun, Outcome, WithEffects};
 pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
 pub(crate) use self::slices::Contents;
 pub use self::slices::{
@@ -32,6 +34,7 @@ use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
 use crate::model::systems::{self, NewSubscription, Subscription};
 pub use crate::model::timeline::*;
+pub use crate::model::versions::*;
 pub use crate::model::{
     Act, ActivateLevel, AgendaQuery, AgendaView, ApprovalStatus, ApprovalView, Approve, AsOf,
     Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CONFLICTS_AT_ONCE, Cancel,
@@ -239,6 +242,16 @@ commands! {
     ErasureBatch(Batch<ListErasures, ErasureView>) for ListErasures;
 }
 
+impl Answer {
+    pub(crate) fn written_mut(&mut self) -> Option<&mut Written> {
+        match self {
+            Self::Written(written) => Some(written),
+            Self::WithEffects(outcome) => outcome.answer.written_mut(),
+            _ => None,
+        }
+    }
+}
+
 impl Command {
     /// Whether it writes to the log, which takes a member.
     pub(crate) fn writes(&self) -> bool {
@@ -249,6 +262,10 @@ impl Command {
     pub(crate) fn user_role(&self) -> PersonRole {
         match self {
             Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
+            Self::WithEffects(command) => command.user_role(),
+            Self::DryRun(commands) => {
+                commands.iter().map(Self::user_role).max().unwrap_or(PersonRole::Reader)
+            }
             Self::Respond(_)
             | Self::PutObject(_)
             | Self::DeleteObject(_)

@@ -69,6 +69,11 @@ impl Question {
         version.is_some_and(|version| !version.ends_with(RULES_TAG))
     }
 
+    /// Whether the report has the effects of versions. A bundle of release 0.3 can contain a report without them.
+    pub(crate) fn has_effects(&self) -> bool {
+        self.has_legacy_report() || !self.is_before_selections()
+    }
+
     /// The `version` of this release's bundles in a network at this level.
     pub(crate) fn version_at(level: Level) -> String {
         let tag = if level > Level::BASE {

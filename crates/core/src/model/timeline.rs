@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{ApprovalView, Approve, PolicyView, Reject, SignOff, SignOffView, SignatureView};
 use crate::base::error::Object;
 use crate::base::ids::{EntryHash, OfficeId};
-use crate::policy::{ChangedParagraph, DutyState, Standing, text};
+use crate::policy::{ChangedParagraph, DutyState, Effects, Standing, text};
 
 requests! {
     /// End this office's proposal. It never ends the policy.
@@ -275,6 +275,9 @@ pub struct Compliance {
     pub timeline: Vec<PeriodView>,
     /// The number of each of the policy's `versions`, in the same order. Empty in an overview.
     pub version_numbers: Vec<u64>,
+    /// The effects of each version on its day, in the same order. Absent in an overview, and in a bundle from release 0.3.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub version_effects: Vec<Effects>,
     /// The members that it applies to on any day, or that have signed it off, sorted by name.
     pub offices: Vec<OfficeDuties>,
     /// The edits that an auditor should review, oldest first.
@@ -421,6 +424,9 @@ pub struct PolicyReview {
     pub version: String,
     /// The sign-offs that offices would then owe, by request and office name.
     pub sign_offs: Vec<OwedSignOff>,
+    /// The changes to terms, standings and duties.
+    #[serde(flatten)]
+    pub effects: Effects,
 }
 
 /// A sign-off that an office would owe after an approval.

@@ -18,7 +18,7 @@ use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Confirmations {
     /// The policies to check at the end of this step, by [`parts::family`].
     stale: BTreeSet<String>,

@@ -17,6 +17,7 @@ const FLYING_MAX: usize = 32;
 const BACKLOG_OWED_MAX: usize = 1000;
 
 /// What is owed to a system of an event.
+#[derive(Clone)]
 pub(super) struct Slot {
     pub(super) owed: Owed,
     /// When it is to be tried, unless it is dead.
@@ -42,6 +43,7 @@ pub(super) struct Flight {
 }
 
 /// A subscription with what is owed to it.
+#[derive(Clone)]
 pub(super) struct Line {
     pub(super) subscription: Arc<Subscription>,
     pub(super) slots: BTreeMap<String, Slot>,

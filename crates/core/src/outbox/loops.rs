@@ -17,7 +17,7 @@ const PUBLICATIONS_MAX: usize = 16;
 const POLICIES_MAX: usize = 4096;
 
 /// The time and digest of each policy's last publications, by UID.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Loops(BTreeMap<String, VecDeque<(Instant, [u8; 32])>>);
 
 impl Loops {

@@ -9,7 +9,7 @@ use super::amendments::{self, ORIGINAL, locate};
 use super::dating::Dated;
 use super::display::label;
 use super::duties::Request;
-use super::fields::{DUE, FROM, Kind, MEETING, MOVES, SUSPENDED, Term};
+use super::fields::{DUE, Kind, MEETING, MOVES, SUSPENDED, Term};
 use super::timeline::Timeline;
 use super::{PolicyEvent, carry, parts};
 use crate::base::error::Object;
@@ -35,12 +35,7 @@ fn after_last_day(timeline: &Timeline, from: Date) -> Option<String> {
 }
 
 /// `before` and `after` are the working copy.
-pub(crate) fn on_edit(
-    before: &Object,
-    after: &Object,
-    edits: &FieldEdits,
-    today: Date,
-) -> BTreeSet<String> {
+pub(crate) fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<String> {
     let (all, timeline, mut warnings) =
         (amendments::all(after), Timeline::of(after), BTreeSet::new());
     let mut changes_terms = false;
@@ -63,13 +58,6 @@ pub(crate) fn on_edit(
             ));
         }
         warnings.extend(after_last_day(&timeline, period));
-        let was_set = || amendments::values(before, &MEETING).any(|(day, _)| day == period);
-        if name == MEETING.name && period.max(timeline.first) < today && was_set() {
-            warnings.insert(format!(
-                "this also changes past meetings; to keep them, date the change with {}",
-                FROM.name
-            ));
-        }
     }
     warnings.extend(on_removal(before, after));
     let previous = Timeline::of(before);
@@ -93,15 +81,6 @@ pub(crate) fn on_edit(
             "no new sign-off was requested, and existing ones stay; to request one, change the terms together with a new {}",
             DUE.name
         ));
-    }
-    let earlier = Request::all(before);
-    for new in Request::all(after) {
-        if earlier.iter().any(|old| old.period == new.period && old.id != new.id) {
-            warnings.insert(format!(
-                "this renews the sign-off request {:?}, so offices that answered it must sign off again; a due date that is published alone keeps their sign-offs",
-                new.name()
-            ));
-        }
     }
     let is_about_meetings = |path: &String| {
         Term::at(path).is_some_and(|term| [MEETING.name, MOVES.name].contains(&term.name))

@@ -187,7 +187,7 @@ fn without_replaced_nulls(mut edits: FieldEdits) -> FieldEdits {
 }
 
 /// Applies a merge patch. As with stored fields, an object disappears with its last member.
-fn merge(target: &mut Object, patch: &Object) {
+pub(super) fn merge(target: &mut Object, patch: &Object) {
     for (name, value) in patch {
         let merged = match value {
             Value::Object(inner) => {

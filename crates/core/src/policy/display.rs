@@ -53,7 +53,12 @@ fn changed_text(versions: [&Object; 2], day: &str) -> Option<[String; 2]> {
         let amended = parse_day(day).map(|day| amendments::on(version, day));
         text::of(amended.as_ref().unwrap_or(version)).unwrap_or_default().to_owned()
     });
-    let changes = paragraphs::changed(&old, &new);
+    changed_paragraphs(&old, &new)
+}
+
+/// The paragraphs that only the old text has, and those that only the new one has.
+pub(super) fn changed_paragraphs(old: &str, new: &str) -> Option<[String; 2]> {
+    let changes = paragraphs::changed(old, new);
     let side = |added: bool| {
         let own = changes.iter().filter(|change| change.added == added);
         own.fold("[...]".to_owned(), |all, change| all + " " + &change.text + " [...]")
@@ -63,15 +68,15 @@ fn changed_text(versions: [&Object; 2], day: &str) -> Option<[String; 2]> {
 }
 
 /// The fields that an approval covers beside the terms, such as a location or a time of day, by path.
-fn other_fields(event: &Object) -> Vec<(String, Value)> {
+pub(super) fn other_fields(event: &Object) -> Vec<(String, Value)> {
     let (is_policy, schedule) = (event.contains_key(Policy::FIELD), Schedule::of(event));
-    let mut rest = super::comparable(event);
-    rest.retain(|name, _| match name.as_str() {
-        "status" | Policy::FIELD => false,
+    let rest = event.iter().filter(|(name, _)| match name.as_str() {
+        "status" | "uid" | "created" | "updated" | "fasti:icalendar" | Policy::FIELD => false,
         "title" | text::FIELD => !is_policy,
         "start" | "duration" => !is_policy || !schedule.is_all_day() || schedule.has_rules(),
         _ => true,
     });
+    let rest = Object::from_iter(rest.map(|(name, value)| (name.clone(), value.clone())));
     // The prefix keeps them apart from a publisher's fields.
     let prefix = if is_policy { "Event " } else { "" };
     let fields = flatten(&rest).unwrap_or_default().into_iter();

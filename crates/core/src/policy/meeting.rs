@@ -3,8 +3,9 @@
 //! The meeting is the only item of a list. Lists merge as a whole, so concurrent edits never combine
 //! one office's time with another's zone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use fasti_calendar::{Frequency, Rule, Zone, ical};
 use jiff::civil::{Date, DateTime, Time};
@@ -146,6 +147,28 @@ impl Meeting {
             schedule.insert(OVERRIDES.into(), Value::Object(overrides));
         }
         Some(schedule)
+    }
+
+    /// The days on which two meetings differ, in order. Each is an item of [`Self::by_period`].
+    pub(crate) fn changed_days(
+        sides: [Option<&(Self, Date)>; 2],
+        days: RangeInclusive<Date>,
+    ) -> BTreeSet<Date> {
+        let [old, new] = sides.map(|side| {
+            side.and_then(|(meeting, anchor)| meeting.days(*anchor, &days)).unwrap_or_default()
+        });
+        let [old_details, new_details] = sides.map(|side| {
+            side.map(|(it, _)| (&it.title, &it.time, &it.time_zone, &it.duration, &it.room))
+        });
+        if old_details == new_details { &old ^ &new } else { &old | &new }
+    }
+
+    fn days(&self, anchor: Date, days: &RangeInclusive<Date>) -> Option<BTreeSet<Date>> {
+        let start = anchor.to_datetime(self.start_time()?);
+        let (rule, _) = self.recurrence(start)?;
+        let all = rule.exclusions(start).take(OCCURRENCES_MAX).map(DateTime::date);
+        let is_held = |day: &Date| days.contains(day) && !self.except.contains(&day.to_string());
+        Some(all.take_while(|day| day <= days.end()).filter(is_held).collect())
     }
 
     fn start_time(&self) -> Option<Time> {

@@ -274,8 +274,34 @@ impl Timeline {
             && !self.is_suspended(office, day)
     }
 
+    /// Whether every office has the same standing on every day in both timelines. It can be false although they do.
+    pub(crate) fn has_same_standings(&self, other: &Self) -> bool {
+        let mut successors = self.successors.iter().zip(&other.successors);
+        (self.first, self.last, self.is_draft) == (other.first, other.last, other.is_draft)
+            && (&self.audiences, &self.stays) == (&other.audiences, &other.stays)
+            && self.cancellations == other.cancellations
+            && self.successors.len() == other.successors.len()
+            && successors.all(|(own, other)| own.timeline.has_same_standings(&other.timeline))
+    }
+
+    /// Whether its standing can differ between offices.
+    pub(crate) fn lists_offices(&self) -> bool {
+        self.lists().any(|offices| !offices.is_empty())
+    }
+
+    /// Whether each audience and stay lists an office. Offices with equal results always have the same standing.
+    pub(crate) fn listings(&self, office: &OfficeIdentity) -> Vec<bool> {
+        self.lists().map(|offices| offices.contains(office)).collect()
+    }
+
+    fn lists(&self) -> impl Iterator<Item = &Vec<OfficeIdentity>> {
+        let all = [self].into_iter().chain(self.successors.iter().map(|later| &later.timeline));
+        all.flat_map(|timeline| timeline.audiences.values().chain(timeline.stays.values()))
+            .flatten()
+    }
+
     /// The days on which a standing can change.
-    fn turning_days(&self) -> BTreeSet<Date> {
+    pub(crate) fn turning_days(&self) -> BTreeSet<Date> {
         let mut days = self.amendments.clone();
         days.insert(self.first);
         days.extend(self.last.and_then(|last| last.tomorrow().ok()));

@@ -7,6 +7,7 @@ mod calendar;
 mod compliance;
 mod confirmed;
 mod dates;
+mod effects;
 mod excerpt;
 mod gather;
 mod legacy;
@@ -335,6 +336,9 @@ fn describe(
             omitted_versions = all.omitted;
             if let Some(audit) = &mut audit {
                 audit.evidence_keys = audience.evidence_keys(&holders, &versions);
+                if is_full && question.has_effects() {
+                    audit.version_effects = effects::of_versions(&record);
+                }
             }
         }
         let mut policy = record.into_view();

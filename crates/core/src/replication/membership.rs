@@ -15,7 +15,7 @@ use crate::replication::membership::roster::{Context, Roster};
 use crate::replication::statement::Statement;
 
 /// The roster, with all that was said of it: so that it can be found anew when a removal comes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Membership {
     pub(crate) roster: Roster,
     /// All that is said of membership, whether it counts or not.

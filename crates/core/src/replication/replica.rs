@@ -42,6 +42,7 @@ use crate::replication::membership::roster::Context;
 use crate::replication::statement::{GATED_KINDS, Statement};
 
 /// One office's copy of the network's log.
+#[derive(Clone)]
 pub(crate) struct Replica {
     network: NetworkId,
     verifier: Arc<dyn Verifier>,

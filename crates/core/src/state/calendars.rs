@@ -65,6 +65,7 @@ use crate::state::settings::{Settings, day_in};
 const PROBLEM: &str = "fasti:problem";
 
 /// Events, approvals, bookings and retention, as of the log's current frontier.
+#[derive(Clone)]
 pub(crate) struct CalendarState {
     documents: Documents,
     document_index: DocumentIndex,

@@ -16,6 +16,7 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::changes::Change;
 use crate::state::calendars::documents::Changed;
+use crate::state::calendars::merge_queue::Job;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::conflicts::{detect, moved};
 use crate::state::rules::record::PolicyRecord;
@@ -35,16 +36,27 @@ pub(crate) struct Finished {
 /// Merges one batch of the queued events.
 pub(crate) fn merge_queued(log: &mut Replica, calendars: &mut CalendarState) {
     for (uid, job) in calendars.merge_queue_mut().take_batch() {
-        if job.from_scratch {
-            log.revalidate_edits(calendars, &calendars.documents().about(&uid));
-            calendars.approvals_mut().note_found_anew(&uid);
-            calendars.documents_mut().rebuild(log.graph(), &uid);
-        } else {
-            calendars.documents_mut().catch_up(log.graph(), &uid);
-        }
-        calendars.note_edited(&uid);
-        calendars.changes_mut().add(job.cause, vec![uid]);
+        merge(log, calendars, uid, job);
     }
+}
+
+/// Merges one event ahead of the queue, if it waits there.
+pub(crate) fn merge_now(log: &mut Replica, calendars: &mut CalendarState, uid: &str) {
+    if let Some(job) = calendars.merge_queue_mut().take(uid) {
+        merge(log, calendars, uid.to_owned(), job);
+    }
+}
+
+fn merge(log: &mut Replica, calendars: &mut CalendarState, uid: String, job: Job) {
+    if job.from_scratch {
+        log.revalidate_edits(calendars, &calendars.documents().about(&uid));
+        calendars.approvals_mut().note_found_anew(&uid);
+        calendars.documents_mut().rebuild(log.graph(), &uid);
+    } else {
+        calendars.documents_mut().catch_up(log.graph(), &uid);
+    }
+    calendars.note_edited(&uid);
+    calendars.changes_mut().add(job.cause, vec![uid]);
 }
 
 /// Ends a step: signs local entries, numbers the changes, detects conflicts and updates the projection.

@@ -70,7 +70,7 @@ impl Rules {
 }
 
 /// All that was said, whether it counts or not.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Retention {
     said: BTreeMap<Kept, BTreeMap<Index, Keep>>,
     /// Whether something was said since somebody looked.

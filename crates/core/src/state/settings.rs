@@ -11,7 +11,7 @@ use crate::replication::log::graph::{Graph, Index};
 use crate::replication::log::row::Verdict;
 
 /// The settings with any verdict.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Settings {
     zones: BTreeMap<Index, Zone>,
     requirements: BTreeMap<Index, bool>,

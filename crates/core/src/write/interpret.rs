@@ -43,6 +43,7 @@ use crate::events::room_label::remove_room_labels;
 use crate::events::schedule_input;
 use crate::events::status::Status;
 use crate::events::{responses, series_edit};
+use crate::policy::effects::Named;
 use crate::policy::{advice, marks, parts};
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
@@ -99,6 +100,8 @@ pub(crate) struct Effect {
     pub(crate) warnings: Vec<String>,
     /// Whether it changes at most responses and personal data, which bookings do not follow.
     pub(crate) is_own_part: bool,
+    /// The days and values of a policy that the request named.
+    pub(crate) named: Named,
 }
 
 /// Who makes an edit, and through what.
@@ -145,6 +148,7 @@ pub(crate) fn interpret(
         is_from_system: matches!(change, Change::Import { .. }),
         is_catching_up,
     };
+    let named = change.named(condition, calendars.today());
     let Layers { replicated, personal } =
         layers::divide(log, calendars, &target, writer.user, change, condition)?;
     let size = personal.as_ref().map_or(0, |data| serde_json::json!(data).to_string().len());
@@ -169,6 +173,7 @@ pub(crate) fn interpret(
     Ok(match interpretation {
         Interpretation::Edit(mut edit) => {
             (edit.0.personal, edit.0.effect.is_own_part) = (personal, is_own_part);
+            edit.0.effect.named = named;
             Interpretation::Edit(edit)
         }
         Interpretation::Unchanged(copy) if is_own_part || personal.is_some() => {
@@ -226,7 +231,14 @@ impl Edit {
 
 impl Effect {
     fn new(before: Option<Event>, after: Event, etag: Option<String>) -> Self {
-        Self { before, after, etag, warnings: Vec::new(), is_own_part: false }
+        Self {
+            before,
+            after,
+            etag,
+            warnings: Vec::new(),
+            is_own_part: false,
+            named: Named::default(),
+        }
     }
 }
 
@@ -313,12 +325,7 @@ fn edit_current_version(
         warnings.extend(schedule_input::warnings(&after, &edits));
         if let Some(copy) = target.current().filter(|copy| copy.event.policy().is_some()) {
             warnings.extend(conflicts::outdated::warnings(Scope::now(log, calendars), uid, &edits));
-            warnings.extend(advice::on_edit(
-                copy.event.object(),
-                &after,
-                &edits,
-                calendars.today(),
-            ));
+            warnings.extend(advice::on_edit(copy.event.object(), &after, &edits));
         }
         mark_amendments(log, calendars, &target, &mut edits)?;
     }

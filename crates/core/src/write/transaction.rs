@@ -37,6 +37,7 @@ use crate::state::rules::{history, meetings};
 use crate::write::interpret::{
     Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, interpret,
 };
+use crate::write::watch::Watch;
 
 /// The size of each entry when an event is written again after an erasure.
 const REWRITE_BYTES: usize = BODY_BYTES_MAX / 2;
@@ -56,6 +57,8 @@ pub(crate) struct Transaction<'a> {
 pub(crate) struct Notes {
     pub(crate) alarms: Vec<String>,
     pub(crate) audit_records: Vec<String>,
+    /// Present during a command that reports its effects on policies.
+    pub(crate) watch: Option<Watch>,
 }
 
 /// Any statement except an edit of an event, which must come from [`interpret`].
@@ -205,6 +208,9 @@ impl<'a> Transaction<'a> {
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
         } else {
+            if let Some(watch) = &mut self.notes.watch {
+                watch.before_edit(self.log, self.calendars, &uid, &effect);
+            }
             if branch.is_none() {
                 self.calendars.documents_mut().complete_schedule(
                     self.log.graph(),
@@ -212,7 +218,11 @@ impl<'a> Transaction<'a> {
                     &mut shared,
                 );
             }
-            self.append_edit(&uid, shared, branch)?
+            let entry = self.append_edit(&uid, shared, branch)?;
+            if let Some(watch) = &mut self.notes.watch {
+                watch.after_edit(&uid, &effect);
+            }
+            entry
         };
         self.note_people(&uid, &effect, private.as_ref());
         if let Some((personal, user)) = personal.zip(meetings::user(self.log, &self.actor)) {
@@ -456,6 +466,9 @@ impl<'a> Transaction<'a> {
         statement: &Statement,
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
+        if let Some(watch) = &mut self.notes.watch {
+            watch.before_statement(self.log, self.calendars, statement);
+        }
         let draft =
             Draft { statement, person: self.actor.name().unwrap_or_default(), time: self.time };
         match branch {

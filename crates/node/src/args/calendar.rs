@@ -79,6 +79,9 @@ pub enum PolicyCall {
     Withdraw {
         /// The policy ID, such as YSP-2024
         policy: String,
+        /// Show the effects and warnings, and change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Record that this office has implemented a policy
     SignOff(SignOffArgs),
@@ -99,11 +102,17 @@ pub enum PolicyCall {
     Retract {
         /// The policy ID, such as YSP-2024
         policy: String,
+        /// Show the effects and warnings, and change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Withdraw a policy from today on; requires an approver office
     Revoke {
         /// The policy ID, such as YSP-2024
         policy: String,
+        /// Show the effects and warnings, and change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Show the time zone in which policies' days begin, or set it at an admin office
     TimeZone {
@@ -119,6 +128,27 @@ pub enum PolicyCall {
     /// Documents.
     #[command(flatten)]
     Document(super::DocumentCall),
+    /// Show how two versions differ in their terms, standings and duties
+    ///
+    /// A version is adopted, working, a number from `fasti report`, or an entry from `fasti event history`.
+    ///
+    ///   fasti policy compare YSP-2024                      (the pending change)
+    ///   fasti policy compare YSP-2024 --from 1 --to 3
+    ///   fasti policy compare YSP-2025 --against YSP-2024
+    #[command(verbatim_doc_comment)]
+    Compare {
+        /// The policy ID, such as YSP-2024
+        policy: String,
+        /// The older version
+        #[arg(long, value_name = "VERSION", default_value = "adopted")]
+        from: String,
+        /// The newer version
+        #[arg(long, value_name = "VERSION", default_value = "working")]
+        to: String,
+        /// Take the older version from this policy, such as a predecessor
+        #[arg(long, value_name = "POLICY")]
+        against: Option<String>,
+    },
 }
 
 /// On or off.
@@ -163,6 +193,9 @@ pub struct PublishArgs {
     /// Its documents.
     #[command(flatten)]
     pub documents: Box<super::DocumentArgs>,
+    /// Show the effects and warnings, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// `fasti event`
@@ -209,6 +242,9 @@ pub enum EventCall {
         /// Fail unless the event still has this ETag, as shown by `fasti event show`
         #[arg(long, value_name = "ETAG")]
         if_match: Option<String>,
+        /// Show the effects and warnings, and change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Record an attendee's response to a meeting
     ///
@@ -318,6 +354,9 @@ pub struct AddArgs {
     /// Read the whole event as JSCalendar from this file, or - for standard input
     #[arg(long, value_name = "FILE", conflicts_with_all = ["title", "start", "duration", "time_zone", "calendar"])]
     pub json_event: Option<PathBuf>,
+    /// Show the effects and warnings, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// `fasti resource`
@@ -478,6 +517,9 @@ pub struct ApprovalArgs {
     /// Fail unless the event still has this ETag, so that you sign the version that you reviewed
     #[arg(long, value_name = "ETAG")]
     pub if_match: Option<String>,
+    /// Show the effects and warnings, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// `fasti report` about a report that is there.
@@ -508,6 +550,9 @@ pub struct RestoreEventArgs {
     /// Restore only the occurrence with this original start time (repeatable)
     #[arg(long = "occurrence", value_parser = without_offset, value_name = "START")]
     pub occurrences: Vec<Local>,
+    /// Show the effects and warnings, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// `fasti report`
@@ -647,6 +692,9 @@ pub struct EditArgs {
     /// Fail unless the event still has this ETag, as shown by `fasti event show`
     #[arg(long, value_name = "ETAG")]
     pub if_match: Option<String>,
+    /// Show the effects and warnings, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 /// A field and its new value.
@@ -668,5 +716,8 @@ pub enum ConflictsCall {
         /// One of the choices that `fasti conflicts` lists. For a field, any value: JSON, a string, or null to remove it
         #[arg(long, allow_hyphen_values = true, value_parser = |text: &str| Ok::<_, String>(value(text)))]
         keep: Value,
+        /// Show the effects and warnings, and change nothing
+        #[arg(long)]
+        dry_run: bool,
     },
 }

@@ -98,6 +98,11 @@ pub(crate) fn parameters(all: &[(&str, Option<&str>)]) -> String {
         .collect()
 }
 
+/// The path of a write, with the parameter for a dry run if one is wanted.
+pub(crate) fn write_path(path: &str, dry_run: bool) -> String {
+    format!("{path}{}", if dry_run { "?dry_run=true" } else { "" })
+}
+
 /// The running node.
 #[derive(Clone)]
 pub(crate) struct Client {
@@ -269,19 +274,19 @@ impl Client {
             request = request.header("content-type", "application/json");
         }
         let text = body.map(Value::to_string).unwrap_or_default();
-        match self.agent.run(request.body(text)?) {
-            Ok(response) => self.answer(response),
-            Err(error) => Err(self.silence(error)),
+        let response = self.agent.run(request.body(text)?).map_err(|error| self.silence(error))?;
+        // The response to a cancellation is the event itself, so only its headers have these.
+        for (name, label) in [("fasti-effects", "effects"), ("fasti-warning", "warning")] {
+            let header = response.headers().get(name).filter(|_| method == "DELETE");
+            if let Some(text) = header.and_then(|value| value.to_str().ok()) {
+                anstream::eprintln!("{label}: {text}");
+            }
         }
+        self.answer(response)
     }
 
     fn answer(&self, mut response: Response<Body>) -> anyhow::Result<(Value, String)> {
         let status = response.status();
-        if response.headers().contains_key("fasti-pending") {
-            anstream::eprintln!(
-                "warning: this change is pending; calendars show the approved version until it is approved"
-            );
-        }
         let etag = response.headers().get("etag").and_then(|etag| etag.to_str().ok());
         let etag = etag.unwrap_or_default().trim_matches('"').to_owned();
         let text = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string()?;

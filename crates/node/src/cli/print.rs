@@ -5,11 +5,14 @@ use std::io::{self, Write as _};
 
 use anstyle::{AnsiColor, Style};
 use fasti_core::command::Written;
+use fasti_core::policy::Effects;
 use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::client::read;
+
+pub(crate) const DRY_RUN: &str = "Dry run: nothing was changed.\n";
 
 pub(crate) const PLAIN: Style = Style::new();
 pub(crate) const BOLD: Style = Style::new().bold();
@@ -123,10 +126,29 @@ pub(crate) fn written(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     let Written { uid, entry, .. } = read(answer)?;
     warnings(answer);
-    if entry.0 == [0; 32] {
-        return Ok(format!("{} written at this office only\n", clean(&uid)));
+    let (uid, effects) = (clean(&uid), effects(answer)?);
+    Ok(match entry.0 == [0; 32] {
+        _ if answer["dry_run"] == true => effects + DRY_RUN,
+        true => format!("{uid} written at this office only\n{effects}"),
+        false => format!("{uid} written in entry {entry}\n{effects}"),
+    })
+}
+
+/// The `effects` of a response, under the ID of each policy.
+pub(crate) fn effects(answer: &Value) -> anyhow::Result<String> {
+    Ok(effect_list(&read(answer)?))
+}
+
+pub(crate) fn effect_list(list: &Effects) -> String {
+    let mut out = String::new();
+    for (at, line) in list.lines().iter().enumerate() {
+        let policy = |at: usize| list.effects.get(at).map(|effect| &effect.policy);
+        if let Some(id) = policy(at).filter(|id| at == 0 || policy(at - 1) != Some(id)) {
+            out.push_str(&format!("{BOLD}Effects on {}{BOLD:#}\n", cell(id).text));
+        }
+        out.push_str(&format!("  {}\n", cell(line).text));
     }
-    Ok(format!("{} written in entry {entry}\n", clean(&uid)))
+    out
 }
 
 /// Without control characters: titles come from other offices, and must not steer the terminal.

@@ -6,7 +6,7 @@ use std::{fmt, io};
 
 use fasti_api::SavedDocument;
 use fasti_api::services::Network as _;
-use fasti_core::command::{EventView, Request, Written};
+use fasti_core::command::{EventView, Request, WithEffects, Written};
 use fasti_core::policy::PolicyEvent;
 use fasti_core::query::Reader;
 use fasti_core::statement::{Invite, Role};
@@ -70,7 +70,7 @@ impl Node {
     /// # Errors
     /// If the publication is invalid or not permitted, or the node cannot write.
     pub async fn publish(&self, event: PolicyEvent) -> Result<Written, CommandError> {
-        self.request(event).await
+        Ok(self.request(WithEffects(event)).await?.answer)
     }
 
     /// The current state of an event, or `None` if this node does not have it.

@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{
-    Compliance, DatedReport, HolderView, OfficeDuties, OfficeEvidence, VersionReport,
-};
+use fasti_core::command::{DatedReport, HolderView, OfficeDuties, OfficeEvidence};
 use serde_json::json;
 
 use super::compliance::{
@@ -18,8 +16,8 @@ use super::wording::{
 
 const EVIDENCE_COLUMNS: usize = 15;
 
-/// A version's evidence at one office, and the keys that signed it. New columns go last, so the two are not adjacent.
-type EvidenceCells = ([String; EVIDENCE_COLUMNS], [String; 4]);
+/// A version's evidence at one office, the keys that signed it, and its effects. New columns go last, so they are not adjacent.
+type EvidenceCells = ([String; EVIDENCE_COLUMNS], [String; 4], String);
 
 /// RFC 4180: a row for each policy and holder. Rows for other versions and former members follow, with `holds` empty.
 pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> String {
@@ -29,7 +27,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
          evidence_version,evidence_approved,evidence_current,implement_by,received_at,received_entry,confirmed_at,confirmed_entry,\
          signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
          changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline,\
-         evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes\r\n",
+         evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes,effects\r\n",
     );
     for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
@@ -94,27 +92,27 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
         let caveats = [compliance.map(key_replacements), compliance.map(without_four_eyes)]
             .map(|phrases| phrases.unwrap_or_default().join("; "));
         let no_duties = Default::default();
-        let mut row = |office: [String; 5], (evidence, keys): EvidenceCells| {
+        let mut row = |office: [String; 5], (evidence, keys, effects): EvidenceCells| {
             let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
             let cells = cells.chain(duties.get(&office[1]).unwrap_or(&no_duties));
-            let cells = cells.chain(&keys).chain(&caveats);
+            let cells = cells.chain(&keys).chain(&caveats).chain([&effects]);
             out.push_str(&cells.map(|cell| quoted(cell)).collect::<Vec<_>>().join(","));
             out.push_str("\r\n");
         };
         // The holders' rows also carry the evidence for the version in force.
-        let current = policy.versions.iter().find(|version| version.current);
+        let current = policy.versions.iter().enumerate().find(|(_, version)| version.current);
         for holder in &policy.holders {
-            let evidence = current.and_then(|version| {
+            let evidence = current.and_then(|(position, version)| {
                 let office =
                     version.offices.iter().find(|office| office.office == holder.office)?;
-                Some(evidence(version, office, compliance))
+                Some(evidence(section, position, office))
             });
             row(of_office(holder), evidence.unwrap_or_default());
         }
         if policy.holders.is_empty() {
             row(Default::default(), Default::default());
         }
-        for version in policy.versions.iter().rev() {
+        for (position, version) in policy.versions.iter().enumerate().rev() {
             for office in &version.offices {
                 if version.current
                     && policy.holders.iter().any(|holder| holder.office == office.office)
@@ -123,7 +121,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
                 }
                 let mut cells: [String; 5] = Default::default();
                 (cells[0], cells[1]) = (office.name.clone(), office.office.to_string());
-                row(cells, evidence(version, office, compliance));
+                row(cells, evidence(section, position, office));
             }
         }
         // An amendment can add an office that no version lists yet.
@@ -154,11 +152,8 @@ fn duty_cells(section: Section<'_>, office: &OfficeDuties) -> [String; 5] {
     ]
 }
 
-fn evidence(
-    version: &VersionReport,
-    office: &OfficeEvidence,
-    compliance: Option<&Compliance>,
-) -> EvidenceCells {
+fn evidence(section: Section<'_>, position: usize, office: &OfficeEvidence) -> EvidenceCells {
+    let (version, compliance) = (&section.policy.versions[position], section.compliance);
     let all = [&office.received, &office.confirmed, &office.signed_off].map(Option::as_ref);
     let [received_at, confirmed_at, signed_off_at] =
         all.map(|found| found.map(|found| utc(found.time)).unwrap_or_default());
@@ -189,7 +184,8 @@ fn evidence(
         office.removed.to_string(),
         cut_off.map(|(name, _)| name).collect::<Vec<_>>().join(" "),
     ];
-    (cells, [version.by.office.to_string(), received_key, confirmed_key, signed_off_key])
+    let keys = [version.by.office.to_string(), received_key, confirmed_key, signed_off_key];
+    (cells, keys, section.effects_at(position).join(" | "))
 }
 
 /// A cell of CSV. One that a spreadsheet would take for a formula is made a text: names and titles come from

@@ -108,7 +108,8 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         let _ = writeln!(out, "<p>Rejected {}</p>", escaped(&rejection));
     }
     for written in &policy.written {
-        let fields = escaped(&field_names(written.fields.iter().map(String::as_str)));
+        let Some(fields) = field_names(written.fields.iter().map(String::as_str)) else { continue };
+        let fields = escaped(&fields);
         let (name, at) = (escaped(&signer(&written.by)), dated(&written.by));
         let _ = writeln!(out, "<p>Written by {name} at {at}: {fields}</p>");
     }
@@ -169,9 +170,12 @@ fn html_duties(out: &mut String, section: Section<'_>, compliance: &Compliance) 
 
 fn html_version(out: &mut String, section: Section<'_>, position: usize) {
     let (version, compliance) = (&section.policy.versions[position], section.compliance);
+    let effects = section.effects_at(position).into_iter();
+    let effects =
+        String::from_iter(effects.map(|line| format!("<br><small>{}</small>", escaped(&line))));
     let _ = writeln!(
         out,
-        "<table><caption>Version {}<br><span class=\"state\">{}</span></caption><thead><tr><th>Office</th>\
+        "<table><caption>Version {}<br><span class=\"state\">{}</span>{effects}</caption><thead><tr><th>Office</th>\
          <th>Received</th><th>Confirmed by systems</th><th>Signed off</th></tr></thead><tbody>",
         escaped(&heading(section, position)),
         escaped(&summary(version, compliance))

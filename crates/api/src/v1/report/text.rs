@@ -86,8 +86,10 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
             wrap(&mut out, "  rejected  ", &rejection);
         }
         for written in &policy.written {
-            let (by, fields) =
-                (&written.by, field_names(written.fields.iter().map(String::as_str)));
+            let Some(fields) = field_names(written.fields.iter().map(String::as_str)) else {
+                continue;
+            };
+            let by = &written.by;
             let line = format!("by {} at {}: {fields}", signer(by), dated(by));
             wrap(&mut out, "  written   ", &line);
         }
@@ -143,6 +145,9 @@ fn holders(out: &mut String, policy: &PolicyReport) {
 fn versions(out: &mut String, section @ Section { policy, compliance }: Section<'_>) {
     for (position, version) in policy.versions.iter().enumerate().rev() {
         wrap(out, "  version   ", &heading(section, position));
+        for effect in section.effects_at(position) {
+            wrap(out, INDENT, &format!("* {effect}"));
+        }
         wrap(out, INDENT, &summary(version, compliance));
         for office in &version.offices {
             let received = office

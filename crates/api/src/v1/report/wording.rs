@@ -6,7 +6,7 @@ use fasti_core::command::{
     AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyReport, RejectionView,
     ReportView, SignatureView,
 };
-use fasti_core::policy::{differences, path_label};
+use fasti_core::policy::{Effects, differences, path_label};
 use fasti_core::{EntryHash, OfficeId};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -26,6 +26,12 @@ impl Section<'_> {
         let number =
             self.compliance.and_then(|compliance| compliance.version_numbers.get(position));
         number.map_or_else(|| digest.clone(), |number| format!("{number} [{digest}]"))
+    }
+
+    /// The effects of a listed version. Older bundles have none.
+    pub(super) fn effects_at(self, position: usize) -> Vec<String> {
+        let all = self.compliance.map(|compliance| &compliance.version_effects);
+        all.and_then(|all| all.get(position)).map(Effects::lines).unwrap_or_default()
     }
 
     /// Names the version that an entry refers to. A wording can return, so this prefers the last one before the entry.
@@ -150,12 +156,10 @@ fn field_name(path: &str) -> Option<String> {
     (!is_form).then(|| path_label(path).unwrap_or_else(|| other.to_owned()))
 }
 
-pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> String {
+/// `None` if all of them only say how the event is written. An edit that removed terms leaves such fields.
+pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> Option<String> {
     let names: BTreeSet<String> = paths.filter_map(field_name).collect();
-    match names.is_empty() {
-        true => "metadata".into(),
-        false => names.into_iter().collect::<Vec<_>>().join(", "),
-    }
+    (!names.is_empty()).then(|| Vec::from_iter(names).join(", "))
 }
 
 /// What else the event says now than what was approved, field by field.
@@ -226,7 +230,7 @@ mod tests {
     fn fields_are_named_by_their_labels() {
         let paths =
             ["@type", "title", "fasti:policy/payload/budget", "start", "fasti:policy/start"];
-        assert_eq!(field_names(paths.into_iter()), "First day, Schedule, Title, budget");
-        assert_eq!(field_names(["@type"].into_iter()), "metadata");
+        assert_eq!(field_names(paths.into_iter()).unwrap(), "First day, Schedule, Title, budget");
+        assert_eq!(field_names(["@type"].into_iter()), None);
     }
 }

@@ -10,12 +10,16 @@ macro_rules! commands {
         pub(crate) enum Command {
             By { person: Person, command: Box<Command> },
             Once { key: IdempotencyKey, command: Box<Command> },
+            WithEffects(Box<Command>),
+            DryRun(Vec<Command>),
             $($($name(type_of!($name $($type)?)),)*)*
         }
 
         /// Every response.
         #[derive(Clone, Debug)]
         pub(crate) enum Answer {
+            WithEffects(Box<Outcome<Answer>>),
+            DryRun(Vec<Reply>),
             $($(#[doc = $found])* $answer($answered),)*
         }
 
@@ -44,7 +48,7 @@ macro_rules! commands {
                 fn from_reply(reply: compat::Reply) -> Result<$answered, CommandError> {
                     match reply?.unpack() {
                         Answer::$answer(answer) => Ok(answer),
-                        _ => Err(CommandError::Unavailable("internal error: unexpected response".into())),
+                        _ => Err(effects::unexpected()),
                     }
                 }
             }
@@ -54,7 +58,7 @@ macro_rules! commands {
             fn is_query(&self) -> bool {
                 match self {
                     Self::By { command, .. } => command.is_query(),
-                    Self::Once { .. } => false,
+                    Self::Once { .. } | Self::WithEffects(_) | Self::DryRun(_) => false,
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::IS_QUERY,)*)*
                 }
             }
@@ -62,6 +66,8 @@ macro_rules! commands {
             fn right(&self) -> Right {
                 match self {
                     Self::By { command, .. } | Self::Once { command, .. } => command.right(),
+                    Self::WithEffects(command) => command.right(),
+                    Self::DryRun(commands) => commands.iter().map(Self::right).max().unwrap_or(Right::Anyone),
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::RIGHT,)*)*
                 }
             }

@@ -82,6 +82,7 @@ pub(super) fn of(
         fields: if is_full { terms::fields(&terms::payload(record, day)) } else { Vec::new() },
         timeline: if is_full { terms::timeline(record, &members) } else { Vec::new() },
         version_numbers: if is_full { record.versions().numbers(scope) } else { Vec::new() },
+        version_effects: Vec::new(),
         offices: rows,
         flags: flags(record, &edits),
         conflicts: conflicts(record, &edits),

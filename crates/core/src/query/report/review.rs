@@ -48,10 +48,11 @@ impl ReadPlan {
         self.with_policy(disk, |record| PolicyReview {
             version: record.view().version.clone(),
             sign_offs: owed(&record.if_approved()),
+            effects: super::effects::of_approval(record).unwrap_or_default(),
         })
     }
 
-    fn with_policy<T>(
+    pub(super) fn with_policy<T>(
         &self,
         disk: &Arc<dyn Disk>,
         read: impl FnOnce(&PolicyRecord<'_>) -> T,

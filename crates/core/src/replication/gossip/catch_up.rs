@@ -13,7 +13,7 @@ const GRACE: u64 = 5 * SECOND;
 const FAILURES_MAX: u32 = 3;
 
 /// Progress since the node started.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct CatchUp {
     /// Peers whose entries were all here at some point. Later writes do not move the goal.
     synced: BTreeSet<OfficeId>,

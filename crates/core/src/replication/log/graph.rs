@@ -65,7 +65,7 @@ pub(super) struct Stored {
 pub(crate) const GRAPH: &str = "graph";
 
 /// Blocks that were read: those that are asked for again stay.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Cache {
     recent: BTreeMap<u32, Arc<Block>>,
     before: BTreeMap<u32, Arc<Block>>,
@@ -104,6 +104,7 @@ impl RecentHashes {
     }
 }
 
+#[derive(Clone)]
 pub(crate) struct Graph {
     /// Its own tables.
     pages: Pages,

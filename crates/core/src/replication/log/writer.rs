@@ -15,6 +15,7 @@ const RUN_BYTES_MAX: usize = 64 * 1024;
 /// The name in [`Table::Meta`] of the incarnation under which this node writes.
 pub(crate) const INCARNATION: &str = "incarnation";
 
+#[derive(Clone)]
 pub(crate) struct Writer {
     pub(crate) signer: Signer,
     /// The signer's office, except in a replica that only reads.

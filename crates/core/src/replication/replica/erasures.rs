@@ -14,7 +14,7 @@ use crate::replication::log::row::Verdict;
 /// The key of the open erasures in [`Table::Meta`].
 const OPEN_KEY: &[u8] = b"erasing";
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Erasures {
     all: BTreeSet<Index>,
     open: BTreeSet<Index>,

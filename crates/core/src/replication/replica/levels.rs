@@ -12,6 +12,7 @@ use crate::replication::log::graph::{Graph, Index};
 use crate::replication::statement::may_be_large;
 
 /// The valid activations, and what this release supports.
+#[derive(Clone)]
 pub(crate) struct Levels {
     activations: BTreeMap<Index, Level>,
     supported: Level,

@@ -18,7 +18,7 @@ const SHORT_LIST: &[u8] = b"\0\0\0\0s";
 /// It sorts next to the graph's row, so that it costs a commit no further page.
 const INDEXED: &[u8] = b"graph indexed";
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Startup {
     /// The stored value of [`INDEXED`].
     indexed: Index,

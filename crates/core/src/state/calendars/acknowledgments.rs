@@ -15,6 +15,7 @@ use crate::replication::notice::SignedNotice;
 
 const PREFIX: &[u8] = b"receipts/acks/";
 
+#[derive(Clone)]
 pub(crate) struct Acknowledgments {
     pages: Pages,
 }

@@ -6,6 +6,7 @@ use super::rows::{CHANGES, ChangeRow, LAST_NUMBER, change_place};
 use crate::base::disk::{Pages, Table};
 use crate::replication::log::graph::Index;
 
+#[derive(Clone)]
 pub(crate) struct Changes {
     pages: Pages,
     last: u64,
@@ -14,6 +15,7 @@ pub(crate) struct Changes {
 }
 
 /// An entry, and the events that changed because of it.
+#[derive(Clone)]
 pub(crate) struct Change {
     pub(crate) entry: Index,
     pub(crate) uids: Vec<String>,

@@ -42,6 +42,7 @@ pub(crate) fn erased_accounts(disk: &dyn Disk) -> Result<BTreeMap<String, i64>, 
     rows.into_iter().collect()
 }
 
+#[derive(Clone)]
 pub(crate) struct Cleanup {
     pages: Pages,
     /// Open erasures that only a legal hold keeps from finishing, with the number of held events.

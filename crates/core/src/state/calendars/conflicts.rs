@@ -14,6 +14,7 @@ use crate::replication::log::graph::Index;
 /// In [`Table::Meta`]: present once the policies that Fasti 0.1 stored have their marks.
 const DAYS_CHECKED: &[u8] = b"policy days checked";
 
+#[derive(Clone)]
 pub(crate) struct Conflicts {
     pages: Pages,
     /// A copy of [`Table::Conflicts`]: UIDs, with marks in their stored form.
@@ -29,6 +30,7 @@ pub(crate) struct Conflicts {
 }
 
 /// What listing and counting need to know of a contested policy, as of the last step.
+#[derive(Clone)]
 pub(crate) struct Contest {
     /// The version of its working copy.
     pub(crate) version: String,

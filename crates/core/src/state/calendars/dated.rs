@@ -35,6 +35,7 @@ pub(crate) enum Notable {
     Draft,
 }
 
+#[derive(Clone)]
 pub(crate) struct DatedIndex {
     pages: Pages,
     today: Date,

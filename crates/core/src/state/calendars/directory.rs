@@ -8,7 +8,7 @@ use crate::base::account::Account;
 /// All addresses of each user, by any of them.
 type Index = BTreeMap<String, Arc<[String]>>;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Directory {
     /// This office's users. `None` until the node has provided them.
     accounts: Option<Vec<Account>>,

@@ -15,6 +15,7 @@ use crate::replication::statement::Statement;
 pub(crate) const NAMED: &[u8] = b"documents/named/";
 pub(crate) const VERSION: &[u8] = b"documents/version";
 
+#[derive(Clone)]
 pub(crate) struct DocumentIndex {
     pages: Pages,
 }

@@ -63,6 +63,7 @@ struct Row {
 }
 
 /// An event that is at hand.
+#[derive(Clone)]
 struct Open {
     uid: String,
     row: Row,
@@ -105,6 +106,7 @@ pub(crate) struct Taken<'a> {
     pub(crate) edit: &'a EventEdit,
 }
 
+#[derive(Clone)]
 pub(crate) struct Documents {
     network: NetworkId,
     pages: Pages,

@@ -19,6 +19,7 @@ use crate::model::{ImportSource, ImportSourcePage};
 const SECRET: &[u8] = b"import/k";
 const PAGE_ROWS: usize = 5000;
 
+#[derive(Clone)]
 pub(crate) struct ImportIndex {
     pages: Pages,
 }

@@ -12,6 +12,7 @@ use crate::replication::log::row::Release;
 /// Events per step.
 const BATCH: usize = 16;
 
+#[derive(Clone)]
 pub(crate) struct MergeQueue {
     pages: Pages,
     /// False only if the table is known to have no work for this release.
@@ -81,6 +82,13 @@ impl MergeQueue {
             self.pages.put_as(Table::Refolds, uid.as_bytes(), &job);
         }
         is_new
+    }
+
+    /// Removes and returns an event's job.
+    pub(crate) fn take(&mut self, uid: &str) -> Option<Job> {
+        let job = self.contains(uid).then(|| self.get(uid))??;
+        self.pages.remove(Table::Refolds, uid.as_bytes());
+        Some(job)
     }
 
     /// Removes and returns the next jobs.

@@ -26,6 +26,7 @@ pub(crate) const COMPLETE: &[u8] = b"people complete";
 /// An owner's name that matches no user.
 const UNKNOWN_OWNER: &str = "\0";
 
+#[derive(Clone)]
 pub(crate) struct PeopleIndex {
     pages: Pages,
     visibility: PrivateVisibility,

@@ -18,6 +18,7 @@ pub(crate) const UNPROJECTED: &[u8] = b"unprojected overlays";
 const PROJECTED_PER_STEP: usize = 200;
 
 /// The overlays of this office's private events and calendars.
+#[derive(Clone)]
 pub(crate) struct PrivateDetails {
     pages: Pages,
     /// The events whose overlay changed in this step.

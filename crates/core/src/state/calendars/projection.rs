@@ -23,6 +23,7 @@ const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";
 /// The most spellings of one prefix that a search without letter case follows.
 const SPELLINGS_MAX: usize = 8;
 
+#[derive(Clone)]
 pub(crate) struct Projection {
     pages: Pages,
     /// The number of events, including canceled ones.

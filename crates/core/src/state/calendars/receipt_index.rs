@@ -10,6 +10,7 @@ use crate::replication::log::graph::{Graph, Index};
 
 const PREFIX: &[u8] = b"receipts/index/";
 
+#[derive(Clone)]
 pub(crate) struct ReceiptIndex {
     pages: Pages,
     /// The entries of this step that may need a receipt, with their policies' UIDs.

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 const WINDOW: i64 = 5 * 60 * 1000;
 const UPLOADS_MAX: usize = 10_000;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct RecentUploads(VecDeque<Upload>);
 
 /// What an upload did to an event.
@@ -20,6 +20,7 @@ pub(crate) enum Half {
     Created,
 }
 
+#[derive(Clone)]
 struct Upload {
     uid: String,
     half: Half,

@@ -82,7 +82,7 @@ struct Cache {
     entries: OnceCell<[Vec<Index>; 2]>,
     versions: OnceCell<PolicyVersions>,
     sign_offs: OnceCell<Vec<Signed>>,
-    audiences: OnceCell<Vec<(Index, Timeline)>>,
+    audiences: OnceCell<Vec<audience::Version>>,
 }
 
 impl<'a> PolicyRecord<'a> {
@@ -384,14 +384,18 @@ impl<'a> PolicyRecord<'a> {
         }
     }
 
+    /// The day on which an office first joined or entered the audience, if that was after the first publication.
+    pub(crate) fn added(&self, office: &OfficeIdentity) -> Option<Date> {
+        audience::added(self, self.cache.audiences.get_or_init(|| audience::versions(self)), office)
+    }
+
     /// An office's mark for a sign-off request on a day.
     pub(crate) fn duty(&self, office: OfficeIdentity, request: &Request, day: Date) -> DutyView {
         let signed = self
             .sign_offs(office, day)
             .find(|signed| signed.retraction.is_none() && self.answers(signed, request))
             .map(|signed| self.scope.day_of(signed.at));
-        let audiences = self.cache.audiences.get_or_init(|| audience::versions(self));
-        let request = request.extended(audience::added(self, audiences, &office));
+        let request = request.extended(self.added(&office));
         DutyView {
             request: request.name(),
             due: request.due.to_string(),

@@ -188,7 +188,7 @@ pub(super) fn apply(
             return Err(CommandError::UnknownEvent(uid.to_owned()));
         }
     };
-    let (entry, Effect { before, after, etag, warnings, is_own_part }) = tx.commit(*edit)?;
+    let (entry, Effect { before, after, etag, warnings, is_own_part, .. }) = tx.commit(*edit)?;
     if !is_own_part {
         claims::follow_edit(tx, uid, before.as_ref(), &after)?;
         submission::submit_if_required(tx, uid);

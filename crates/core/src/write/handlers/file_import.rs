@@ -289,7 +289,8 @@ fn import_policy(
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
     let periods = to.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
-    let change = Change::PolicyRow { publication: &publication, periods, cleared };
+    let has_base = !row.baseline.is_empty() && !source.context.overwrites;
+    let change = Change::PolicyRow { publication: &publication, periods, cleared, has_base };
     let written = write(to, &row.uid, change, period::labeled, &mut notes.warnings);
     let outcome = match written.map_err(without_stored_path)? {
         SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,

@@ -3,6 +3,7 @@
 //! Only the fields that differ are written, so that concurrent edits to other fields survive.
 
 use fasti_calendar::ical;
+use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::attendee::{self, Reply};
@@ -18,6 +19,7 @@ use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::ImportEdit;
+use crate::policy::effects::Named;
 use crate::policy::write_back::WriteBack;
 use crate::policy::{PolicyEvent, text};
 use crate::replication::replica::Replica;
@@ -42,6 +44,8 @@ pub(crate) enum Change<'a> {
         periods: Option<Object>,
         /// The paths of the fields that an amendment no longer sets.
         cleared: Vec<String>,
+        /// Whether an earlier import or an export shows which cells the user changed.
+        has_base: bool,
     },
     /// The fields that a system changed in a delivered policy.
     WriteBack(&'a WriteBack),
@@ -83,6 +87,27 @@ pub(crate) enum Change<'a> {
     Reclassify,
 }
 
+impl Change<'_> {
+    /// What the change says about a policy's days and values. An ETag shows that its author has seen them.
+    pub(super) fn named(&self, condition: &Condition, today: Date) -> Named {
+        let has_etag = matches!(condition, Condition::Matches(_));
+        match self {
+            Self::Publish(publication) | Self::Adopt { publication, .. } => {
+                Named::by_publication(publication, today, has_etag)
+            }
+            Self::PolicyRow { publication, has_base, .. } => {
+                Named::by_publication(publication, today, *has_base)
+            }
+            Self::WriteBack(changes) => Named::by_publication(&changes.publication, today, true),
+            Self::Replace(event) | Self::ReplaceFromFile(event) | Self::Patch(event) => {
+                Named::by_event(event, has_etag)
+            }
+            Self::Choose { .. } | Self::Revert(_) | Self::Fields(_) => Named::ALL,
+            _ => Named::default(),
+        }
+    }
+}
+
 pub(super) fn resolve(
     log: &Replica,
     calendars: &CalendarState,
@@ -119,7 +144,7 @@ pub(super) fn resolve(
             check_condition(condition, target.current())?;
             write_back::edits(log, calendars, target, changes)
         }
-        Change::PolicyRow { publication, periods, cleared } => {
+        Change::PolicyRow { publication, periods, cleared, .. } => {
             let mut edits =
                 publication::edits(log, calendars, target, publication, periods.as_ref())?;
             let is_cleared = |path: &&String| {

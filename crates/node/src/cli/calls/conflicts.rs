@@ -9,19 +9,23 @@ use fasti_core::command::{
 use serde_json::{Value, json};
 
 use crate::args::ConflictsCall;
-use crate::cli::client::{Client, read};
+use crate::cli::client::{Client, read, write_path};
 use crate::cli::print::{
-    BOLD, Cell, PLAIN, cell, clean, plain, pretty, signer, styled, table, time,
+    BOLD, Cell, DRY_RUN, PLAIN, cell, clean, effects, plain, pretty, signer, styled, table, time,
+    warnings,
 };
 
 pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::Result<String> {
-    let ConflictsCall::Resolve { id, keep } = call;
+    let ConflictsCall::Resolve { id, keep, dry_run } = call;
     let path = format!("/v1/conflicts/{}/resolve", path_segment(&id));
-    let written = client.post(&path, &json!({ "keep": keep }))?;
-    Ok(if json {
-        pretty(&written)
-    } else {
-        format!("resolved in entry {}\n", plain(&written["entry"]))
+    let written = client.post(&write_path(&path, dry_run), &json!({ "keep": keep }))?;
+    if json {
+        return Ok(pretty(&written));
+    }
+    warnings(&written);
+    Ok(match dry_run {
+        true => effects(&written)? + DRY_RUN,
+        false => format!("resolved in entry {}\n{}", plain(&written["entry"]), effects(&written)?),
     })
 }
 

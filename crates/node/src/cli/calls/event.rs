@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use super::agenda::occurrences;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
-use crate::cli::client::{Client, parameters};
+use crate::cli::client::{Client, parameters, write_path};
 use crate::cli::print::{
     Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, written,
 };
@@ -36,11 +36,12 @@ pub(crate) fn call(
 ) -> anyhow::Result<String> {
     match call {
         EventCall::Add(args) => {
+            let path = write_path("/v1/events", args.dry_run);
             let event = match &args.json_event {
                 Some(file) => read_event(file)?,
                 None => new_event(args)?,
             };
-            written(&client()?.post("/v1/events", &event)?, json)
+            written(&client()?.post(&path, &event)?, json)
         }
         EventCall::Show { uid } => {
             let (event, etag) = client()?.ask("GET", &path(&uid), None, None)?;
@@ -50,7 +51,7 @@ pub(crate) fn call(
             let [from, to] = [from, to].map(|time| time.map(|time| time.in_utc()));
             list(&client()?, from, to, json)
         }
-        EventCall::Edit(EditArgs { uid, assignments, merge, if_match }) => {
+        EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run }) => {
             let patch = match merge {
                 Some(patch) => patch,
                 None => {
@@ -60,13 +61,18 @@ pub(crate) fn call(
                 }
             };
             let patch = Value::Object(patch);
-            let (answer, _) =
-                client()?.ask("PATCH", &path(&uid), if_match.as_deref(), Some(&patch))?;
+            let (answer, _) = client()?.ask(
+                "PATCH",
+                &write_path(&path(&uid), dry_run),
+                if_match.as_deref(),
+                Some(&patch),
+            )?;
             written(&answer, json)
         }
-        EventCall::Cancel { uid, if_match } => {
-            let (event, etag) = client()?.ask("DELETE", &path(&uid), if_match.as_deref(), None)?;
-            Ok(shown(&uid, &event, &etag, json))
+        EventCall::Cancel { uid, if_match, dry_run } => {
+            let path = write_path(&path(&uid), dry_run);
+            let (answer, etag) = client()?.ask("DELETE", &path, if_match.as_deref(), None)?;
+            if dry_run { written(&answer, json) } else { Ok(shown(&uid, &answer, &etag, json)) }
         }
         EventCall::Rsvp { uid, response, attendee, occurrence } => {
             let id = occurrence.map(|id| id.to_string());

@@ -10,6 +10,7 @@ use std::thread;
 
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
+use fasti_core::policy::PolicyEffect;
 use fasti_import::{Item, Mapping, Message, Options, Report, Subject};
 use serde_json::{Value, json};
 
@@ -363,6 +364,12 @@ impl Job<'_> {
                 .chain(&report.missing)
                 .map(|change| self.located(change, "") + "\n"),
         );
+        // The summary counts the new policies.
+        let is_creation = |it: &&PolicyEffect| it.field == "start_date" && it.before.is_none();
+        let new = Vec::from_iter(report.effects.effects.iter().filter(is_creation));
+        let mut effects = report.effects.clone();
+        effects.effects.retain(|effect| new.iter().all(|new| new.policy != effect.policy));
+        text.extend((!effects.effects.is_empty()).then(|| print::effect_list(&effects)));
         let mut columns = report.sheets.iter().flat_map(|sheet| &sheet.columns);
         let counted =
             match (columns.any(|column| column.meaning == "fasti:from"), created + updated) {

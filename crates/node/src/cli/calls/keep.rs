@@ -7,9 +7,11 @@ use serde_json::json;
 use crate::args::{KeepArgs, Term};
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
-use crate::cli::calls::plan::{DRY_RUN, describe};
+use crate::cli::calls::plan::describe;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table, time, warnings};
+use crate::cli::print::{
+    Cell, DRY_RUN, YELLOW, cell, clean, pretty, styled, table, time, warnings,
+};
 
 pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Result<String> {
     let KeepArgs { calendar, term, event, hold, release_hold, release, dry_run, yes } = args;

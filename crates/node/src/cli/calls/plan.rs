@@ -5,8 +5,6 @@ use fasti_core::command::{ErasurePlan, EventSample, KeepReason};
 use crate::cli::calls::member::counted;
 use crate::cli::print::clean;
 
-pub(crate) const DRY_RUN: &str = "Dry run: nothing was changed.\n";
-
 /// `heading` introduces the erased events.
 pub(crate) fn describe(plan: &ErasurePlan, heading: &str) -> String {
     let mut text = section(heading, &plan.erased);

@@ -10,10 +10,10 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, PublishArgs, Switch, TermsQueryArgs};
-use crate::cli::client::{Client, Refused, read};
+use crate::cli::client::{Client, Refused, parameters, read, write_path};
 use crate::cli::print::{
-    Cell, GREEN, RED, YELLOW, card, cell, clean, pretty, signer, styled, table, time, warning,
-    warnings, word, written,
+    Cell, DRY_RUN, GREEN, RED, YELLOW, card, cell, clean, effects, pretty, signer, styled, table,
+    time, warning, warnings, word, written,
 };
 
 /// The option of `fasti policy publish` that sets each payload field. The first match applies.
@@ -40,10 +40,11 @@ const OPTIONS: &[(&str, &str)] = &[
 ];
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
-    let say = |what: &str, policy: &str, if_match: Option<&str>, body: Value| {
-        let path = format!("/v1/policies/{}/{what}", path_segment(policy));
-        let (answer, _) = client.ask("POST", &path, if_match, Some(&body))?;
-        shown(&answer, json)
+    let decide = |what: &str, args: &ApprovalArgs, body: Value| {
+        shown(&send_decision(client, what, args, &body)?, json)
+    };
+    let end = |what: &str, policy: String, dry_run: bool| {
+        decide(what, &ApprovalArgs { policy, if_match: None, dry_run }, json!({}))
     };
     match call {
         PolicyCall::Publish(args) => publish(client, args, json),
@@ -56,20 +57,32 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             let answer = client.get(&format!("/v1/policies/{}", path_segment(&policy)))?;
             shown(&answer, json)
         }
-        PolicyCall::Propose(args) => {
-            say("propose", &args.policy, args.if_match.as_deref(), json!({}))
-        }
+        PolicyCall::Propose(args) => decide("propose", &args, json!({})),
         PolicyCall::Approve { args, supersedes, only } => {
             let body = select(client, &args.policy, &only, json!({ "supersedes": supersedes }))?;
             approve(client, &args, &body, json)
         }
         PolicyCall::Reject { args, reason, only } => {
             let body = select(client, &args.policy, &only, json!({ "reason": reason }))?;
-            say("reject", &args.policy, args.if_match.as_deref(), body)
+            decide("reject", &args, body)
         }
-        PolicyCall::Withdraw { policy } => say("withdraw", &policy, None, json!({})),
-        PolicyCall::Retract { policy } => say("retract", &policy, None, json!({})),
-        PolicyCall::Revoke { policy } => say("revoke", &policy, None, json!({})),
+        PolicyCall::Withdraw { policy, dry_run } => end("withdraw", policy, dry_run),
+        PolicyCall::Retract { policy, dry_run } => end("retract", policy, dry_run),
+        PolicyCall::Revoke { policy, dry_run } => end("revoke", policy, dry_run),
+        PolicyCall::Compare { policy, from, to, against } => {
+            let query = parameters(&[
+                ("from", Some(&from)),
+                ("to", Some(&to)),
+                ("against", against.as_deref()),
+            ]);
+            let answer =
+                client.get(&format!("/v1/policies/{}/compare?{query}", path_segment(&policy)))?;
+            Ok(match effects(&answer)? {
+                _ if json => pretty(&answer),
+                text if text.is_empty() => "the versions have the same terms\n".into(),
+                text => text,
+            })
+        }
         PolicyCall::Terms(args) => terms(client, args, json),
         PolicyCall::TimeZone { zone } => {
             settings(client, zone.map(|zone| json!({ "time_zone": zone.as_str() })), json)
@@ -88,6 +101,17 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             Ok(if json { pretty(&json!({ "on": on })) } else { told.into() })
         }
     }
+}
+
+fn send_decision(
+    client: &Client,
+    what: &str,
+    args: &ApprovalArgs,
+    body: &Value,
+) -> anyhow::Result<Value> {
+    let path = format!("/v1/policies/{}/{what}", path_segment(&args.policy));
+    let path = write_path(&path, args.dry_run);
+    Ok(client.ask("POST", &path, args.if_match.as_deref(), Some(body))?.0)
 }
 
 fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<String> {
@@ -111,12 +135,13 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
         super::documents::apply(client, &args.policy, &args.documents, &mut payload)?;
     let if_match = args.if_match.or(read_version);
     // The response does not say whether anything was written. A token may be unable to read the policy.
-    let before = (!json && payload.contains_key("fasti:amendments"))
+    let before = (!json && !args.dry_run && payload.contains_key("fasti:amendments"))
         .then(|| client.get(&format!("/v1/policies/{}", path_segment(&args.policy))).ok())
         .flatten();
     let event = json!({ "type": args.kind.as_str(), "payload": payload });
+    let path = write_path("/v1/publish", args.dry_run);
     let (answer, _) =
-        client.ask("POST", "/v1/publish", if_match.as_deref(), Some(&event)).map_err(|error| {
+        client.ask("POST", &path, if_match.as_deref(), Some(&event)).map_err(|error| {
             let refused = error.downcast_ref::<Refused>().filter(|_| !json);
             let message = refused.and_then(|refused| with_option(&refused.to_string(), &data));
             message.map_or(error, anyhow::Error::msg)
@@ -164,8 +189,10 @@ fn approve(
     let path = format!("/v1/policies/{}", path_segment(&args.policy));
     let before: PolicyView = read(&client.get(&path)?)?;
     let conflicts: Vec<ConflictView> = client.all("/v1/conflicts?", "conflicts")?;
-    let (answer, _) =
-        client.ask("POST", &format!("{path}/approve"), args.if_match.as_deref(), Some(body))?;
+    let answer = send_decision(client, "approve", args, body)?;
+    if args.dry_run {
+        return shown(&answer, json);
+    }
     let approved: PolicyView = read(&answer)?;
     for conflict in conflicts.iter().filter(|conflict| conflict.uid == approved.uid) {
         if matches!(
@@ -273,7 +300,10 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(answer));
     }
-    crate::cli::print::warnings(answer);
+    warnings(answer);
+    if answer["dry_run"] == true {
+        return Ok(effects(answer)? + DRY_RUN);
+    }
     let DatedPolicy { policy, terms, adopted, pending_changes: separate, .. } = read(answer)?;
     let mut facts = vec![("state", state(&policy, terms.as_ref()))];
     for (by, when) in signatures(&policy) {
@@ -308,7 +338,7 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     facts.push(("policy", cell(&policy.policy)));
     facts.push(("etag", cell(&policy.etag)));
-    Ok(card(title(&policy, terms.as_ref()), facts))
+    Ok(card(title(&policy, terms.as_ref()), facts) + &effects(answer)?)
 }
 
 /// The conflict's description, with a label in place of an amendment's stored path.

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::args::UndoArgs;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{RED, cell, pretty, signer, styled, table};
+use crate::cli::print::{RED, cell, effects, pretty, signer, styled, table, warnings};
 
 pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Result<String> {
     let zone = TimeZone::system();
@@ -21,6 +21,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
     if json {
         return Ok(pretty(&answer));
     }
+    warnings(&answer);
     let events: Vec<UndoOutcome> = read(&answer["events"])?;
     if events.is_empty() {
         return Ok("nothing to undo\n".into());
@@ -47,5 +48,5 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         });
         undone.into_iter().chain(kept).map(|what| [cell(&event.uid), cell(&event.title), what])
     });
-    Ok(table(["EVENT", "TITLE", "RESULT"], rows.collect()))
+    Ok(table(["EVENT", "TITLE", "RESULT"], rows.collect()) + &effects(&answer)?)
 }

@@ -5,9 +5,9 @@ use fasti_api::path_segment;
 use fasti_core::address::in_uri;
 use serde_json::{Value, json};
 
-use super::plan::DRY_RUN;
 use crate::args::{AccountCall, UserCall};
 use crate::cli::client::Client;
+use crate::cli::print::DRY_RUN;
 use crate::cli::print::{cell, clean, fact, plain, pretty, table, texts, time, warnings};
 
 /// The output as text and as JSON.

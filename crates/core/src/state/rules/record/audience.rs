@@ -1,5 +1,7 @@
 //! When an office was added to a policy, which starts its 30 days for signing off.
 
+use std::cell::OnceCell;
+
 use jiff::civil::Date;
 
 use super::PolicyRecord;
@@ -12,11 +14,15 @@ use crate::policy::{Standing, marks};
 use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
+use crate::state::rules::adoption::approvals_in;
 
-/// The day on which an office first joined or entered the audience, if that was after the first publication.
+/// An entry, and the timeline that it left. An approval's is read on first use, because there can be hundreds.
+pub(super) type Version = (Index, OnceCell<Timeline>);
+
+/// See [`PolicyRecord::added`].
 pub(super) fn added(
     record: &PolicyRecord<'_>,
-    versions: &[(Index, Timeline)],
+    versions: &[Version],
     origin: &OfficeIdentity,
 ) -> Option<Date> {
     let scope = record.scope;
@@ -37,6 +43,10 @@ pub(super) fn added(
         joined.and_then(|joined| versions.iter().rposition(|(at, _)| scope.precedes(*at, joined)));
     let joined = joined.map(|at| scope.day_of(at));
     let entered = versions[current.unwrap_or(0)..].iter().find_map(|(at, timeline)| {
+        let timeline = timeline.get_or_init(|| match &record.statements.said[at].what {
+            What::Approved(content) => Timeline::of(&content.object(scope.log.graph())),
+            _ => record.timeline().clone(),
+        });
         let adopted = if *at == first { Date::MIN } else { scope.day_of(*at) };
         Some(first_covered(timeline, origin, joined)?.max(adopted))
     });
@@ -46,8 +56,8 @@ pub(super) fn added(
 }
 
 /// The first adopted version, and each later one that may have another audience.
-pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<(Index, Timeline)> {
-    let (scope, mut fields, mut versions) = (record.scope, Flat::new(), Vec::new());
+pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<Version> {
+    let (scope, mut fields, mut versions) = (record.scope, Flat::new(), Vec::<Version>::new());
     let is_audience =
         |path: &str| amendments::locate(path).is_some_and(|(_, name)| name == OFFICES.name);
     for at in record.published_edits() {
@@ -60,10 +70,12 @@ pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<(Index, Timeline)> {
         let is_relevant = versions.is_empty() || edits.iter().any(|(path, _)| is_audience(path));
         fields = event::edited(fields, &edits.into_iter().collect());
         if is_relevant {
-            versions.push((at, Timeline::of(&event::unflatten(&marks::visible(fields.clone())))));
+            let timeline = Timeline::of(&event::unflatten(&marks::visible(fields.clone())));
+            versions.push((at, timeline.into()));
         }
         // Every office has been in the audience now.
-        if versions.last().is_some_and(|(_, timeline)| timeline.some_office().is_none())
+        let last = versions.last().and_then(|(_, timeline)| timeline.get());
+        if last.is_some_and(|timeline| timeline.some_office().is_none())
             && scope
                 .log
                 .roster()
@@ -75,11 +87,7 @@ pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<(Index, Timeline)> {
             return versions;
         }
     }
-    for (at, statement) in &record.statements.said {
-        if let What::Approved(content) = &statement.what {
-            versions.push((*at, Timeline::of(&content.object(scope.log.graph()))));
-        }
-    }
+    versions.extend(approvals_in(&record.statements).map(|at| (at, OnceCell::new())));
     versions.sort_by_key(|(at, _)| scope.rank(*at));
     versions
 }
@@ -90,6 +98,9 @@ fn first_covered(
     origin: &OfficeIdentity,
     joined: Option<Date>,
 ) -> Option<Date> {
+    if joined.is_none() && timeline.standing(origin, timeline.first) != Standing::NotApplicable {
+        return Some(Date::MIN);
+    }
     let period = timeline.periods(origin).into_iter().find(|period| {
         period.standing != Standing::NotApplicable
             && period.until.is_none_or(|until| Some(until) >= joined)

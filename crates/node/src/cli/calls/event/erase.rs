@@ -7,10 +7,11 @@ use serde_json::json;
 
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
-use crate::cli::calls::plan::{DRY_RUN, describe};
+use crate::cli::calls::plan::describe;
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
-    GREEN, PLAIN, YELLOW, ago, cell, clean, pretty, signer, styled, table, warnings,
+    DRY_RUN, GREEN, PLAIN, YELLOW, ago, cell, clean, effects, pretty, signer, styled, table,
+    warnings,
 };
 
 const COMPACTING: &str = "deleted; the text stays on this disk until compaction";
@@ -46,7 +47,8 @@ pub(super) fn erase(
         if !json {
             warnings(&answer);
         }
-        let plan = describe(&read(&answer)?, if past { "History to erase" } else { "To erase" });
+        let plan = describe(&read(&answer)?, if past { "History to erase" } else { "To erase" })
+            + &effects(&answer)?;
         if dry_run {
             return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });
         }
@@ -67,13 +69,14 @@ pub(super) fn erase(
         warnings(&answer);
     }
     let ErasureView { waits_for, .. } = read(&answer)?;
-    Ok(match waits_for.is_empty() {
-        true => "erased\n".into(),
+    let text = match waits_for.is_empty() {
+        true => "erased\n".to_owned(),
         false => format!(
             "erased; the data is destroyed once these offices have received the erasure: {}\n",
             clean(&waits_for.join(", "))
         ),
-    })
+    };
+    Ok(if yes { text + &effects(&answer)? } else { text })
 }
 
 pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {

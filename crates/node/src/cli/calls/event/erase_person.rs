@@ -7,9 +7,9 @@ use serde_json::json;
 
 use super::erase::Options;
 use crate::cli::ask;
-use crate::cli::calls::plan::{DRY_RUN, describe, section};
+use crate::cli::calls::plan::{describe, section};
 use crate::cli::client::{Client, read};
-use crate::cli::print::{clean, pretty};
+use crate::cli::print::{DRY_RUN, clean, effects, pretty};
 
 const PATH: &str = "/v1/erasures/people";
 
@@ -41,7 +41,7 @@ pub(super) fn call(
     };
     if options.dry_run || !options.yes {
         let answer = send(true)?;
-        let text = summary(&read(&answer)?, "to erase");
+        let text = summary(&read(&answer)?, "to erase") + &effects(&answer)?;
         if options.dry_run {
             return Ok(if options.json { pretty(&answer) } else { text + DRY_RUN });
         }
@@ -53,7 +53,11 @@ pub(super) fn call(
         answer[key] = value;
     }
     let outcome: Outcome = read(&answer)?;
-    let text = if options.json { pretty(&answer) } else { summary(&outcome, "erased") };
+    let text = if options.json {
+        pretty(&answer)
+    } else {
+        summary(&outcome, "erased") + &effects(&answer)?
+    };
     if !outcome.plan.plan.kept.is_empty() {
         anstream::print!("{text}");
         bail!("the erasure is incomplete: some events still name the person");

@@ -1,29 +1,36 @@
 //! `fasti event history` and `fasti event restore`: who edited an event, and making it what it was.
 
-use fasti_core::command::WrittenView;
+use fasti_core::command::HistoryEntry;
 use serde_json::json;
 
 use super::path;
 use crate::args::RestoreEventArgs;
-use crate::cli::client::{Client, read};
-use crate::cli::print::{cell, pretty, signer, table, time, word, written};
+use crate::cli::client::{Client, read, write_path};
+use crate::cli::print::{cell, clean, pretty, signer, table, time, word, written};
 
 pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<String> {
     let answer = client.joined(&format!("{}/history?limit=1000", path(uid)), "edits", true)?;
     if json {
         return Ok(pretty(&answer));
     }
-    let edits: Vec<WrittenView> = read(&answer["edits"])?;
-    let row = |it: &WrittenView| {
+    let edits: Vec<HistoryEntry> = read(&answer["edits"])?;
+    let row = |HistoryEntry { edit: it, effects, .. }: &HistoryEntry| {
         let by = signer(&it.by.name, it.by.person.as_deref());
         let entry = it.by.entry.to_string();
         let what = match it.decision {
             Some(decision) => word(decision),
-            None => it.fields.join(", "),
+            None if effects.effects.is_empty() => it.fields.join(", "),
+            None => "edited".into(),
         };
         [cell(time(it.by.time)), cell(by), cell(what), cell(entry)]
     };
-    let mut out = table(["WHEN", "BY", "CHANGES", "ENTRY"], edits.iter().map(row).collect());
+    let rows = table(["WHEN", "BY", "CHANGES", "ENTRY"], edits.iter().map(row).collect());
+    let (mut out, mut lists) = (String::new(), edits.iter().map(|edit| edit.effects.lines()));
+    for (at, row) in rows.split_inclusive('\n').enumerate() {
+        out.push_str(row);
+        let effects = if at > 0 { lists.next().unwrap_or_default() } else { Vec::new() };
+        out.extend(effects.iter().map(|line| format!("  {}\n", clean(line))));
+    }
     if answer["more"] == json!(true) {
         out.push_str("earlier versions are not shown\n");
     }
@@ -35,9 +42,10 @@ pub(super) fn restore(
     args: &RestoreEventArgs,
     json: bool,
 ) -> anyhow::Result<String> {
-    let RestoreEventArgs { uid, as_of, fields, occurrences } = args;
+    let RestoreEventArgs { uid, as_of, fields, occurrences, dry_run } = args;
     let of_series = occurrences.iter().map(|it| format!("recurrenceOverrides/{}", it.date_time()));
     let fields: Vec<String> = fields.iter().cloned().chain(of_series).collect();
     let asked = json!({ "as_of": as_of.as_str(), "fields": fields });
-    written(&client.post(&format!("{}/restore", path(uid)), &asked)?, json)
+    let path = write_path(&format!("{}/restore", path(uid)), *dry_run);
+    written(&client.post(&path, &asked)?, json)
 }

@@ -1,0 +1,111 @@
+//! Sends the writes that can change a policy, for real or as a dry run, and returns their effects.
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use axum::{Extension, Json};
+use fasti_core::CommandError;
+use fasti_core::command::{DryRun, Outcome, Request, WithEffects, Written};
+use fasti_core::policy::Effects;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::guard::audit::{self, Did};
+use crate::http::conditions::typed_etag;
+use crate::http::dry_run;
+use crate::http::extract::Query;
+use crate::http::operation::{Input, Operation};
+use crate::http::problem::Problem;
+use crate::http::response::ETag;
+use crate::state::AppState;
+
+/// The most requests that see each other's results in a dry run. Other requests wait for all of them.
+pub(crate) const DRY_RUN_MAX: usize = 1000;
+
+/// Whether a write is carried out. As an extractor, it reads the query.
+#[derive(Clone, Copy, JsonSchema)]
+pub(crate) struct Mode {
+    /// Return the effects and warnings that the request would have, and change nothing.
+    #[serde(default)]
+    pub(crate) dry_run: bool,
+}
+
+/// The result of a write.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Written")]
+pub(crate) struct WriteOutcome {
+    #[serde(flatten)]
+    written: Written,
+    #[serde(flatten)]
+    effects: Effects,
+    /// Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    dry_run: bool,
+}
+
+pub(crate) type WriteResult = (ETag, Json<WriteOutcome>);
+
+impl Mode {
+    pub(crate) async fn write<R: Request>(
+        self,
+        app: &AppState,
+        request: R,
+    ) -> Result<Outcome<R::Answer>, CommandError> {
+        if !self.dry_run {
+            return app.handle.ask(WithEffects(request)).await;
+        }
+        let answer = self.write_all(app, vec![request]).await.pop();
+        answer.unwrap_or_else(|| Err(CommandError::Unavailable("the dry run had no result".into())))
+    }
+
+    /// Returns an answer for each request, in order.
+    pub(crate) async fn write_all<R: Request>(
+        self,
+        app: &AppState,
+        requests: Vec<R>,
+    ) -> Vec<Result<Outcome<R::Answer>, CommandError>> {
+        let mut requests = Vec::from_iter(requests.into_iter().map(WithEffects));
+        if !self.dry_run {
+            return app.handle.ask_all(requests).await;
+        }
+        let mut answers = Vec::new();
+        while !requests.is_empty() {
+            let count = requests.len().min(DRY_RUN_MAX);
+            match app.handle.ask(DryRun(requests.drain(..count).collect())).await {
+                Ok(more) => answers.extend(more),
+                Err(error) => answers.extend((0..count).map(|_| Err(error.clone()))),
+            }
+        }
+        answers
+    }
+
+    pub(crate) fn outcome(self, outcome: Outcome<Written>) -> WriteOutcome {
+        WriteOutcome { written: outcome.answer, effects: outcome.effects, dry_run: self.dry_run }
+    }
+
+    pub(crate) fn result(self, outcome: Outcome<Written>) -> Result<WriteResult, Problem> {
+        Ok((typed_etag(&outcome.answer.etag)?, Json(self.outcome(outcome))))
+    }
+
+    /// The audit log's record of an action.
+    pub(crate) fn did(self, action: String) -> Extension<Did> {
+        audit::did(if self.dry_run {
+            format!("made a dry run, as if it had {action}")
+        } else {
+            action
+        })
+    }
+}
+
+impl<S: Sync> FromRequestParts<S> for Mode {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        Ok(Self { dry_run: dry_run::is_in_query(&parts.uri) })
+    }
+}
+
+impl Input for Mode {
+    fn describe(operation: &mut Operation<'_>) {
+        Query::<Self>::describe(operation);
+    }
+}

@@ -1,0 +1,62 @@
+//! The versions of a policy that can be compared, and the effects in its history.
+
+use std::str::FromStr;
+
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::WrittenView;
+use crate::base::ids::EntryHash;
+use crate::policy::effects::{Effects, Facts};
+
+/// An entry in an event's history.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct HistoryEntry {
+    /// The edit or decision.
+    #[serde(flatten)]
+    pub edit: WrittenView,
+    /// For a policy: its effects on its day, as far as its author could know them.
+    #[serde(flatten)]
+    pub effects: Effects,
+}
+
+/// Selects a version of a policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum VersionName {
+    /// The version that applies. A draft or a first proposal has none, and then this is an empty version.
+    Adopted,
+    /// The working copy.
+    Working,
+    /// A version that the policy's report lists.
+    Number(u64),
+    /// The working copy after an entry in the policy's history.
+    Entry(EntryHash),
+}
+
+/// A text that is no [`VersionName`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("expected adopted, working, a version number or an entry hash, found {0:?}")]
+pub struct InvalidVersionName(String);
+
+/// A version of a policy, with the standings and duties that it would give today.
+pub struct VersionState {
+    pub(crate) facts: Option<Facts>,
+    pub(crate) today: Date,
+}
+
+impl FromStr for VersionName {
+    type Err = InvalidVersionName;
+
+    fn from_str(text: &str) -> Result<Self, InvalidVersionName> {
+        match (text, text.parse(), text.parse()) {
+            ("adopted", ..) => Ok(Self::Adopted),
+            ("working", ..) => Ok(Self::Working),
+            (_, Ok(hash), _) => Ok(Self::Entry(hash)),
+            (_, _, Ok(number)) => Ok(Self::Number(number)),
+            _ => Err(InvalidVersionName(text.into())),
+        }
+    }
+}

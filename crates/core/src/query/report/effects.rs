@@ -1,0 +1,216 @@
+//! The effects of a policy's past entries and versions, as they were on their day, and the comparison of two versions.
+
+use std::sync::Arc;
+
+use jiff::civil::Date;
+
+use crate::base::disk::Disk;
+use crate::base::error::{CommandError, Object};
+use crate::base::ids::EntryHash;
+use crate::base::person::PersonRole;
+use crate::events::event;
+use crate::model::lists::Page;
+use crate::model::read_plan::{ReadPlan, ReadScope};
+use crate::model::{HistoryEntry, VersionName, VersionState, WrittenView};
+use crate::policy::effects::{Effects, Facts, Named, effects};
+use crate::policy::{self};
+use crate::query::viewer::Context;
+use crate::query::views;
+use crate::replication::log::graph::Index;
+use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::history;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::snapshot::Snapshot;
+
+/// Each entry's state is merged from the policy's edits, so a long history has shorter pages.
+const EDIT_READS_MAX: usize = 20_000;
+
+impl ReadPlan {
+    /// Like [`Self::history_page`], with each entry's effects on a policy. Only editors get the effects on a draft.
+    ///
+    /// # Errors
+    /// As for [`Self::history_page`].
+    pub fn history_with_effects(
+        &self,
+        disk: &Arc<dyn Disk>,
+        before: Option<u64>,
+        limit: usize,
+    ) -> Result<Page<HistoryEntry, u64>, CommandError> {
+        let ReadScope::One(uid) = &self.scope else {
+            return Err(CommandError::UnknownEvent(String::new()));
+        };
+        self.open(disk, false, None)?.finish(|log, calendars| {
+            let has_effects =
+                policy::candidate_id(uid).is_some() && !calendars.private().contains(uid);
+            let edits = if has_effects { history::edits(log, calendars, uid).len() } else { 0 };
+            let limit = limit.min(EDIT_READS_MAX / edits.max(1));
+            let cx = Context { log, calendars, actor: &self.actor, now: self.time };
+            let Page { items, next } = views::history(cx, uid, before, limit)
+                .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))?;
+            let mut past = Past::new(Scope::now(log, calendars), uid);
+            let entry = |edit: WrittenView| {
+                let at = log.graph().index(&edit.by.entry).filter(|_| has_effects);
+                let effects = at.map(|at| past.effects_of(at, self.sees_drafts()));
+                HistoryEntry { edit, effects: effects.unwrap_or_default() }
+            };
+            Ok(Page { items: items.into_iter().map(entry).collect(), next })
+        })
+    }
+
+    /// A version of the policy in scope, for [`VersionState::effects_since`]. `None` if the viewer has no such version.
+    ///
+    /// # Errors
+    /// If the disk cannot be read, or the policy is unknown or private.
+    pub fn version_state(
+        &self,
+        disk: &Arc<dyn Disk>,
+        name: VersionName,
+    ) -> Result<Option<VersionState>, CommandError> {
+        self.with_policy(disk, |record| {
+            let PolicyRecord { scope, ref uid, today, .. } = *record;
+            let content = match name {
+                VersionName::Adopted | VersionName::Working => {
+                    record.working().event.object().clone()
+                }
+                VersionName::Number(number) => {
+                    let all = record.versions();
+                    let mut numbered = all.numbers(scope).into_iter().zip(&all.listed);
+                    numbered.find(|(found, _)| *found == number)?.1.content.clone()
+                }
+                VersionName::Entry(hash) => {
+                    Past::new(scope, uid).content_after(&hash, self.sees_drafts())?
+                }
+            };
+            let Snapshot { adopted, pending, .. } = snapshot(scope, uid, content, today)?;
+            let facts = match name {
+                VersionName::Adopted => adopted.has_applied.then_some(adopted),
+                _ => Some(pending.unwrap_or(adopted)),
+            };
+            Some(VersionState { facts, today })
+        })
+    }
+
+    fn sees_drafts(&self) -> bool {
+        self.actor.has_role(PersonRole::Editor)
+    }
+}
+
+impl VersionState {
+    /// The effects of replacing an older version, or another policy's, with this one today.
+    pub fn effects_since(self, older: Self) -> Effects {
+        let mut sides = [older.facts, self.facts];
+        if let [Some(old), Some(new)] = &mut sides {
+            (old.has_applied, new.has_applied) = (true, true);
+            // Otherwise a predecessor would differ from its successor by being superseded.
+            if old.id != new.id {
+                old.timeline.successors.clear();
+                new.timeline.successors.clear();
+            }
+        }
+        effects(sides[0].as_ref(), sides[1].as_ref(), self.today)
+    }
+}
+
+/// The effects that approving the working copy would have today.
+pub(super) fn of_approval(record: &PolicyRecord<'_>) -> Option<Effects> {
+    let Snapshot { adopted, pending, .. } = Snapshot::of(record)?;
+    let approved = Facts { has_applied: true, ..pending? };
+    Some(effects(Some(&adopted), Some(&approved), record.today).into_pending())
+}
+
+/// The effects of each listed version on its day, compared with the previous one.
+pub(super) fn of_versions(record: &PolicyRecord<'_>) -> Vec<Effects> {
+    let (scope, uid, versions) = (record.scope, &record.uid, record.versions());
+    let (mut past, mut all) = (Past::new(scope, uid), Vec::new());
+    let is_complete = versions.numbers(scope).first() == Some(&1);
+    for (position, version) in versions.listed.iter().enumerate() {
+        let source = &version.sources[0];
+        let day = source.iter().map(|at| scope.day_of(*at)).max().unwrap_or(Date::MIN);
+        let previous = match position.checked_sub(1) {
+            Some(previous) => Some(versions.listed[previous].content.clone()),
+            None if is_complete => None,
+            None => past.working_copy(source, false),
+        };
+        let facts = |content, is_after| -> Option<Facts> {
+            let state = past.at(source, is_after, |scope| snapshot(scope, uid, content, day));
+            Some(state?.into_version())
+        };
+        let before = previous.and_then(|content| facts(content, false));
+        let before = before.map(|facts| Facts { has_applied: true, ..facts });
+        let after = facts(version.content.clone(), true);
+        let list = effects(before.as_ref(), after.as_ref(), day);
+        all.push(if after.is_some_and(|facts| facts.has_applied) {
+            list
+        } else {
+            list.into_pending()
+        });
+    }
+    all
+}
+
+/// The state in a scope, if the working copy had this content.
+fn snapshot(scope: Scope<'_>, uid: &str, content: Object, day: Date) -> Option<Snapshot> {
+    Snapshot::of(
+        &PolicyRecord::at(scope, uid, day).with_working(WorkingCopy::new(uid, None, content)),
+    )
+}
+
+/// Reads a policy's earlier states.
+struct Past<'a> {
+    scope: Scope<'a>,
+    uid: &'a str,
+    edits: Vec<Index>,
+    /// The last merge and its edits. One entry's result is usually the next one's starting point.
+    merged: (Vec<Index>, Option<Object>),
+}
+
+impl<'a> Past<'a> {
+    fn new(scope: Scope<'a>, uid: &'a str) -> Self {
+        let edits = history::edits(scope.log, scope.calendars, uid);
+        Self { scope, uid, edits, merged: (Vec::new(), None) }
+    }
+
+    fn effects_of(&mut self, entry: Index, sees_drafts: bool) -> Effects {
+        let day = self.scope.day_of(entry);
+        let [before, after] = [false, true].map(|is_after| self.snapshot(entry, is_after, day));
+        if !sees_drafts && after.as_ref().is_some_and(|after| after.is_draft) {
+            return Effects::default();
+        }
+        Snapshot::compare([before.as_ref(), after.as_ref()], &Named::ALL, day).0
+    }
+
+    /// The working copy after an entry in the policy's history.
+    fn content_after(&mut self, hash: &EntryHash, sees_drafts: bool) -> Option<Object> {
+        let entries = history::entries(self.scope.calendars, self.uid);
+        let entry = self.scope.log.graph().index(hash).filter(|at| entries.contains(at))?;
+        let snapshot = self.snapshot(entry, true, self.scope.day_of(entry))?;
+        (sees_drafts || !snapshot.is_draft).then(|| snapshot.into_version().content)
+    }
+
+    fn snapshot(&mut self, entry: Index, is_after: bool, day: Date) -> Option<Snapshot> {
+        let content = self.working_copy(&[entry], is_after)?;
+        self.at(&[entry], is_after, |scope| snapshot(scope, self.uid, content, day))
+    }
+
+    fn working_copy(&mut self, entries: &[Index], is_after: bool) -> Option<Object> {
+        let edits = self.at(entries, is_after, |scope| {
+            Vec::from_iter(self.edits.iter().copied().filter(|at| (scope.includes)(*at)))
+        });
+        if edits != self.merged.0 {
+            let fields = self.at(entries, is_after, |scope| {
+                history::fields_at(scope.log, scope.calendars, self.uid, scope.includes)
+            });
+            self.merged = (edits, fields.map(|fields| event::unflatten(&fields)));
+        }
+        self.merged.1.clone()
+    }
+
+    /// Reads the state that the authors of some entries knew before or after they wrote them.
+    fn at<T>(&self, entries: &[Index], is_after: bool, read: impl FnOnce(Scope<'_>) -> T) -> T {
+        let graph = self.scope.log.graph();
+        let known = graph.clock(entries.iter().copied());
+        let includes = |at| graph.is_in(at, &known) && (is_after || !entries.contains(&at));
+        read(Scope { includes: &includes, ..self.scope })
+    }
+}

@@ -1,0 +1,117 @@
+//! The part of a policy's record that [`crate::policy::effects`] compares.
+
+use std::collections::BTreeMap;
+
+use jiff::civil::Date;
+
+use crate::base::ids::OfficeIdentity;
+use crate::policy::duties::Request;
+use crate::policy::effects::{Answers, Comparison, Effects, Facts, Named, Office, differs};
+use crate::policy::{self};
+use crate::replication::statement::Role;
+use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::record::PolicyRecord;
+
+/// Unlike a record, it owns its data, so that it outlasts a write or an erasure.
+pub(crate) struct Snapshot {
+    pub(crate) adopted: Facts,
+    /// The state after an approval. `None` if that would change nothing.
+    pub(crate) pending: Option<Facts>,
+    /// Whether only editors may see the policy.
+    pub(crate) is_draft: bool,
+    /// Whether the policy is published or approved, and not revoked.
+    is_adopted: bool,
+}
+
+impl Snapshot {
+    /// `None` for an ordinary event.
+    pub(crate) fn of(record: &PolicyRecord<'_>) -> Option<Self> {
+        let working = record.working().event.object();
+        let (id, has_applied) = (policy::id_in(&record.uid, working)?, record.basis.is_adopted());
+        let facts = |record: &PolicyRecord<'_>| Facts {
+            id: id.to_owned(),
+            content: record.content().clone(),
+            timeline: record.timeline().clone(),
+            offices: offices(record),
+            has_applied,
+        };
+        let is_adopted = has_applied && !record.is_revoked;
+        let is_pending =
+            !is_adopted || record.adopted.as_ref().is_some_and(|old| differs(old, working));
+        Some(Self {
+            adopted: facts(record),
+            pending: is_pending.then(|| facts(&record.if_approved())),
+            is_draft: record.basis == Basis::Draft,
+            is_adopted,
+        })
+    }
+
+    /// The effects of a write, and the warnings about them. For a pending change, they are those of its approval.
+    pub(crate) fn compare(
+        [before, after]: [Option<&Self>; 2],
+        named: &Named,
+        today: Date,
+    ) -> (Effects, Vec<String>) {
+        let pending = after.and_then(|after| after.pending.as_ref());
+        let standing = |side: &Self| (side.is_adopted, side.adopted.timeline.is_draft);
+        let stays_unadopted = after.is_some_and(|after| {
+            !after.is_adopted && before.is_none_or(|before| standing(before) == standing(after))
+        });
+        if !stays_unadopted {
+            let [old, new] = [before, after].map(|side| side.map(|side| &side.adopted));
+            let comparison = Comparison::new(old, new, today);
+            let effects = comparison.effects();
+            if pending.is_none() || !effects.effects.is_empty() {
+                return (effects, comparison.surprises(named));
+            }
+        }
+        let old = before.map(|before| before.pending.as_ref().unwrap_or(&before.adopted));
+        let comparison = Comparison::new(old, pending, today);
+        // The approval will warn about the changes that a decision leaves pending.
+        let warnings = if named.covers_all() { Vec::new() } else { comparison.surprises(named) };
+        let warnings = warnings.into_iter().map(|warning| format!("if approved, {warning}"));
+        (comparison.effects().into_pending(), warnings.collect())
+    }
+
+    /// The state with the working copy's terms. A revoked version stays revoked.
+    pub(crate) fn into_version(self) -> Facts {
+        let Self { adopted, pending, .. } = self;
+        let is_other =
+            |facts: &Facts| !facts.has_applied || differs(&adopted.content, &facts.content);
+        pending.filter(is_other).unwrap_or(adopted)
+    }
+}
+
+/// See [`Facts::offices`].
+fn offices(record: &PolicyRecord<'_>) -> Vec<Office> {
+    let (requests, timeline) = (Request::all(record.content()), record.timeline());
+    if requests.is_empty() && !timeline.lists_offices() {
+        return Vec::new();
+    }
+    let Scope { log, includes, .. } = record.scope;
+    let mut offices: BTreeMap<OfficeIdentity, Office> = BTreeMap::new();
+    for (key, member) in log.roster().removed().iter().chain(log.roster().members()) {
+        if !member.admissions().any(includes) || member.removals.values().any(|it| includes(it.at))
+        {
+            continue;
+        }
+        let identity = log.roster().identity(key);
+        let is_asked = !requests.is_empty() && timeline.ever_covers(&identity);
+        let mut answers = Answers {
+            is_auditor: member.roles == [Role::Auditor],
+            added: is_asked.then(|| record.added(&identity)).flatten(),
+            signed: BTreeMap::new(),
+        };
+        for signed in record.sign_offs(identity, record.today).filter(|it| it.retraction.is_none())
+        {
+            for request in requests.iter().filter(|request| record.answers(signed, request)) {
+                let day = || record.scope.day_of(signed.at);
+                answers.signed.entry(request.id.clone()).or_insert_with(day);
+            }
+        }
+        offices.insert(identity, Office { identity, name: member.name.clone(), answers });
+    }
+    let mut offices = Vec::from_iter(offices.into_values());
+    offices.sort_by(|a, b| a.name.cmp(&b.name));
+    offices
+}

@@ -1,0 +1,159 @@
+//! Finds the effects of a command on policies, whichever handler writes its entries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::events::parsed::Event;
+use crate::policy::effects::{Effects, Named};
+use crate::policy::{self};
+use crate::replication::replica::Replica;
+use crate::replication::statement::Statement;
+use crate::state::CalendarState;
+use crate::state::approvals::Approval;
+use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::derive;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::snapshot::Snapshot;
+use crate::write::interpret::Effect;
+
+/// The maximum number of warnings about one command's effects.
+const WARNINGS_MAX: usize = 20;
+
+/// The policies that a command has touched so far.
+#[derive(Default)]
+pub(crate) struct Watch {
+    touched: BTreeMap<String, Touched>,
+    /// Those of the policies that [`Self::compare`] has compared.
+    pub(crate) effects: Effects,
+}
+
+struct Touched {
+    before: Option<Snapshot>,
+    /// The working copy after the last edit, unless only merging can tell.
+    after: Option<Event>,
+    /// The command's first edit or decision sets it. A publisher's approval names no more than its publication.
+    named: Option<Named>,
+    is_predecessor: bool,
+}
+
+impl Watch {
+    /// Spares reading the event again, because the edit has it.
+    pub(super) fn before_edit(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        uid: &str,
+        edit: &Effect,
+    ) {
+        let before =
+            || edit.before.clone().and_then(|event| snapshot(log, calendars, uid, Some(event)));
+        if let Some(touched) = self.touch(uid, before) {
+            touched.named.get_or_insert_with(|| edit.named.clone());
+        }
+    }
+
+    pub(super) fn after_edit(&mut self, uid: &str, edit: &Effect) {
+        if let Some(touched) = self.touched.get_mut(uid) {
+            touched.after = edit.etag.as_ref().map(|_| edit.after.clone());
+        }
+    }
+
+    pub(super) fn before_statement(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        statement: &Statement,
+    ) {
+        let (subjects, superseded, named): (BTreeSet<String>, Vec<String>, _) = match statement {
+            Statement::Approval(approval) => {
+                let (mut uids, is_decision) =
+                    (approval.uids().cloned(), !matches!(approval, Approval::Propose(_)));
+                (
+                    uids.next().into_iter().collect(),
+                    uids.collect(),
+                    is_decision.then_some(Named::ALL),
+                )
+            }
+            Statement::Erase(erasure) => {
+                let histories =
+                    erasure.events.iter().map(|about| calendars.documents().past(about));
+                let uid = |at| Some(edit_of(log.graph(), at)?.uid);
+                (
+                    histories.filter_map(|all| all.into_iter().find_map(uid)).collect(),
+                    Vec::new(),
+                    None,
+                )
+            }
+            _ => return,
+        };
+        for uid in &subjects {
+            if let Some(touched) = self.touch(uid, || snapshot(log, calendars, uid, None)) {
+                touched.named.get_or_insert_with(|| named.clone().unwrap_or_default());
+                touched.after = None;
+            }
+        }
+        let mut predecessors = BTreeSet::from_iter(superseded);
+        predecessors.extend(calendars.approvals().all_predecessors(&(&subjects | &predecessors)));
+        for uid in predecessors.difference(&subjects) {
+            if let Some(touched) = self.touch(uid, || snapshot(log, calendars, uid, None)) {
+                touched.named.get_or_insert(Named::ALL);
+                touched.is_predecessor = true;
+            }
+        }
+    }
+
+    /// Adds the effects since the last call, and returns the warnings about them.
+    pub(crate) fn compare(
+        &mut self,
+        log: &mut Replica,
+        calendars: &mut CalendarState,
+    ) -> Vec<String> {
+        // An erasure only queues its events.
+        self.touched.keys().for_each(|uid| derive::merge_now(log, calendars, uid));
+        let (mut touched, mut warnings) =
+            (Vec::from_iter(std::mem::take(&mut self.touched)), Vec::new());
+        touched.sort_by_key(|(_, touched)| touched.is_predecessor);
+        for (uid, Touched { before, after, named, .. }) in touched {
+            let (after, named) = (snapshot(log, calendars, &uid, after), named.unwrap_or_default());
+            let (effects, surprises) =
+                Snapshot::compare([before.as_ref(), after.as_ref()], &named, calendars.today());
+            self.effects.append(effects);
+            warnings.extend(surprises);
+        }
+        if warnings.len() > WARNINGS_MAX {
+            let omitted = warnings.drain(WARNINGS_MAX..).count();
+            warnings.push(format!("{omitted} more effects are surprising too"));
+        }
+        warnings
+    }
+
+    /// `None` if the event cannot be a policy.
+    fn touch(
+        &mut self,
+        uid: &str,
+        before: impl FnOnce() -> Option<Snapshot>,
+    ) -> Option<&mut Touched> {
+        policy::candidate_id(uid)?;
+        let first =
+            || Touched { before: before(), after: None, named: None, is_predecessor: false };
+        Some(self.touched.entry(uid.to_owned()).or_insert_with(first))
+    }
+}
+
+/// `known` is the working copy, if it is at hand. A private event has no effects, because the actor may not be allowed to
+/// read it.
+fn snapshot(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    known: Option<Event>,
+) -> Option<Snapshot> {
+    if calendars.private().contains(uid) {
+        return None;
+    }
+    let copy = match known {
+        Some(event) => WorkingCopy { uid: uid.into(), etag: String::new(), creator: None, event },
+        None => calendars.event(log, uid)?,
+    };
+    Snapshot::of(&PolicyRecord::of(log, calendars, copy))
+}
