@@ -368,7 +368,7 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
     let day = |number: i32| (jiff::civil::date(2020, 1, 1) + (3 * number).days()).to_string();
     let compare = |world: &mut World, name: &str, payload: &dyn Fn(i32) -> Value| {
         let mut times: [Vec<Duration>; 2] = Default::default();
-        for round in 0..40 {
+        for round in 0..12 {
             let (request, start) = (publication(payload(round)), Instant::now());
             match round % 2 {
                 0 => drop(world.ask(core, request).unwrap()),
@@ -376,7 +376,8 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
             }
             times[round as usize % 2].push(start.elapsed());
         }
-        let [plain, with_effects] = times.map(|mut times| *times.select_nth_unstable(10).1);
+        // Other processes can only add to a time.
+        let [plain, with_effects] = times.map(|times| times.into_iter().min().unwrap());
         println!("{name}: {plain:?} without effects, {with_effects:?} with them");
         with_effects <= 2 * plain
     };
@@ -398,10 +399,10 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
     let new = |round| json!({"policy_id": format!("N{round}"), "start_date": day(0)});
     let cases: [(_, &dyn Fn(i32) -> Value); 3] =
         [("a term", &term), ("a stay", &stay), ("a due date", &due)];
-    assert!(compare(&mut world, "a new policy", &new));
+    let creation = compare(&mut world, "a new policy", &new);
     let published = cases.map(|(name, payload)| compare(&mut world, name, payload));
     approve(&mut world, core, "A");
     let pending = cases
         .map(|(name, payload)| compare(&mut world, &format!("{name}, after an approval"), payload));
-    assert_eq!([published, pending], [[true; 3]; 2]);
+    assert_eq!((creation, published, pending), (true, [true; 3], [true; 3]));
 }

@@ -300,13 +300,18 @@ impl Timeline {
             .flatten()
     }
 
-    /// The days on which a standing can change.
+    /// The days on which the terms or a standing can change.
     pub(crate) fn turning_days(&self) -> BTreeSet<Date> {
-        let mut days = self.amendments.clone();
-        days.insert(self.first);
+        &self.amendments | &self.standing_days()
+    }
+
+    /// The days on which a standing can change.
+    pub(crate) fn standing_days(&self) -> BTreeSet<Date> {
+        let mut days = BTreeSet::from([self.first]);
         days.extend(self.last.and_then(|last| last.tomorrow().ok()));
         days.extend(self.cancellations.keys());
-        days.extend(self.successors.iter().flat_map(|later| later.timeline.turning_days()));
+        days.extend(self.audiences.keys().chain(self.stays.keys()).filter(|day| **day > Date::MIN));
+        days.extend(self.successors.iter().flat_map(|later| later.timeline.standing_days()));
         days
     }
 }

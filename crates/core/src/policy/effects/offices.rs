@@ -59,10 +59,14 @@ impl<'a> OfficeChanges<'a> {
                 requests.entry(period).or_default()[side] = Some(request);
             }
         }
+        let existing = || timelines.into_iter().flatten();
+        let first = existing().map(|timeline| timeline.first).min().unwrap_or(Date::MAX);
+        let days =
+            BTreeSet::from_iter(existing().flat_map(Timeline::standing_days)).split_off(&first);
         let groups = groups(sides, members);
         let (mut standings, mut duties) = (BTreeMap::new(), BTreeMap::new());
         for group in &groups {
-            let changes = (!is_same).then(|| standing_changes(timelines, &group.identity));
+            let changes = (!is_same).then(|| standing_changes(timelines, &days, &group.identity));
             for change in changes.into_iter().flatten() {
                 let offices: &mut BTreeSet<usize> = standings.entry(change).or_default();
                 offices.extend(&group.positions);
@@ -159,21 +163,19 @@ fn groups<'a>(sides: [Option<&'a Facts>; 2], members: &[Office]) -> Vec<Group<'a
     groups.into_values().collect()
 }
 
-/// Starts with the earlier of the two first days.
+/// `days` are those on which a standing can change, from the earlier of the two first days on.
 fn standing_changes(
     timelines: [Option<&Timeline>; 2],
+    days: &BTreeSet<Date>,
     office: &OfficeIdentity,
 ) -> Vec<StandingChange> {
-    let existing = || timelines.into_iter().flatten();
-    let first = existing().map(|timeline| timeline.first).min().unwrap_or(Date::MAX);
-    let days = BTreeSet::from_iter(existing().flat_map(Timeline::turning_days)).split_off(&first);
     let on = |day| (day, timelines.map(|side| side.map(|timeline| timeline.standing(office, day))));
     // A policy that begins or ceases to exist changes nothing outside its days and its audience.
     let is_idle = |one: Option<Standing>, other: Option<Standing>| {
         matches!(one, None | Some(Standing::Draft))
             && matches!(other, Some(Standing::Upcoming | Standing::Ended | Standing::NotApplicable))
     };
-    let runs = Days::runs(days.into_iter().map(on)).into_iter();
+    let runs = Days::runs(days.iter().copied().map(on)).into_iter();
     runs.filter(|&(_, [old, new])| old != new && !is_idle(old, new) && !is_idle(new, old))
         .map(|(days, standings)| StandingChange { days, standings })
         .collect()
