@@ -61,9 +61,18 @@ pub fn says(dir: &Path, args: &[&str]) -> String {
 /// If it does not.
 #[track_caller]
 pub fn edits_approved(dir: &Path, args: &[&str]) {
+    warns(dir, args, "is pending");
+}
+
+/// Returns the output of a call that must succeed with a warning.
+///
+/// # Panics
+/// If it fails, or its warnings lack these words.
+#[track_caller]
+pub fn warns(dir: &Path, args: &[&str], words: &str) -> String {
     match fasti().says(dir, args) {
-        Ok(Said { status: 0, err, .. }) if err.contains("is pending") => {}
-        said => panic!("fasti {}: expected a pending change: {said:?}", args.join(" ")),
+        Ok(Said { status: 0, out, err }) if err.contains(words) => out,
+        said => panic!("fasti {}: expected the warning {words:?}: {said:?}", args.join(" ")),
     }
 }
 

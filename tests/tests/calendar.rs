@@ -1,7 +1,7 @@
 //! The calendar on the terminal: what takes place when, and what was approved, with real nodes.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use fasti_tests::{Cluster, edits_approved, fasti, refuses, says};
+use fasti_tests::{Cluster, edits_approved, fasti, refuses, says, warns};
 use serde_json::{Value, json};
 
 #[test]
@@ -106,7 +106,8 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
             "Youth sports",
         ],
     );
-    assert!(says(&denver, &["policy", "propose", "YSP"]).contains("state      proposed"));
+    let proposed = warns(&denver, &["policy", "propose", "YSP"], "out of force");
+    assert!(proposed.contains("state      proposed"));
     refuses(&denver, &["policy", "approve", "YSP"], "only approvers can approve policies");
     refuses(&core, &["policy", "approve", "OTHER"], "not found");
     cluster.wait_until_equal().unwrap();

@@ -144,7 +144,7 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     let kinds: Vec<Value> = conflicts(core).iter().map(|it| it["kind"].clone()).collect();
     assert_eq!(kinds, ["cancelled", "approval"]);
     let id = conflicts(core)[0]["id"].as_str().unwrap().to_owned();
-    says(denver, &["conflicts", "resolve", &id, "--keep", "confirmed"]);
+    edits_approved(denver, &["conflicts", "resolve", &id, "--keep", "confirmed"]);
     let conflict = only(&dirs, "approval");
     decide(&dirs, 0, &conflict, "approve");
     let event = says(core, &["event", "show", "policy-A"]);

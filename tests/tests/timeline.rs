@@ -121,6 +121,7 @@ Dry run: nothing was changed.
         assert_prints(ohio, command, removal);
     }
     assert_prints(ohio, "policy compare A", "the versions have the same terms");
+    assert_prints(ohio, "event cancel policy-A", "in force -> canceled");
 }
 
 #[test]

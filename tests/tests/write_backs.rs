@@ -41,7 +41,9 @@ fn a_delivery_in_either_format_can_be_posted_back() {
         let fields = json!({"start_date": "2090-04-01", "budget": 1, "state": "Colorado"});
         post(&publication("policy_start", fields));
         let mut delivery = deliveries.recv_timeout(Duration::from_secs(60)).unwrap();
-        let raised = post(&publication("policy_update", json!({"budget": 2})));
+        let mut raised = post(&publication("policy_update", json!({"budget": 2})));
+        // An echo has the same result, but no effects.
+        raised.as_object_mut().unwrap().remove("effects").unwrap();
         assert_eq!(post(&delivery), raised);
 
         for day in ["2090-05-01", "2090-06-01", "2090-04-01"] {

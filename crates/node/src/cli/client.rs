@@ -266,6 +266,29 @@ impl Client {
         if_match: Option<&str>,
         body: Option<&Value>,
     ) -> anyhow::Result<(Value, String)> {
+        self.answer(self.send(method, path, if_match, body)?)
+    }
+
+    /// Cancels an event. Also returns the headers with the effects and the warnings, because the body is the event itself.
+    pub(crate) fn cancel(
+        &self,
+        path: &str,
+        if_match: Option<&str>,
+    ) -> anyhow::Result<(Value, String, [Option<String>; 2])> {
+        let response = self.send("DELETE", path, if_match, None)?;
+        let header = |name| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
+        let headers = ["fasti-effects", "fasti-warning"].map(header);
+        let (event, etag) = self.answer(response)?;
+        Ok((event, etag, headers))
+    }
+
+    fn send(
+        &self,
+        method: &str,
+        path: &str,
+        if_match: Option<&str>,
+        body: Option<&Value>,
+    ) -> anyhow::Result<Response<Body>> {
         let mut request = self.request(method, path);
         if let Some(etag) = if_match {
             request = request.header("if-match", format!("\"{}\"", etag.trim_matches('"')));
@@ -274,15 +297,7 @@ impl Client {
             request = request.header("content-type", "application/json");
         }
         let text = body.map(Value::to_string).unwrap_or_default();
-        let response = self.agent.run(request.body(text)?).map_err(|error| self.silence(error))?;
-        // The response to a cancellation is the event itself, so only its headers have these.
-        for (name, label) in [("fasti-effects", "effects"), ("fasti-warning", "warning")] {
-            let header = response.headers().get(name).filter(|_| method == "DELETE");
-            if let Some(text) = header.and_then(|value| value.to_str().ok()) {
-                anstream::eprintln!("{label}: {text}");
-            }
-        }
-        self.answer(response)
+        self.agent.run(request.body(text)?).map_err(|error| self.silence(error))
     }
 
     fn answer(&self, mut response: Response<Body>) -> anyhow::Result<(Value, String)> {

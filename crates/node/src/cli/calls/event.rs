@@ -23,7 +23,7 @@ use super::agenda::occurrences;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
 use crate::cli::client::{Client, parameters, write_path};
 use crate::cli::print::{
-    Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, written,
+    Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, warning, written,
 };
 
 /// The most that the node gives at a time.
@@ -71,8 +71,14 @@ pub(crate) fn call(
         }
         EventCall::Cancel { uid, if_match, dry_run } => {
             let path = write_path(&path(&uid), dry_run);
-            let (answer, etag) = client()?.ask("DELETE", &path, if_match.as_deref(), None)?;
-            if dry_run { written(&answer, json) } else { Ok(shown(&uid, &answer, &etag, json)) }
+            let (answer, etag, [effects, warnings]) =
+                client()?.cancel(&path, if_match.as_deref())?;
+            if dry_run {
+                return written(&answer, json);
+            }
+            warnings.iter().for_each(|text| warning(text));
+            let effects = effects.filter(|_| !json).map(|text| format!("Effects: {text}\n"));
+            Ok(shown(&uid, &answer, &etag, json) + &effects.unwrap_or_default())
         }
         EventCall::Rsvp { uid, response, attendee, occurrence } => {
             let id = occurrence.map(|id| id.to_string());
