@@ -218,7 +218,8 @@ impl Outbox {
                     }
                     self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
                     line.put(&uid, owed, now.monotonic);
-                } else if history::edits(log, calendars, &uid).is_empty()
+                } else if calendars.event(log, &uid).is_none()
+                    && history::edits(log, calendars, &uid).is_empty()
                     && !history::was_erased(log, calendars, &uid)
                 {
                     return Err(CommandError::UnknownEvent(uid));
