@@ -32,9 +32,11 @@ impl PolicyCalendarPlan {
 
 fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>, CommandError> {
     let (Scope { log, calendars, .. }, uid) = (scope, policy::uid(id));
-    let is_shown = !calendars.private().contains(&uid)
-        && reader.item_told(&uid)?.is_some_and(|item| policy::id_in(&uid, &item.event).is_some());
-    let Some(copy) = calendars.event(log, &uid).filter(|_| is_shown) else { return Ok(None) };
+    let is_shown = !calendars.private().contains(&uid) && !calendars.projection().is_hidden(&uid);
+    let copy = calendars
+        .event(log, &uid)
+        .filter(|copy| policy::id_in(&uid, copy.event.object()).is_some());
+    let Some(copy) = copy.filter(|_| is_shown) else { return Ok(None) };
     let (office, today) = (log.origin(), calendars.today());
     let record = PolicyRecord::of(log, calendars, copy);
     if !record.basis.is_adopted() {
