@@ -243,8 +243,10 @@ impl Life {
 
     /// Waits until every office knows that the systems of all have confirmed all. In large networks some speak for all.
     fn tell_all(&mut self) -> Result<(), Broken> {
-        // Above 30 offices, only an edit's author is told at once. The others wait for a round, which healing allows for.
-        let patience = self.world.scenario.heal_seconds.max(600) * SECOND;
+        // Above 30 offices, only an edit's author is told at once. The others wait for the next round, and rounds are 15
+        // seconds per office apart (`docs/members.md`).
+        let offices = self.world.offices.len() as u64;
+        let patience = if offices > 30 { 15 * offices + 60 } else { 600 } * SECOND;
         let began = self.world.now;
         let stride = self.world.offices.len().div_ceil(64);
         loop {

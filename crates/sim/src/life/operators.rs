@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::ical;
 use fasti_core::command::{
-    DeliveriesQuery, EditSubscription, ImportEdit, Object, Replay, Replayed, Unsubscribe,
+    DeliveriesQuery, EditSubscription, ImportEdit, Object, Replay, Replayed, SkipCatchUp,
+    Unsubscribe,
 };
 use fasti_core::outbox::{
     self, Filter, NewSubscription, Secret, Start, SubscriptionEdit, SubscriptionId, Target,
 };
-use fasti_core::{Answer, Command, Reply};
+use fasti_core::{Answer, Command, Reply, backup};
 use serde_json::json;
 
 use crate::life::Life;
@@ -244,6 +245,12 @@ impl Life {
 
     /// An operator sees to it that all goes on: what is paused, what was given up, and after a backup was restored all.
     pub(crate) fn tend(&mut self, at: usize, hurry: bool) -> Result<(), Broken> {
+        // A restored office without peers holds its deliveries until its operator ends the wait.
+        if matches!(backup::is_catching_up(&*self.world.offices[at].disk.store), Ok(true))
+            && self.world.linked_with(at).is_empty()
+        {
+            self.operation(at, Operation::SkipCatchUp, SkipCatchUp {}.into())?;
+        }
         let outbox = &self.world.offices[at].disk.outbox;
         let asks: Vec<(SubscriptionId, bool, bool)> = outbox
             .subscriptions
@@ -283,7 +290,7 @@ impl Life {
                 Ok(())
             }
             (Operation::Edit, Ok(Answer::Subscription(_)))
-            | (Operation::Unsubscribe, Ok(Answer::Done(()))) => Ok(()),
+            | (Operation::Unsubscribe | Operation::SkipCatchUp, Ok(Answer::Done(()))) => Ok(()),
             (Operation::Read, Ok(Answer::TakenOver(taken))) => {
                 self.world.stats.taken_over += u64::from(taken);
                 Ok(())

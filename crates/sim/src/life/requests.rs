@@ -21,6 +21,8 @@ pub(crate) enum Operation {
     /// Something that changes nothing of what is owed.
     Edit,
     Unsubscribe,
+    /// To stop waiting for peers after a restore.
+    SkipCatchUp,
     /// This event.
     Event(SubscriptionId, String),
     /// What was given up.

@@ -1,10 +1,11 @@
 //! Compares confirmations and approved schedules with the messages that the simulated systems accepted.
 
 use fasti_core::OfficeId;
-use fasti_core::approval::content;
+use fasti_core::approval::{Approval, content};
 use fasti_core::command::{Object, PolicyState, PolicyView};
 use fasti_core::outbox::{Delivery, DeliveryState, Subscription};
-use jiff::civil::{Date, date};
+use fasti_core::statement::Statement;
+use jiff::civil::Date;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
@@ -25,7 +26,7 @@ pub(super) fn was_held(
             delivery.source.1 == office
                 && delivery.made <= to
                 && all.get(nth + 1).is_none_or(|next| next.made >= from)
-                && carries(delivery, version)
+                && carries(world, delivery, version)
         })
     })
 }
@@ -39,7 +40,7 @@ pub(super) fn is_version(mut event: Object, version: &str) -> bool {
         })
 }
 
-fn carries(delivery: &Delivery, version: &str) -> bool {
+fn carries(world: &World, delivery: &Delivery, version: &str) -> bool {
     let mut event = without_labels(delivery);
     if !event.contains_key("fasti:policy") {
         return false;
@@ -50,19 +51,26 @@ fn carries(delivery: &Delivery, version: &str) -> bool {
     let note = delivery.event.get("description").and_then(|text| text.as_str());
     let is_superseded = json!(delivery.payload)["fasti:status"] == "superseded"
         || note.is_some_and(|text| text.contains("[Fasti] Superseded"));
-    let originals = before_supersession(&event, is_superseded);
-    std::iter::once(event).chain(originals).any(|event| is_version(event, version))
+    let office = world.offices.iter().find(|office| office.id == delivery.source.1);
+    let rows = office.into_iter().flat_map(|office| &office.disk.rows);
+    let log = Vec::from_iter(rows.filter_map(|row| row.said.as_ref().as_ref()));
+    let originals = before_supersession(&log, &delivery.uid, &event, is_superseded);
+    originals.into_iter().any(|event| is_version(event, version))
 }
 
 /// The versions that a successor could have turned into this event. It cancels a version, or ends it on the day before its own
-/// start. Simulated policies end in September 2024 or never.
-fn before_supersession(event: &Object, is_superseded: bool) -> Vec<Object> {
-    let day = |name: &str| event["fasti:policy"][name].as_str()?.parse::<Date>().ok();
+/// start.
+fn before_supersession(
+    log: &[&Statement],
+    uid: &str,
+    event: &Object,
+    is_superseded: bool,
+) -> Vec<Object> {
     let mut versions = vec![event.clone()];
-    if let Some(start) =
-        day("start").filter(|_| day("end").is_some_and(|end| end < date(2024, 9, 1)))
+    if let (Some(start), Some(last)) = (day(event, "start"), day(event, "end"))
+        && takeover_days(log, uid).any(|first| first.yesterday().ok() == Some(last))
     {
-        for end in (1..=30).map(|day| Some(date(2024, 9, day))).chain([None]) {
+        for end in published_ends(log, uid).filter(|end| *end > last).map(Some).chain([None]) {
             let (mut version, days) =
                 (event.clone(), (end.unwrap_or(start) - start).get_days() + 1);
             version.insert("duration".into(), json!(format!("P{days}D")));
@@ -83,6 +91,33 @@ fn before_supersession(event: &Object, is_superseded: bool) -> Vec<Object> {
         [confirmed, version]
     };
     versions.into_iter().flat_map(with_either_status).collect()
+}
+
+/// The first days of the approved versions of a policy's successors.
+fn takeover_days(log: &[&Statement], uid: &str) -> impl Iterator<Item = Date> {
+    let approvals = log.iter().filter_map(|statement| match statement {
+        Statement::Approval(Approval::Approve(approval)) => Some(approval),
+        _ => None,
+    });
+    let superseding =
+        approvals.clone().filter(|approval| approval.supersedes.iter().any(|old| old == uid));
+    let successors = Vec::from_iter(superseding.map(|approval| &approval.uid));
+    approvals
+        .filter(move |approval| successors.contains(&&approval.uid))
+        .filter_map(|approval| day(&serde_json::from_slice(&approval.content).ok()?, "start"))
+}
+
+fn published_ends(log: &[&Statement], uid: &str) -> impl Iterator<Item = Date> {
+    log.iter().filter_map(move |statement| {
+        let Statement::Edit(edit) = statement else { return None };
+        let (_, end) =
+            edit.fields.iter().find(|(path, _)| edit.uid == uid && path == "fasti:policy/end")?;
+        end.as_ref()?.to_json().as_str()?.parse().ok()
+    })
+}
+
+fn day(event: &Object, name: &str) -> Option<Date> {
+    event.get("fasti:policy")?[name].as_str()?.parse().ok()
 }
 
 /// Undoes what calendars add. Simulated policies have no text of their own, and are never published as tentative.

@@ -13,7 +13,7 @@ use fasti_core::outbox::{Delivery, DeliveryState, SubscriptionId};
 use fasti_core::resource::Reservation;
 use fasti_core::row::Verdict;
 use fasti_core::statement::{Role, Statement};
-use fasti_core::{Answer, OfficeId, TicketId, backup};
+use fasti_core::{Answer, OfficeId, TicketId};
 use serde_json::{Value, json};
 
 use crate::oracles::deliveries::Known;
@@ -63,10 +63,7 @@ impl Oracles {
         let delivers = |at: &usize| {
             let office = &world.offices[*at];
             let systems = !office.disk.outbox.subscriptions.is_empty();
-            // A restored office that was removed has no peer to catch up with, so its deliveries wait.
-            let waits = matches!(backup::is_catching_up(&*office.disk.store), Ok(true))
-                && world.linked_with(*at).is_empty();
-            world.is_honest(*at) && office.core.is_some() && !office.retired && systems && !waits
+            world.is_honest(*at) && office.core.is_some() && !office.retired && systems
         };
         (0..world.offices.len()).filter(delivers).collect()
     }
