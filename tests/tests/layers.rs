@@ -106,7 +106,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "delivery",
         &[
-            "copy_mark target report envelope resumed",
+            "copy_mark target report envelope resumed testing",
             "error",
             "reach outcome",
             "address tls import proxy attempt_log",

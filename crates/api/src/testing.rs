@@ -1,6 +1,8 @@
 //! A node without a network and without a disk, for tests of the API and of its clients: a real core, whose rows are in
 //! memory, behind the real [`Handle`], served over real HTTP on a port of its own.
 
+mod in_memory;
+
 use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -25,6 +27,7 @@ use fasti_core::{
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
+pub use self::in_memory::InMemoryServer;
 use crate::{Backups, Guard, Handle, Metric, MetricKind, Node, Record, Request, SignOn};
 
 /// A running node; dropping it stops it. It is Denver, which founded the network. Boston, which is away, and Austin, which is

@@ -164,6 +164,11 @@ impl Http {
         request: Request<Full<Bytes>>,
         body_max: usize,
     ) -> Result<Answer, DeliveryError> {
+        #[cfg(feature = "testing")]
+        if let Some(response) = crate::testing::respond(&request) {
+            let (parts, body) = response.into_parts();
+            return Ok(Answer { status: parts.status, headers: parts.headers, body: body.into() });
+        }
         // An address that is written out is not resolved.
         let host = request.uri().host().unwrap_or_default().trim_matches(['[', ']']);
         if let Some(problem) = host.parse().ok().and_then(|ip| self.reach.refuses(ip)) {

@@ -44,6 +44,9 @@ mod report;
 mod resumed;
 mod system;
 mod target;
+#[cfg(feature = "testing")]
+#[doc(hidden)]
+pub mod testing;
 mod tls;
 mod webhook;
 

@@ -1,0 +1,164 @@
+//! Generated histories: random things that people, programs and time do to three offices, checked by what users can see.
+//!
+//! | Variable | Effect |
+//! |---|---|
+//! | `FASTI_SEEDS=120..130` | Runs these seeds instead |
+//! | `FASTI_SHOW=text` | Shrinks and reports only the faults whose name has this text, even known ones |
+#![allow(clippy::unwrap_used)]
+
+mod calendar_server;
+mod generator;
+mod icalendar;
+mod known;
+mod network;
+mod node;
+mod oracles;
+mod run;
+mod shrink;
+mod step;
+mod systems;
+mod views;
+mod world;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::ops::Range;
+use std::sync::Mutex;
+
+use self::known::KNOWN;
+use self::oracles::{Fault, Finding};
+use self::run::run;
+use self::step::{FIRST_DAY, Step};
+
+const STEPS: usize = 24;
+/// Shrinking repeats a history many times, so further faults get only their evidence.
+const SHRUNK_MAX: usize = 3;
+
+#[test]
+fn every_rule_holds_except_for_the_known_failures() {
+    let sweep = Sweep::run(0..30, STEPS, 1);
+    sweep.assert_nothing_new();
+    if setting("FASTI_SEEDS").is_none() {
+        // A request that the product always refuses would leave its oracle idle.
+        let idle = Vec::from_iter(sweep.requested.difference(&sweep.accepted));
+        assert!(idle.is_empty(), "no request of these kinds succeeded: {idle:?}");
+    }
+}
+
+#[test]
+fn every_known_failure_still_occurs() {
+    let is_fixed = |(fault, seed): &&(Fault, u64)| {
+        run(&generator::history(*seed, STEPS), Some(*fault)).findings.get(*fault).is_none()
+    };
+    let fixed = Vec::from_iter(KNOWN.iter().filter(is_fixed));
+    assert!(fixed.is_empty(), "remove these from known.rs, or give them another seed: {fixed:#?}");
+}
+
+#[test]
+fn a_seed_always_gives_the_same_result() {
+    let [first, second] = [(); 2].map(|()| run(&generator::history(1, STEPS), None));
+    assert_eq!(first.responses, second.responses);
+    assert_eq!(first.findings, second.findings);
+}
+
+#[test]
+#[ignore = "needs an optimized build; run .ci/full histories"]
+fn sweep_thousands_of_seeds() {
+    Sweep::run(1000..3000, STEPS, 2).assert_nothing_new();
+}
+
+#[test]
+#[ignore = "needs an optimized build; run .ci/full histories"]
+fn sweep_ten_times_as_long() {
+    Sweep::run(0..20, 10 * STEPS, 2).assert_nothing_new();
+}
+
+/// The results of many histories.
+#[derive(Default)]
+struct Sweep {
+    steps: usize,
+    /// Each fault's seeds and findings.
+    found: BTreeMap<Fault, Vec<(u64, Finding)>>,
+    /// The kinds of step that sent a request, and those whose request succeeded.
+    requested: BTreeSet<String>,
+    accepted: BTreeSet<String>,
+}
+
+impl Sweep {
+    fn run(seeds: Range<u64>, steps: usize, threads: usize) -> Self {
+        let range = |text: String| {
+            let (first, end) =
+                text.split_once("..").expect("FASTI_SEEDS must be a range, such as 120..130");
+            first.parse().unwrap()..end.parse().unwrap()
+        };
+        let seeds = Mutex::new(setting("FASTI_SEEDS").map_or(seeds, range));
+        let sweep = Mutex::new(Self { steps, ..Self::default() });
+        let next = || seeds.lock().unwrap().next();
+        let work = || {
+            while let Some(seed) = next() {
+                let history = generator::history(seed, steps);
+                let outcome = run(&history, None);
+                sweep.lock().unwrap().add(seed, &history, outcome);
+            }
+        };
+        std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
+        sweep.into_inner().unwrap()
+    }
+
+    fn add(&mut self, seed: u64, history: &[Step], outcome: run::Outcome) {
+        for (step, response) in history.iter().zip(outcome.responses) {
+            let Some((status, _)) = response else { continue };
+            self.requested.insert(step.kind());
+            self.accepted.extend((status < 300).then(|| step.kind()));
+        }
+        for finding in outcome.findings.found {
+            self.found.entry(finding.fault).or_default().push((seed, finding));
+        }
+    }
+
+    fn assert_nothing_new(&self) {
+        let (shown, mut failures) = (setting("FASTI_SHOW"), 0);
+        for (fault, findings) in &self.found {
+            let (seed, finding) =
+                findings.iter().min_by_key(|(seed, finding)| (finding.steps, *seed)).unwrap();
+            println!("{fault} ({} histories, such as seed {seed})", findings.len());
+            let is_new = KNOWN.iter().all(|(known, _)| known != fault);
+            if shown.as_ref().map_or(is_new, |text| fault.to_string().contains(text)) {
+                failures += 1;
+                let mut history = generator::history(*seed, self.steps);
+                history.truncate(finding.steps);
+                println!(
+                    "{}",
+                    if failures <= SHRUNK_MAX {
+                        describe(history, finding)
+                    } else {
+                        finding.evidence.clone()
+                    }
+                );
+            }
+        }
+        assert_eq!(
+            failures, 0,
+            "the histories above break a rule; run one again with FASTI_SEEDS=N..N+1"
+        );
+    }
+}
+
+/// Shrinks a history, and lists its steps with their responses.
+fn describe(history: Vec<Step>, finding: &Finding) -> String {
+    let fault = finding.fault;
+    let history =
+        shrink::shrink(history, |shorter| run(shorter, Some(fault)).findings.get(fault).is_some());
+    let (outcome, mut text) = (run(&history, Some(fault)), format!("  Today is {FIRST_DAY}.\n"));
+    for (number, (step, response)) in history.iter().zip(&outcome.responses).enumerate() {
+        writeln!(text, "  {}. {step}", number + 1).unwrap();
+        if let Some((status, notes)) = response {
+            writeln!(text, "       -> {status} {notes}").unwrap();
+        }
+    }
+    format!("{text}  {}\n", outcome.findings.get(fault).unwrap_or(finding).evidence)
+}
+
+fn setting(name: &str) -> Option<String> {
+    std::env::var(name).ok()
+}

@@ -1,0 +1,257 @@
+//! Runs three nodes on one thread and one clock, and carries their messages. The scenarios cover unreliable links and disks,
+//! so a link here either works at once or is cut.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fasti_core::command::Request;
+use fasti_core::entry::Signer;
+use fasti_core::message::Message;
+use fasti_core::statement::{Admit, Invite, Role};
+use fasti_core::{
+    Command, DiskError, Effect, Input, Instant, NetworkId, Now, OfficeId, Reply, TicketId, log,
+    reader,
+};
+use fasti_delivery::Report;
+use tokio::sync::oneshot;
+
+use super::node::{Node, Storage, office_id, signer};
+use super::step::Office;
+
+const SECOND: u64 = 1_000_000;
+/// A delivery task needs a few turns between two visible acts.
+const IDLE_TURNS: usize = 4;
+
+pub(crate) struct Network {
+    id: NetworkId,
+    pub(crate) nodes: BTreeMap<Office, Node>,
+    pub(crate) now: Now,
+    links: BTreeSet<(Office, Office)>,
+    frames: VecDeque<(Office, Office, Vec<u8>)>,
+    /// Work for the connectors, which run only between requests to the API.
+    deferred: Vec<(Office, Effect)>,
+    requests: u64,
+    starts: u8,
+}
+
+impl Network {
+    pub(crate) async fn found(wall: i64) -> Self {
+        let (id, rows) = fasti_core::found(&signer(Office::Core), "Core", [7; 16], wall).unwrap();
+        let mut network = Self {
+            id,
+            nodes: BTreeMap::new(),
+            now: Now { monotonic: Instant(0), wall },
+            links: BTreeSet::new(),
+            frames: VecDeque::new(),
+            deferred: Vec::new(),
+            requests: 0,
+            starts: 0,
+        };
+        let storage = Storage::new(Office::Core);
+        storage.rows.commit(&rows);
+        network.start(Office::Core, Arc::new(storage));
+        for (office, role) in [(Office::Denver, Role::Approver), (Office::Boston, Role::Office)] {
+            let key = Signer::from_seed(&[office as u8 + 100; 32]);
+            let (ticket, name) = (TicketId(key.office().0), office.to_string());
+            network.ask(Invite { ticket, name, roles: vec![role], expires: i64::MAX });
+            network.ask(Admit::new(&id, office_id(office), &key));
+            network.start(office, Arc::new(Storage::new(office)));
+            network.link(Office::Core, office);
+            network.run_for_a_second().await;
+        }
+        network.link(Office::Denver, Office::Boston);
+        network
+    }
+
+    /// Starts a node, or replaces the running one and keeps its links.
+    pub(crate) fn start(&mut self, office: Office, storage: Arc<Storage>) {
+        let peers: Vec<_> =
+            Office::ALL.into_iter().filter(|peer| self.is_linked(office, *peer)).collect();
+        peers.iter().for_each(|peer| self.cut(office, *peer));
+        self.deferred.retain(|(at, _)| *at != office);
+        self.starts += 1;
+        self.nodes.insert(office, Node::start(self.id, storage, self.now, self.starts));
+        self.input(office, Input::Listening(vec![format!("/memory/{}", office as u8)]));
+        peers.iter().for_each(|peer| self.link(office, *peer));
+    }
+
+    pub(crate) fn link(&mut self, one: Office, other: Office) {
+        if one != other && self.links.insert((one.min(other), one.max(other))) {
+            self.input(one, Input::Connected(office_id(other)));
+            self.input(other, Input::Connected(office_id(one)));
+        }
+    }
+
+    pub(crate) fn cut(&mut self, one: Office, other: Office) {
+        if self.links.remove(&(one.min(other), one.max(other))) {
+            self.input(one, Input::Disconnected(office_id(other)));
+            self.input(other, Input::Disconnected(office_id(one)));
+        }
+    }
+
+    fn is_linked(&self, one: Office, other: Office) -> bool {
+        self.links.contains(&(one.min(other), one.max(other)))
+    }
+
+    /// Whether every office can reach every other, possibly through the third.
+    pub(crate) fn is_connected(&self) -> bool {
+        self.links.len() >= 2
+    }
+
+    pub(crate) fn entries(&self) -> u64 {
+        self.nodes.values().map(|node| node.core.entries()).sum()
+    }
+
+    /// Answers an office's requests to its core until the work is done.
+    pub(crate) async fn serve<T>(&mut self, office: Office, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        loop {
+            let node = self.nodes.get_mut(&office).unwrap();
+            tokio::select! {
+                biased;
+                Some(request) = node.api.requests.recv() => self.command(office, request.command, request.reply),
+                Some(report) = node.reports.recv() => self.report(office, report),
+                result = &mut work => return result,
+            }
+            // A node that has just started holds back writes until it has heard from its peers.
+            while !self.nodes[&office].callers.is_empty() {
+                self.carry_frames();
+                let due = self.nodes[&office].core.next_due().0;
+                if !self.nodes[&office].callers.is_empty() {
+                    self.advance_to(due);
+                    self.input(office, Input::Tick);
+                }
+            }
+        }
+    }
+
+    /// Lets one second pass, with everything that is due in it.
+    pub(crate) async fn run_for_a_second(&mut self) {
+        self.run_until_idle().await;
+        let end = self.now.monotonic.after(SECOND);
+        while let Some((due, office)) = self.next_due().filter(|(due, _)| *due <= end) {
+            self.advance_to(due);
+            self.input(office, Input::Tick);
+            self.carry_frames();
+        }
+        self.advance_to(end);
+        tokio::time::advance(Duration::from_secs(1)).await;
+        self.run_until_idle().await;
+    }
+
+    /// Skips time, as if all machines had been suspended.
+    pub(crate) async fn skip(&mut self, seconds: u64) {
+        self.advance_to(self.now.monotonic.after(seconds * SECOND));
+        tokio::time::advance(Duration::from_secs(seconds)).await;
+    }
+
+    async fn run_until_idle(&mut self) {
+        let mut idle_turns = 0;
+        while idle_turns < IDLE_TURNS {
+            self.carry_frames();
+            idle_turns += 1;
+            for (office, effect) in std::mem::take(&mut self.deferred) {
+                idle_turns = 0;
+                match effect {
+                    Effect::Deliver(attempts) => self.nodes[&office].deliverer.deliver(attempts),
+                    Effect::Subscriptions(all) => self.nodes[&office].deliverer.subscriptions(&all),
+                    _ => unreachable!(),
+                }
+            }
+            tokio::task::yield_now().await;
+            for office in Vec::from_iter(self.nodes.keys().copied()) {
+                while let Ok(report) = self.nodes.get_mut(&office).unwrap().reports.try_recv() {
+                    idle_turns = 0;
+                    self.report(office, report);
+                }
+            }
+        }
+    }
+
+    fn next_due(&self) -> Option<(Instant, Office)> {
+        self.nodes.iter().map(|(office, node)| (node.core.next_due().0, *office)).min()
+    }
+
+    fn advance_to(&mut self, time: Instant) {
+        let before = self.now.monotonic;
+        self.now.monotonic = before.max(time);
+        self.now.wall += (self.now.monotonic.0 / 1000 - before.0 / 1000) as i64;
+    }
+
+    fn carry_frames(&mut self) {
+        while let Some((from, to, frame)) = self.frames.pop_front() {
+            if self.is_linked(from, to) {
+                self.input(to, Input::Received(office_id(from), frame));
+            }
+        }
+    }
+
+    fn ask<R: Request>(&mut self, request: R) {
+        let (reply, mut answer) = oneshot::channel();
+        self.command(Office::Core, request.into(), reply);
+        answer.try_recv().unwrap().unwrap();
+    }
+
+    fn report(&mut self, office: Office, report: Report) {
+        match report {
+            Report::Tried(tried) => self.input(office, Input::Tried(tried)),
+            Report::Read(edit, reply) => self.command(office, Command::ImportEdit(edit), reply),
+            Report::Rotated(token, reply) => self.command(office, token.into(), reply),
+            Report::Mailing(receipt, reply) => self.command(office, receipt.into(), reply),
+        }
+    }
+
+    fn command(&mut self, office: Office, command: Command, reply: oneshot::Sender<Reply>) {
+        self.requests += 1;
+        self.nodes.get_mut(&office).unwrap().callers.insert(self.requests, reply);
+        self.input(office, Input::Command(self.requests, command));
+    }
+
+    fn input(&mut self, office: Office, input: Input) {
+        let node = self.nodes.get_mut(&office).unwrap();
+        let rows = &*node.storage.rows;
+        node.core.handle(self.now, input);
+        let commit = |writes: &[_]| {
+            rows.commit(writes);
+            Ok::<_, DiskError>(())
+        };
+        let mut send = |to: OfficeId, frame: Vec<u8>| {
+            let to = Office::ALL.into_iter().find(|office| office_id(*office) == to).unwrap();
+            self.frames.push_back((office, to, frame));
+            true
+        };
+        for effect in node.core.step(self.now).persist(commit).unwrap() {
+            match effect {
+                Effect::Reply(request, reply) => {
+                    drop(node.callers.remove(&request).unwrap().send(reply));
+                }
+                Effect::Push { to, frame } => {
+                    to.into_iter().for_each(|to| _ = send(to, frame.clone()))
+                }
+                Effect::Sync { to, frames } => {
+                    frames.into_iter().for_each(|frame| _ = send(to, frame))
+                }
+                Effect::Serve { to, fetch, wanted } => {
+                    let chunk =
+                        |bundle, last| send(to, Message::Chunk { fetch, last, bundle }.encode());
+                    log::serve(rows, &wanted, chunk).unwrap();
+                }
+                Effect::Present { to, from } => {
+                    reader::present(rows, from, |message: Message| send(to, message.encode()))
+                        .unwrap();
+                }
+                Effect::Appended(changes) => drop(node.api.appended.send(changes.into())),
+                Effect::Deliver(_) | Effect::Subscriptions(_) => {
+                    self.deferred.push((office, effect))
+                }
+                // No user reads the node's log, so a warning there tells no writer anything.
+                Effect::Alarm(_)
+                | Effect::Audit(_)
+                | Effect::Admit { .. }
+                | Effect::Neighbours(_) => {}
+            }
+        }
+    }
+}

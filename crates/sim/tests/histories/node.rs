@@ -1,0 +1,227 @@
+//! One office's node: the production core, API and connectors, with its rows in memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::{Arc, LazyLock, Mutex};
+
+use fasti_api::services::{
+    ByteStream, CheckStep, InvalidTarget, Pending, ServiceError, Services, Targets,
+};
+use fasti_api::{CoreEnd, DocumentKeeper, Handle, Metric};
+use fasti_core::command::{ReportView, SyncPreview};
+use fasti_core::entry::Signer;
+use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
+use fasti_core::proof::Evidence;
+use fasti_core::query::Reader;
+use fasti_core::{
+    Config, Core, Disk, Memory, NetworkId, Now, OfficeId, Reply, Table, Write, backup,
+};
+use fasti_delivery::{Deliverer, Reach, Report};
+use serde_json::Value;
+use tokio::sync::{mpsc, oneshot};
+
+use super::step::Office;
+
+pub(crate) struct Node {
+    pub(crate) core: Core,
+    pub(crate) storage: Arc<Storage>,
+    pub(crate) handle: Handle,
+    pub(crate) api: CoreEnd,
+    pub(crate) deliverer: Deliverer,
+    pub(crate) reports: mpsc::UnboundedReceiver<Report>,
+    pub(crate) callers: BTreeMap<u64, oneshot::Sender<Reply>>,
+}
+
+/// Everything that outlasts a restart.
+pub(crate) struct Storage {
+    office: Office,
+    pub(crate) rows: Arc<Memory>,
+    users: Mutex<Option<Vec<u8>>>,
+    feeds: Mutex<Option<Vec<u8>>>,
+}
+
+pub(crate) fn signer(office: Office) -> Signer {
+    Signer::from_seed(&[office as u8 + 1; 32])
+}
+
+pub(crate) fn office_id(office: Office) -> OfficeId {
+    static IDS: LazyLock<[OfficeId; 3]> =
+        LazyLock::new(|| Office::ALL.map(|office| signer(office).office()));
+    IDS[office as usize]
+}
+
+impl Node {
+    /// Needs a Tokio runtime. `starts` makes the seed of each start unique.
+    pub(crate) fn start(network: NetworkId, storage: Arc<Storage>, now: Now, starts: u8) -> Self {
+        let mut config = Config::new(network, signer(storage.office), [starts; 32]);
+        if storage.office != Office::Core {
+            config.bootstrap.insert(office_id(Office::Core), Vec::new());
+        }
+        let core = Core::open(config, storage.rows.clone(), now).unwrap();
+        let (deliverer, reports) =
+            Deliverer::with_proxy(Reach::Any, Default::default(), storage.rows.clone());
+        let mut services = Services::from(Arc::clone(&storage) as Arc<dyn fasti_api::Node>);
+        services.targets = Arc::new(Connectors(deliverer.clone()));
+        let (handle, api) = Handle::with_services(services);
+        let (keeper, document) = DocumentKeeper::new(&handle, None);
+        std::thread::spawn(|| keeper.run());
+        let handle = handle.with_document(document);
+        Self { core, storage, handle, api, deliverer, reports, callers: BTreeMap::new() }
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        // Ends the tasks that poll calendars.
+        self.deliverer.subscriptions(&[]);
+    }
+}
+
+impl Storage {
+    pub(crate) fn new(office: Office) -> Self {
+        Self { office, rows: Arc::default(), users: Mutex::default(), feeds: Mutex::default() }
+    }
+
+    /// The storage that restoring a backup of this one produces.
+    pub(crate) fn backup(&self) -> Self {
+        let mut writes = vec![backup::require_catch_up()];
+        self.each_row(|table, key, row| {
+            let row = backup::row(table, key, row).unwrap();
+            writes.extend(row.map(|row| Write { table, key: key.to_vec(), value: Some(row) }));
+        });
+        let copy = Self::new(self.office);
+        copy.rows.commit(&writes);
+        copy.users.lock().unwrap().clone_from(&self.users.lock().unwrap());
+        copy.feeds.lock().unwrap().clone_from(&self.feeds.lock().unwrap());
+        copy
+    }
+
+    pub(crate) fn each_row(&self, mut visit: impl FnMut(Table, &[u8], &[u8])) {
+        for table in Table::ALL {
+            let mut each = |key: &[u8], row: &[u8]| {
+                visit(table, key, row);
+                true
+            };
+            self.rows.range(table, &[], &mut each).unwrap();
+        }
+    }
+}
+
+impl fasti_api::Node for Storage {
+    fn office(&self) -> OfficeId {
+        office_id(self.office)
+    }
+
+    fn addresses(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn unready(&self) -> Option<String> {
+        None
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        Vec::new()
+    }
+
+    /// A history makes one request at a time, so the rows do not change during a read.
+    fn disk(&self) -> io::Result<Arc<dyn Disk>> {
+        Ok(self.rows.clone())
+    }
+
+    fn log_end(&self) -> u64 {
+        Reader::office(&*self.rows).last_number().unwrap()
+    }
+
+    fn cut(&self, _: BTreeSet<OfficeId>) -> bool {
+        false
+    }
+
+    fn panic_once(&self) -> bool {
+        false
+    }
+
+    fn users(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.users.lock().unwrap().clone())
+    }
+
+    fn keep_users(&self, users: &[u8]) -> io::Result<()> {
+        *self.users.lock().unwrap() = Some(users.to_vec());
+        Ok(())
+    }
+
+    fn feeds(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.feeds.lock().unwrap().clone())
+    }
+
+    fn keep_feeds(&self, feeds: &[u8]) -> io::Result<()> {
+        *self.feeds.lock().unwrap() = Some(feeds.to_vec());
+        Ok(())
+    }
+
+    fn report(&self, evidence: &Evidence) -> io::Result<ReportView> {
+        evidence.report(self.rows.clone()).map_err(io::Error::other)
+    }
+
+    fn back_up(&self) -> Result<ByteStream, String> {
+        Err("histories use Storage::backup".into())
+    }
+
+    fn bundle(&self, _: Box<Evidence>) -> Result<ByteStream, String> {
+        Err("histories export no bundles".into())
+    }
+}
+
+struct Connectors(Deliverer);
+
+impl Targets for Connectors {
+    fn validate(&self, target: &Target) -> Result<(), InvalidTarget> {
+        fasti_delivery::check(target, Reach::Any)
+            .map_err(|error| InvalidTarget { field: error.field, problem: error.problem })
+    }
+
+    fn is_read_only(&self, target: &Target) -> bool {
+        fasti_delivery::is_read_only(target)
+    }
+
+    fn describe(&self, target: &Target) -> Value {
+        fasti_delivery::shown(target)
+    }
+
+    fn preview(&self, target: &Target, delivery: &Delivery) -> (&'static str, String) {
+        fasti_delivery::body(target, delivery)
+    }
+
+    fn read_problem(&self, subscription: SubscriptionId) -> Option<String> {
+        self.0.problem(subscription)
+    }
+
+    fn serves_calendar(&self, _: Target) -> Pending<bool> {
+        Box::pin(async { false })
+    }
+
+    fn test(&self, _: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {
+        Box::pin(async { Err("histories send no tests".into()) })
+    }
+
+    fn check(&self, _: Arc<Subscription>) -> Pending<Vec<CheckStep>> {
+        Box::pin(async { Vec::new() })
+    }
+
+    fn preview_sync(
+        &self,
+        _: Target,
+        _: mpsc::Receiver<Vec<Delivery>>,
+    ) -> Pending<Result<SyncPreview, ServiceError>> {
+        Box::pin(async { Err("histories preview no sync".into()) })
+    }
+
+    fn resolve_held(
+        &self,
+        subscription: Arc<Subscription>,
+        accept: Option<bool>,
+    ) -> Pending<Result<Vec<String>, ServiceError>> {
+        let deliverer = self.0.clone();
+        Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept).await?) })
+    }
+}

@@ -1,0 +1,98 @@
+//! The rules that every history must keep. They compare outputs with each other, with their earlier state and with the
+//! request. None of them computes what the product should have done.
+
+pub(crate) mod agreement;
+pub(crate) mod erasure;
+pub(crate) mod quiet;
+pub(crate) mod read_back;
+pub(crate) mod subscribers;
+pub(crate) mod surprises;
+
+use std::collections::BTreeSet;
+use std::fmt::{self, Debug};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rule {
+    OutputsAgree,
+    HistoryDoesNotMatter,
+    WritesReadBack,
+    SurprisesAreReported,
+    ErasureKeepsTerms,
+    HiddenTextStaysHidden,
+    TrafficStops,
+    NothingPanics,
+}
+
+/// A rule, and the input or output that broke it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Fault(pub(crate) Rule, pub(crate) &'static str);
+
+/// The faults of one history, each with its first evidence.
+#[derive(Debug, Default, PartialEq)]
+pub(crate) struct Findings {
+    pub(crate) found: Vec<Finding>,
+    /// The number of steps that have begun.
+    pub(crate) steps: usize,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Finding {
+    pub(crate) fault: Fault,
+    /// The number of steps that led to it.
+    pub(crate) steps: usize,
+    pub(crate) evidence: String,
+}
+
+impl Findings {
+    pub(crate) fn add(&mut self, fault: Fault, evidence: String) {
+        if self.get(fault).is_none() {
+            self.found.push(Finding { fault, steps: self.steps, evidence });
+        }
+    }
+
+    pub(crate) fn get(&self, fault: Fault) -> Option<&Finding> {
+        self.found.iter().find(|finding| finding.fault == fault)
+    }
+
+    pub(crate) fn compare<T: PartialEq + Debug>(
+        &mut self,
+        fault: Fault,
+        subject: &str,
+        expected: T,
+        actual: T,
+    ) {
+        if expected != actual {
+            self.add(fault, format!("{subject}\n  expected {expected:?}\n  found    {actual:?}"));
+        }
+    }
+
+    pub(crate) fn compare_sets<T: Ord + Debug>(
+        &mut self,
+        fault: Fault,
+        subject: &str,
+        expected: &BTreeSet<T>,
+        actual: &BTreeSet<T>,
+    ) {
+        if expected != actual {
+            let missing = Vec::from_iter(expected.difference(actual).take(3));
+            let extra = Vec::from_iter(actual.difference(expected).take(3));
+            self.add(fault, format!("{subject}\n  lacks {missing:?}\n  adds  {extra:?}"));
+        }
+    }
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let rule = match self.0 {
+            Rule::OutputsAgree => "All outputs agree",
+            Rule::HistoryDoesNotMatter => "An old subscriber holds the same records as a new one",
+            Rule::WritesReadBack => "A write reads back, or the writer is told why not",
+            Rule::SurprisesAreReported => "A write with a surprising effect says so",
+            Rule::ErasureKeepsTerms => "Erasure puts no terms in force",
+            Rule::HiddenTextStaysHidden => "Erased and private text stays hidden",
+            Rule::TrafficStops => "An echo writes nothing, and traffic stops",
+            Rule::NothingPanics => "Nothing panics",
+        };
+        write!(f, "{rule}: {}", self.1)
+    }
+}

@@ -1,0 +1,347 @@
+//! Terms, calendars, feeds, reports, the Automerge document and every system agree. An office's terms are the reference.
+
+use std::collections::BTreeSet;
+
+use automerge::{AutoSerde, Automerge};
+use jiff::ToSpan as _;
+use jiff::civil::{Date, DateTime};
+use serde_json::{Value, json};
+
+use super::{Fault, Findings, Rule};
+use crate::histories::icalendar::LAST_COMPARED;
+use crate::histories::step::{Actor, Format, Office, POLICIES, User, Version, policy_uid};
+use crate::histories::systems::{Record, Webhook};
+use crate::histories::views::{self, Periods, Snapshot, plain, without_label};
+use crate::histories::world::{World, day, items, text};
+
+const fn fault(output: &'static str) -> Fault {
+    Fault(Rule::OutputsAgree, output)
+}
+
+/// One policy at one office, today.
+struct Subject {
+    office: Office,
+    id: &'static str,
+    name: String,
+    /// The policy's resource, or null.
+    policy: Value,
+    terms: Value,
+    periods: Periods,
+    today: Date,
+}
+
+/// Needs a connected and settled network.
+pub(crate) fn check(world: &mut World, findings: &mut Findings) {
+    let snapshots = Office::ALL.map(|office| Snapshot::take(world, office));
+    for (office, snapshot) in Office::ALL.into_iter().zip(&snapshots) {
+        calendars(world, office, snapshot, findings);
+        events_in_systems(world, office, findings);
+        let bytes = world.send(office.operator(), "GET /v1/automerge", &Value::Null).bytes;
+        let document = json!(AutoSerde::from(&Automerge::load(&bytes).unwrap()));
+        findings.compare(
+            fault("the Automerge document"),
+            "today",
+            Some(snapshot.today),
+            day(&document["today"]),
+        );
+        for id in POLICIES {
+            let policy = world.find(office.operator(), &format!("/v1/policies/{id}"));
+            let terms = views::terms(world, office, id, snapshot.today);
+            let (name, periods) = (format!("{id} at {office}"), Periods::parse(&terms["timeline"]));
+            let subject =
+                Subject { office, id, name, policy, terms, periods, today: snapshot.today };
+            subject.check_document(&document["policies"][id], findings);
+            snapshots.iter().for_each(|snapshot| subject.check_report(snapshot, findings));
+            subject.check_labels(snapshot, findings);
+            if !subject.standing().is_empty() && !subject.is_proposal() {
+                subject.check_span(snapshot, findings);
+                subject.check_meetings(world, snapshot, findings);
+                subject.check_deadlines(snapshot, findings);
+            }
+            let systems = world.systems.borrow();
+            let webhooks = systems.webhooks.iter().filter(|webhook| webhook.office == office);
+            webhooks.for_each(|webhook| subject.check_webhook(webhook, findings));
+        }
+    }
+    offices(world, findings);
+}
+
+fn calendars(world: &mut World, office: Office, snapshot: &Snapshot, findings: &mut Findings) {
+    let app = views::occurrences(views::app_calendar(world, Actor(office, User::Rita)).values());
+    let feeds = views::occurrences(&views::feeds(world, office));
+    let synced =
+        views::synced_calendar(world, office).map(|objects| views::occurrences(objects.values()));
+    for (name, shown) in
+        [("a calendar app", Some(app)), ("a feed", Some(feeds)), ("a synced calendar", synced)]
+    {
+        if let Some(shown) = shown {
+            let subject = format!("Compared with the agenda at {office}, it");
+            findings.compare_sets(fault(name), &subject, &snapshot.agenda.occurrences, &shown);
+        }
+    }
+}
+
+/// Every office has the same working copies, decisions, terms and public events.
+fn offices(world: &mut World, findings: &mut Findings) {
+    let [core, others @ ..] = Office::ALL.map(|office| {
+        let policies = world.get(office.operator(), "/v1/policies");
+        let summary = |policy: &Value| {
+            let terms = plain(&policy["terms"]["payload"]);
+            json!([policy["policy"], policy["version"], policy["state"], policy["changed"], terms])
+                .to_string()
+        };
+        let events = ordinary_events(world, office);
+        (office, items(&policies["policies"]).iter().map(summary).chain(events).collect())
+    });
+    for (office, shown) in others {
+        findings.compare_sets(
+            fault("another office"),
+            &format!("Compared with Core, {office}"),
+            &core.1,
+            &shown,
+        );
+    }
+}
+
+fn events_in_systems(world: &mut World, office: Office, findings: &mut Findings) {
+    let expected = ordinary_events(world, office);
+    let systems = world.systems.borrow();
+    let takes_events = |webhook: &&Webhook| {
+        (webhook.office, webhook.format) == (office, Format::CloudEvents)
+            && webhook.version != Version::Approved
+    };
+    for webhook in systems.webhooks.iter().filter(takes_events) {
+        let held =
+            webhook.live().filter_map(|(_, record)| ordinary_event(record.event())).collect();
+        findings.compare_sets(fault("a webhook's events"), &webhook.to_string(), &expected, &held);
+    }
+}
+
+fn ordinary_events(world: &mut World, office: Office) -> BTreeSet<String> {
+    let found = world.get(Actor(office, User::Rita), "/v1/events?limit=1000");
+    items(&found["events"]).iter().filter_map(|view| ordinary_event(&view["event"])).collect()
+}
+
+fn ordinary_event(event: &Value) -> Option<String> {
+    let of_policy = event.get("fasti:policy").or(event.get("fasti:partOf")).is_some();
+    let shown = ["uid", "title", "description", "start", "duration"].map(|name| &event[name]);
+    (!of_policy && event["status"] != "cancelled").then(|| json!(shown).to_string())
+}
+
+impl Subject {
+    /// Empty if there is no such policy.
+    fn standing(&self) -> &str {
+        text(&self.terms["standing"])
+    }
+
+    /// A draft, or a proposal with no approved version beside it, even if an earlier version was revoked.
+    fn is_proposal(&self) -> bool {
+        self.standing() == "draft"
+            || (self.standing(), text(&self.policy["state"])) == ("cancelled", "proposed")
+    }
+
+    fn check_document(&self, entry: &Value, findings: &mut Findings) {
+        let (fault, name) = (fault("the Automerge document"), &self.name);
+        let never_applies = self.periods.in_force().is_empty();
+        if ["", "draft"].contains(&self.standing()) {
+            findings.compare(fault, name, &Value::Null, entry);
+        } else if !(entry.is_null() && never_applies) {
+            let expected =
+                (self.standing(), plain(&self.terms["payload"]), &self.terms["timeline"]);
+            findings.compare(
+                fault,
+                name,
+                expected,
+                (text(&entry["standing"]), plain(&entry["terms"]), &entry["timeline"]),
+            );
+        }
+    }
+
+    /// Any office's report has this office's standing, and its receipt of the current version.
+    fn check_report(&self, snapshot: &Snapshot, findings: &mut Findings) {
+        let reported = snapshot.periods(self.id, self.office).in_force();
+        findings.compare_sets(
+            fault("a report's timeline"),
+            &self.name,
+            &self.periods.in_force(),
+            &reported,
+        );
+        let row = snapshot.row(self.id, self.office);
+        if !row.is_null() {
+            findings.compare(
+                fault("a report's standing"),
+                &self.name,
+                self.standing(),
+                text(&row["standing"]),
+            );
+        }
+        let versions =
+            snapshot.policies.get(self.id).map_or(&[][..], |report| items(&report["versions"]));
+        let current = versions.iter().filter(|version| version["current"] == true);
+        for evidence in current.flat_map(|version| items(&version["offices"])) {
+            if evidence["received"].is_null() {
+                findings.add(
+                    fault("a report's receipts"),
+                    format!("{} has no receipt: {evidence}", self.id),
+                );
+            }
+        }
+    }
+
+    /// Calendars label a policy that binds no office yet, and one on which approvers disagree.
+    fn check_labels(&self, snapshot: &Snapshot, findings: &mut Findings) {
+        let uid = policy_uid(self.id);
+        let Some(shown) =
+            snapshot.agenda.occurrences.iter().find(|occurrence| occurrence.uid == uid)
+        else {
+            return;
+        };
+        let expected = match (self.is_proposal(), self.policy["disputed"] == true) {
+            (true, _) => "[Proposed] ",
+            (false, true) => "[Disputed] ",
+            (false, false) => "",
+        };
+        let label = shown.title.strip_suffix(without_label(&shown.title)).unwrap();
+        findings.compare(fault("a policy's label"), &self.name, expected, label);
+    }
+
+    /// The policy's own event covers the days on which it is in force, unless it is canceled.
+    fn check_span(&self, snapshot: &Snapshot, findings: &mut Findings) {
+        let (uid, in_force) = (policy_uid(self.id), self.periods.in_force());
+        let shown = snapshot.agenda.occurrences.iter().find(|occurrence| occurrence.uid == uid);
+        let is_canceled = self
+            .periods
+            .0
+            .iter()
+            .any(|(first, _, standing)| standing == "cancelled" && *first <= self.today);
+        if self.standing() == "in_force" {
+            let title = shown.map(|shown| without_label(&shown.title));
+            let expected = self.terms["payload"]["title"].as_str().unwrap_or(self.id);
+            findings.compare(
+                fault("a policy's title in calendars"),
+                &self.name,
+                Some(expected),
+                title,
+            );
+        }
+        if ["in_force", "upcoming", "suspended", "ended"].contains(&self.standing()) && !is_canceled
+        {
+            // A policy without an end appears on its first day only.
+            let span = in_force.first().zip(in_force.last());
+            let span = span
+                .map(|(first, last)| (*first, if *last == LAST_COMPARED { *first } else { *last }));
+            let shown = shown.map(|shown| (shown.start.date(), shown.end.date() - 1.day()));
+            findings.compare(fault("a policy's days in calendars"), &self.name, span, shown);
+        } else if self.standing() == "cancelled" {
+            findings.compare(fault("a policy's days in calendars"), &self.name, None, shown);
+        }
+    }
+
+    /// Meetings follow the terms and the standing of their own day.
+    fn check_meetings(&self, world: &mut World, snapshot: &Snapshot, findings: &mut Findings) {
+        let mut expected = BTreeSet::<DateTime>::new();
+        for (first, last, _) in self.periods.0.iter().filter(|period| period.2 == "in_force") {
+            let payload = views::terms(world, self.office, self.id, *first)["payload"].take();
+            let meeting = &payload["fasti:meeting"];
+            for day in views::compared_days().filter(|day| (first..=last).contains(&day)) {
+                if text(&meeting["rule"])
+                    .ends_with(&day.strftime("%a").to_string()[..2].to_uppercase())
+                {
+                    let regular = format!("{day}T{}", text(&meeting["time"]));
+                    let moved = payload["fasti:moved_meetings"][day.to_string()].as_str();
+                    expected.insert(moved.unwrap_or(&regular).parse().unwrap());
+                }
+            }
+        }
+        let shown = snapshot.agenda.meetings(self.id).map(|meeting| meeting.start).collect();
+        findings.compare_sets(fault("a policy's meetings"), &self.name, &expected, &shown);
+    }
+
+    /// The manual does not say whether a deadline before the first day or after the last one applies.
+    fn check_deadlines(&self, snapshot: &Snapshot, findings: &mut Findings) {
+        let all = self.terms["payload"]["fasti:deadlines"].as_object();
+        let due = all.into_iter().flatten().filter_map(|(_, due)| day(due));
+        let expected = due.filter(|day| self.periods.standing(*day) == "in_force").collect();
+        let shown = snapshot.agenda.deadlines(self.id).map(|deadline| deadline.start.date());
+        let shown = shown.filter(|day| self.is_in_term(*day));
+        findings.compare_sets(
+            fault("a policy's deadlines"),
+            &self.name,
+            &expected,
+            &shown.collect(),
+        );
+    }
+
+    fn check_webhook(&self, webhook: &Webhook, findings: &mut Findings) {
+        let uid = policy_uid(self.id);
+        let record = webhook.live().find(|(held, _)| **held == uid).map(|(_, record)| record);
+        let name = format!("{} in {webhook}", self.id);
+        if self.policy.is_null() {
+            return findings.compare(
+                fault("a webhook's policies"),
+                &name,
+                None,
+                record.map(Record::payload),
+            );
+        }
+        if webhook.version == Version::Working {
+            let content = self.policy.get("content_today").unwrap_or(&self.policy["content"]);
+            if let Some(record) = record {
+                let [expected, held] =
+                    [content, record.event()].map(|event| [&event["title"], &event["start"]]);
+                findings.compare(fault("a webhook's working copy"), &name, expected, held);
+            }
+            return;
+        }
+        if webhook.version == Version::Approved && self.policy["state"] != "approved" {
+            if self.policy["state"] == "draft" {
+                findings.compare(
+                    fault("a webhook's policies"),
+                    &name,
+                    None,
+                    record.map(Record::payload),
+                );
+            }
+            return;
+        }
+        if let Some(is_live) = self.must_be_live() {
+            let name = format!("{name}, which is {}, is live", self.standing());
+            findings.compare(fault("a webhook's policies"), &name, is_live, record.is_some());
+        }
+        let Some(record) = record else { return };
+        if self.is_proposal() {
+            let status = text(&record.payload()["fasti:status"]);
+            return findings.compare(fault("a webhook's policies"), &name, "proposed", status);
+        }
+        let (mut expected, mut held) = (plain(&self.terms["payload"]), plain(record.payload()));
+        // A successor sets the last day that a system sees.
+        if self.periods.0.iter().any(|period| period.2 == "superseded") {
+            expected.remove("end_date");
+            held.remove("end_date");
+        }
+        findings.compare(fault("a webhook's terms"), &name, expected, held);
+    }
+
+    /// Whether a day is between the first and the last one.
+    fn is_in_term(&self, subject: Date) -> bool {
+        let [first, last] =
+            ["start_date", "end_date"].map(|name| day(&self.terms["payload"][name]));
+        first <= Some(subject) && last.is_none_or(|last| last >= subject)
+    }
+
+    /// Outside of its first and last day, a system reads from the dates that a policy does not bind.
+    fn must_be_live(&self) -> Option<bool> {
+        let first = day(&self.terms["payload"]["start_date"]);
+        let is_running = self.is_in_term(self.today);
+        match self.standing() {
+            _ if self.is_proposal() => None,
+            "in_force" => Some(true),
+            "upcoming" if first.is_some_and(|first| self.periods.standing(first) == "in_force") => {
+                Some(true)
+            }
+            "cancelled" => Some(false),
+            "suspended" | "superseded" | "not_applicable" if is_running => Some(false),
+            _ => None,
+        }
+    }
+}

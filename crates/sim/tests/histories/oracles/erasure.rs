@@ -1,0 +1,190 @@
+//! Erasure puts no terms in force. Erased text appears nowhere, and private text only at its own office.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_core::Table;
+use jiff::civil::Date;
+use serde_json::{Value, json};
+
+use super::{Fault, Findings, Rule};
+use crate::histories::step::{Actor, GUEST, Office, POLICIES, User, policy_uid};
+use crate::histories::views::{self, Periods, plain};
+use crate::histories::world::World;
+
+/// The terms that bind each office: the days, and the payload on the first of each period.
+pub(crate) struct TermsInForce(BTreeMap<(&'static str, Office, Date), Value>);
+
+impl TermsInForce {
+    pub(crate) fn read(world: &mut World) -> Self {
+        let mut all = BTreeMap::new();
+        for (policy, office) in
+            POLICIES.into_iter().flat_map(|policy| Office::ALL.map(|office| (policy, office)))
+        {
+            let path = format!("/v1/policies/{policy}/terms?office={office}");
+            let periods = Periods::parse(&world.find(Office::Core.operator(), &path)["timeline"]);
+            for (first, last, _) in periods.0.iter().filter(|period| period.2 == "in_force") {
+                let mut terms =
+                    plain(&views::terms(world, Office::Core, policy, *first)["payload"]);
+                // Ending a policy earlier puts nothing in force, and erasing a person may remove text.
+                terms.retain(|name, _| {
+                    ["title", "limit", "note", "fasti:meeting", "fasti:deadlines"]
+                        .contains(&name.as_str())
+                });
+                let days = views::compared_days().filter(|day| (first..=last).contains(&day));
+                all.extend(days.map(|day| ((policy, office, day), json!(terms))));
+            }
+        }
+        Self(all)
+    }
+
+    pub(crate) fn check(&self, after: &Self, erasure: &'static str, findings: &mut Findings) {
+        if let Some((key, terms)) =
+            after.0.iter().find(|(key, terms)| self.0.get(key) != Some(terms))
+        {
+            let ((policy, office, day), old) = (key, json!(self.0.get(key)));
+            findings.add(
+                Fault(Rule::ErasureKeepsTerms, erasure),
+                format!("{policy} binds {office} on {day}: {old} -> {terms}"),
+            );
+        }
+    }
+}
+
+/// Follows the markers in users' text, and the guest's name.
+#[derive(Default)]
+pub(crate) struct Texts {
+    /// The event that each was written to.
+    written: BTreeMap<String, String>,
+    private: BTreeMap<String, Office>,
+    erased: BTreeSet<String>,
+}
+
+impl Texts {
+    /// A user sends this text. Any erased text in it is new content from now on.
+    pub(crate) fn send(&mut self, uid: &str, text: &str) {
+        for marker in markers(text.as_bytes()) {
+            self.erased.remove(&marker);
+            self.written.entry(marker).or_insert_with(|| uid.into());
+        }
+    }
+
+    pub(crate) fn send_privately(&mut self, office: Office, text: &str) {
+        let private = markers(text.as_bytes()).into_iter().filter(|marker| marker != GUEST);
+        self.private.extend(private.map(|marker| (marker, office)));
+    }
+
+    /// An event's text is erased, except for that in the versions that remain.
+    pub(crate) fn erase(&mut self, uid: &str, remaining: &str) {
+        let remaining = markers(remaining.as_bytes());
+        let of_event =
+            self.written.iter().filter(|(marker, event)| *event == uid && *marker != GUEST);
+        self.erased.extend(
+            of_event.map(|(marker, _)| marker.clone()).filter(|marker| !remaining.contains(marker)),
+        );
+    }
+
+    pub(crate) fn has_private(&self) -> bool {
+        !self.private.is_empty()
+    }
+
+    pub(crate) fn erase_guest(&mut self) {
+        self.erased.insert(GUEST.into());
+    }
+
+    /// Needs a connected and settled network.
+    pub(crate) fn check(&self, world: &mut World, findings: &mut Findings) {
+        if self.erased.is_empty() && self.private.is_empty() {
+            return;
+        }
+        for office in Office::ALL {
+            for (kind, name, bytes) in outputs(world, office) {
+                for marker in markers(&bytes) {
+                    let is_stored = matches!(kind, Output::SyncState | Output::Storage);
+                    let case = match self.private.get(&marker) {
+                        _ if self.erased.contains(&marker) => kind.erased_text(),
+                        Some(owner) if !is_stored || *owner != office => "private text",
+                        _ => continue,
+                    };
+                    findings.add(
+                        Fault(Rule::HiddenTextStaysHidden, case),
+                        format!("{marker} is in {name} at {office}"),
+                    );
+                }
+            }
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Output {
+    /// For a user who owns no private event.
+    Response,
+    Copy,
+    CanceledCopy,
+    SyncState,
+    Storage,
+}
+
+impl Output {
+    fn copy(is_live: bool) -> Self {
+        if is_live { Self::Copy } else { Self::CanceledCopy }
+    }
+
+    fn erased_text(self) -> &'static str {
+        match self {
+            Self::Response => "erased text in a response",
+            Self::Copy => "erased text in a system",
+            Self::CanceledCopy => "erased text in a system's canceled copy",
+            Self::SyncState => "erased text in a calendar's sync state",
+            Self::Storage => "erased text in a node's storage",
+        }
+    }
+}
+
+/// Each output's kind, name and content.
+fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> {
+    let (mut all, colleague) = (Vec::new(), Actor(office, User::Bob));
+    let lists =
+        ["events?limit=1000", "policies", "report", "conflicts", "duties", "search?words=zq"];
+    let histories = POLICIES.map(|policy| format!("events/{}/history", policy_uid(policy)));
+    let paths =
+        lists.map(String::from).into_iter().chain(histories).map(|path| format!("/v1/{path}"));
+    for path in paths.chain(world.feeds[&office].clone()) {
+        let bytes = world.send(colleague, &format!("GET {path}"), &Value::Null).bytes;
+        all.push((Output::Response, path, bytes));
+    }
+    let bytes = world.send(colleague, "GET /v1/automerge", &Value::Null).bytes;
+    let history = automerge::Automerge::load(&bytes).unwrap().save_nocompress();
+    all.push((Output::Response, "the Automerge document's history".into(), history));
+    for (path, object) in views::app_calendar(world, colleague) {
+        all.push((Output::Response, path, object.to_string().into()));
+    }
+    for (path, object) in views::synced_calendar(world, office).unwrap_or_default() {
+        all.push((Output::copy(!object.occurrences().is_empty()), path, object.to_string().into()));
+    }
+    // A system's earlier deliveries are like sent mail, which no erasure reaches.
+    for webhook in world.systems.borrow().webhooks.iter().filter(|webhook| webhook.office == office)
+    {
+        for record in webhook.records.values().filter_map(|records| records.last()) {
+            all.push((
+                Output::copy(record.is_live()),
+                webhook.to_string(),
+                record.body.to_string().into(),
+            ));
+        }
+    }
+    world.network.nodes[&office].storage.each_row(|table, key, row| {
+        let kind = if table == Table::Agreed { Output::SyncState } else { Output::Storage };
+        all.push((kind, format!("the row {table:?} {}", key.escape_ascii()), row.to_vec()));
+    });
+    all
+}
+
+/// Every `zq<number>qz`, and the guest's name.
+fn markers(bytes: &[u8]) -> BTreeSet<String> {
+    let text = String::from_utf8_lossy(bytes).replace("\r\n ", "");
+    let numbers =
+        text.split("zq").skip(1).filter_map(|rest| rest.split_once("qz")?.0.parse::<u32>().ok());
+    let guest = text.contains(GUEST).then(|| GUEST.to_owned());
+    numbers.map(|number| format!("zq{number}qz")).chain(guest).collect()
+}

@@ -1,0 +1,221 @@
+//! After a write, reading back gives what was sent, or the writer was told why not.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+use serde_json::{Value, json};
+
+use super::{Fault, Findings, Rule};
+use crate::histories::icalendar::{Calendar, Occurrence};
+use crate::histories::step::{Actor, Fields, Office, POLICIES, policy_uid};
+use crate::histories::views::{self, Snapshot, plain, without_label};
+use crate::histories::world::{World, day, items, text};
+
+pub(crate) const fn fault(input: &'static str) -> Fault {
+    Fault(Rule::WritesReadBack, input)
+}
+
+/// The fields that were sent are terms on their day.
+pub(crate) fn terms(input: &'static str, fields: &Fields, terms: &Value, findings: &mut Findings) {
+    let (sent, found) = (plain(&json!(fields)), plain(&terms["payload"]));
+    let options = ["fasti:from", "fasti:review", "fasti:amendments", "fasti:replaces"];
+    for name in fields.keys().filter(|name| !options.contains(&name.as_str())) {
+        if !contains(found.get(name), sent.get(name)) {
+            let (day, sent, found) = (&terms["on"], sent.get(name), found.get(name));
+            findings.add(
+                fault(input),
+                format!("{name} on {day} is {}, not {}", json!(found), json!(sent)),
+            );
+        }
+    }
+    for removed in
+        fields.get("fasti:amendments").and_then(Value::as_object).into_iter().flat_map(Fields::keys)
+    {
+        let mut amendments =
+            items(&terms["timeline"]).iter().flat_map(|period| items(&period["amendments"]));
+        if amendments.any(|day| day == removed) {
+            findings.add(fault(input), format!("The amendment of {removed} remains"));
+        }
+    }
+}
+
+/// A change that awaits approval is in the working copy.
+pub(crate) fn working_copy(
+    world: &mut World,
+    by: Actor,
+    policy: &str,
+    input: &'static str,
+    fields: &Fields,
+    findings: &mut Findings,
+) {
+    let copy = world.find(by, &format!("/v1/events/{}", policy_uid(policy))).to_string();
+    for value in
+        ["title", "description", "limit", "note"].iter().filter_map(|name| fields.get(*name))
+    {
+        if !value.is_null() && !copy.contains(&value.to_string()) {
+            findings.add(fault(input), format!("The working copy lacks {value}: {copy}"));
+        }
+    }
+}
+
+/// A change that awaits approval binds no office yet.
+pub(crate) fn nothing_in_force(before: &Snapshot, after: &Snapshot, findings: &mut Findings) {
+    let fault = fault("a pending change takes effect");
+    findings.compare_sets(fault, "The report", &summary(before), &summary(after));
+}
+
+pub(crate) fn cancellation(
+    input: &'static str,
+    policy: &str,
+    after: &Snapshot,
+    findings: &mut Findings,
+) {
+    for office in Office::ALL {
+        if let Some(day) = after.periods(policy, office).in_force().range(after.today..).next() {
+            findings.add(fault(input), format!("{policy} is still in force at {office} on {day}"));
+        }
+    }
+}
+
+pub(crate) fn decision(
+    world: &mut World,
+    by: Actor,
+    id: &str,
+    action: &str,
+    after: &Snapshot,
+    findings: &mut Findings,
+) {
+    let policy = world.get(by, &format!("/v1/policies/{id}"));
+    let (state, is_changed) = (text(&policy["state"]), policy["changed"] == true);
+    let is_done = match action {
+        "approve" => {
+            let content = policy.get("content_today").unwrap_or(&policy["content"]);
+            let title = &policy["terms"]["payload"]["title"];
+            ["approved", "superseded"].contains(&state)
+                && !is_changed
+                && (title.is_null() || *title == content["title"])
+        }
+        "reject" => !is_changed && items(&policy["proposed"]).is_empty(),
+        "sign-off" => !items(&after.row(id, by.0)["sign_offs"]).is_empty(),
+        "revoke" => return cancellation("a revocation", id, after, findings),
+        _ => true,
+    };
+    if !is_done {
+        findings.add(
+            fault("a decision"),
+            format!("After {action}, {id} is {state}, with changed: {is_changed}"),
+        );
+    }
+}
+
+/// Undoing the last write restores the terms from before it.
+pub(crate) fn undo(before_write: &Snapshot, after: &Snapshot, findings: &mut Findings) {
+    findings.compare_sets(fault("an undo"), "The report", &summary(before_write), &summary(after));
+}
+
+/// An ordinary event has the fields that were sent.
+pub(crate) fn event(
+    world: &mut World,
+    by: Actor,
+    uid: &str,
+    sent: &Fields,
+    findings: &mut Findings,
+) {
+    let found = world.find(by, &format!("/v1/events/{uid}"));
+    for (name, value) in
+        sent.iter().filter(|(name, value)| !contains(found.get(*name), Some(value)))
+    {
+        findings.add(fault("an event"), format!("{name} of {uid} is {}, not {value}", found[name]));
+    }
+}
+
+/// One person's edit of a calendar: the object before it, and the objects that the app saved.
+pub(crate) struct CalendarEdit<'a> {
+    pub(crate) input: &'static str,
+    pub(crate) original: Option<&'a Calendar>,
+    pub(crate) saved: &'a [Calendar],
+    pub(crate) before: &'a BTreeSet<Occurrence>,
+}
+
+impl CalendarEdit<'_> {
+    /// The calendar keeps the edit, or the item that replaces it has a note.
+    pub(crate) fn check(&self, after: &[&Calendar], findings: &mut Findings) {
+        let original = self.original.map(Calendar::occurrences).unwrap_or_default();
+        let saved = views::occurrences(self.saved);
+        // The product may give the result other UIDs, and adds its own labels.
+        let entries = |all: &BTreeSet<Occurrence>| {
+            BTreeSet::from_iter(
+                all.iter().map(|item| (item.start, without_label(&item.title).to_owned())),
+            )
+        };
+        let others = entries(&(self.before - &original));
+        let (original, saved) = (entries(&original), entries(&saved));
+        let shown = entries(&views::occurrences(after.iter().copied()));
+        let (added, removed) = (&saved - &original, &(&original - &saved) - &others);
+        let has_note = self.original.is_some_and(|original| {
+            let mut current = after.iter().filter(|object| object.uid() == original.uid());
+            current
+                .any(|object| object.description().contains("[Fasti]") && is_news(object, original))
+        });
+        if !has_note {
+            let actual = &(&added | &removed) & &shown;
+            findings.compare_sets(
+                fault(self.input),
+                "Among the edited entries, the calendar",
+                &added,
+                &actual,
+            );
+        }
+    }
+}
+
+/// A note about an earlier change that awaits approval covers this one too.
+fn is_news(current: &Calendar, original: &Calendar) -> bool {
+    current.description() != original.description() || current.description().contains("approval")
+}
+
+/// Objects merge with earlier values, and Fasti may add members to them.
+fn contains(found: Option<&Value>, sent: Option<&Value>) -> bool {
+    match (found, sent) {
+        (Some(Value::Object(found)), Some(Value::Object(sent))) => {
+            sent.iter().all(|(name, value)| contains(found.get(name), Some(value)))
+        }
+        (Some(Value::Array(found)), Some(Value::Array(sent))) => {
+            found.len() == sent.len()
+                && found.iter().zip(sent).all(|(found, sent)| contains(Some(found), Some(sent)))
+        }
+        // A local time may gain seconds.
+        (Some(Value::String(found)), Some(Value::String(sent))) => {
+            found == sent || *found == format!("{sent}:00")
+        }
+        _ => found == sent,
+    }
+}
+
+/// The periods in which each policy binds each office, and its terms today.
+fn summary(snapshot: &Snapshot) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for (policy, office) in
+        POLICIES.into_iter().flat_map(|policy| Office::ALL.map(|office| (policy, office)))
+    {
+        let days: BTreeSet<Date> = snapshot.periods(policy, office).in_force();
+        if let Some((first, last)) = days.first().zip(days.last()) {
+            lines.insert(format!(
+                "{policy} binds {office} on {} days from {first} to {last}",
+                days.len()
+            ));
+            let compliance = &snapshot.policies[policy]["compliance"];
+            let fields = items(&compliance["fields"]).iter();
+            lines.extend(
+                fields.map(|field| format!("{policy} has {}: {}", field["name"], field["text"])),
+            );
+            lines.insert(format!("{policy} is titled {}", compliance["title"]));
+        }
+    }
+    lines
+}
+
+/// The day on which a write's fields apply.
+pub(crate) fn day_of(fields: &Fields, default: Date) -> Date {
+    fields.get("fasti:from").and_then(day).unwrap_or(default)
+}

@@ -1,0 +1,294 @@
+//! Performs a history, and has the oracles look at each step.
+
+mod calendars;
+mod policies;
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use super::calendar_server::CalendarServer;
+use super::generator::PRIVATE_EVENTS;
+use super::node::Storage;
+use super::oracles::erasure::{TermsInForce, Texts};
+use super::oracles::{Fault, Findings, Rule, agreement, quiet, read_back, subscribers};
+use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, policy_uid};
+use super::views::Snapshot;
+use super::world::{Response, World, items, text};
+
+/// Offices sign receipts within five seconds.
+const RECEIPT_SECONDS: u32 = 6;
+
+pub(crate) struct Outcome {
+    pub(crate) findings: Findings,
+    /// For each step, the status and the warnings of its response, if it had one.
+    pub(crate) responses: Vec<Option<(u16, String)>>,
+}
+
+/// With a `target`, the run skips the checks that cannot find that fault, and ends when it has found it.
+pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
+    let mut run = Run {
+        world: World::new(),
+        findings: Findings::default(),
+        responses: Vec::new(),
+        starts: Vec::new(),
+        undoable: None,
+        texts: Texts::default(),
+        registers: BTreeMap::new(),
+        node_backups: BTreeMap::new(),
+        calendar_backups: BTreeMap::new(),
+    };
+    let result = catch_unwind(AssertUnwindSafe(|| {
+        let wants = |rules: &[Rule]| {
+            target.is_none_or(|Fault(rule, _)| rule == Rule::NothingPanics || rules.contains(&rule))
+        };
+        let at_rest = [
+            Rule::OutputsAgree,
+            Rule::HiddenTextStaysHidden,
+            Rule::HistoryDoesNotMatter,
+            Rule::TrafficStops,
+        ];
+        for step in history.iter().chain(wants(&at_rest).then_some(&Step::Check)) {
+            run.step(step);
+            if target.is_some_and(|fault| run.findings.get(fault).is_some()) {
+                return;
+            }
+        }
+        if wants(&[Rule::HistoryDoesNotMatter]) {
+            subscribers::check(&mut run.world, &mut run.findings);
+        }
+        if wants(&[Rule::TrafficStops]) {
+            quiet::check(&mut run.world, &mut run.findings);
+        }
+    }));
+    if let Err(panic) = result {
+        let message = panic.downcast_ref::<String>().cloned().unwrap_or_default();
+        run.findings.add(Fault(Rule::NothingPanics, "a node or the test"), message);
+    }
+    Outcome { findings: run.findings, responses: run.responses }
+}
+
+struct Run {
+    world: World,
+    findings: Findings,
+    responses: Vec<Option<(u16, String)>>,
+    /// The time at which each step began.
+    starts: Vec<Timestamp>,
+    /// The last publication that changed a policy: its step, its author, and the state before it.
+    undoable: Option<(usize, Actor, Snapshot)>,
+    texts: Texts,
+    /// The edition of its register that each office imported last.
+    registers: BTreeMap<Office, Vec<Row>>,
+    node_backups: BTreeMap<Office, Storage>,
+    calendar_backups: BTreeMap<Office, CalendarServer>,
+}
+
+impl Run {
+    fn step(&mut self, step: &Step) {
+        self.findings.steps += 1;
+        self.responses.push(None);
+        self.starts.push(self.world.now());
+        let admin = Office::Core.operator();
+        match step {
+            Step::Webhook(office, version, format) => {
+                return self.world.add_webhook(*office, *version, *format);
+            }
+            Step::SyncCalendar(office) => return self.world.add_calendar_server(*office),
+            Step::RequireApproval(is_on) => {
+                self.world.expect(
+                    admin,
+                    "PATCH /v1/policy-settings",
+                    &json!({ "require_approval": is_on }),
+                );
+            }
+            Step::FourEyes(is_on) => {
+                drop(self.world.expect(admin, "PUT /v1/four-eyes", &json!({ "on": is_on })))
+            }
+            Step::Publish { by, policy, kind, fields } => self.publish(*by, policy, kind, fields),
+            Step::WriteBack { office, policy, age, fields } => {
+                self.write_back(*office, policy, *age, fields)
+            }
+            Step::Import { by, rows } => self.import(*by, rows),
+            Step::Decide { by, policy, action, body } => self.decide(*by, policy, action, body),
+            Step::CreateEvent { by, uid, event } => {
+                self.save_event(*by, "PUT", uid, event, event.as_object().unwrap())
+            }
+            Step::EditEvent { by, uid, patch, is_whole } => {
+                self.edit_event(*by, uid, patch, *is_whole)
+            }
+            Step::CancelEvent { by, uid } => self.cancel_event(*by, uid),
+            Step::EditCalendar { place, item, edit } => self.edit_calendar(*place, item, edit),
+            Step::Undo { by, steps } => self.undo(*by, *steps),
+            Step::Resolve { by, choice } => self.resolve(*by, *choice),
+            Step::Erase { uid, only_history } => self.erase(uid, *only_history),
+            Step::EraseGuest { void_approvals } => self.erase_guest(*void_approvals),
+            Step::Wait { days } => self.world.skip_days(*days),
+            Step::Cut(one, other) => self.world.network.cut(*one, *other),
+            Step::Isolate(office) => {
+                Office::ALL.into_iter().for_each(|peer| self.world.network.cut(*office, peer))
+            }
+            Step::Outage(office) => drop(self.world.systems.borrow_mut().down.insert(*office)),
+            Step::Restart(office) => {
+                let storage = Arc::clone(&self.world.network.nodes[office].storage);
+                self.world.restart(*office, storage);
+            }
+            Step::BackUpNode(office) => {
+                self.node_backups
+                    .insert(*office, self.world.network.nodes[office].storage.backup());
+            }
+            Step::RestoreNode(office) => self.restore_node(*office),
+            Step::BackUpCalendar(office) => {
+                let server = self.world.systems.borrow().calendars.get(office).cloned();
+                self.calendar_backups.extend(server.map(|server| (*office, server)));
+            }
+            Step::RestoreCalendar(office) => self.restore_calendar(*office),
+            Step::Check => return self.check(),
+        }
+        self.settle();
+    }
+
+    fn settle(&mut self) {
+        if !self.world.settle() {
+            self.findings.add(
+                Fault(Rule::TrafficStops, "a loop"),
+                "Entries or deliveries never stop".into(),
+            );
+        }
+    }
+
+    fn check(&mut self) {
+        self.world.recover();
+        self.world.wait(RECEIPT_SECONDS);
+        self.settle();
+        agreement::check(&mut self.world, &mut self.findings);
+        self.texts.check(&mut self.world, &mut self.findings);
+    }
+
+    /// Sends the step's request, and keeps the response for a failure's description.
+    fn write(&mut self, by: Actor, line: &str, body: &Value) -> Response {
+        let response = self.world.send(by, line, body);
+        self.record(response)
+    }
+
+    fn record(&mut self, response: Response) -> Response {
+        let mut notes = Vec::from_iter(response.is_pending().then(|| "pending".to_owned()));
+        notes.extend(response.json["detail"].as_str().map(String::from));
+        let lists = ["warnings", "problems"].map(|name| items(&response.json[name]));
+        notes.extend(lists.into_iter().flatten().map(Value::to_string));
+        *self.responses.last_mut().unwrap() = Some((response.status, notes.join("; ")));
+        response
+    }
+
+    fn edit_event(&mut self, by: Actor, uid: &str, patch: &Fields, is_whole: bool) {
+        let mut event = self.world.find(by, &format!("/v1/events/{uid}"));
+        let Some(whole) = event.as_object_mut() else { return };
+        whole.extend(patch.clone());
+        let (method, body) = if is_whole { ("PUT", event) } else { ("PATCH", json!(patch)) };
+        match POLICIES.into_iter().find(|policy| policy_uid(policy) == uid) {
+            Some(policy) => self.edit_policy_event(by, policy, method, &body, patch),
+            None => self.save_event(by, method, uid, &body, patch),
+        }
+    }
+
+    fn save_event(&mut self, by: Actor, method: &str, uid: &str, body: &Value, changes: &Fields) {
+        self.texts.send(uid, &body.to_string());
+        if PRIVATE_EVENTS.iter().any(|(private, ..)| *private == uid) {
+            self.texts.send_privately(by.0, &body.to_string());
+        }
+        if self.write(by, &format!("{method} /v1/events/{uid}"), body).is_silent() {
+            read_back::event(&mut self.world, by, uid, changes, &mut self.findings);
+        }
+    }
+
+    fn cancel_event(&mut self, by: Actor, uid: &str) {
+        let response = self.write(by, &format!("DELETE /v1/events/{uid}"), &Value::Null);
+        if !response.is_silent() || response.is_pending() {
+            return;
+        }
+        let after = Snapshot::take(&mut self.world, by.0);
+        if let Some(shown) = after.agenda.occurrences.iter().find(|shown| shown.uid == uid) {
+            self.findings
+                .add(read_back::fault("a deletion"), format!("The agenda still has {shown:?}"));
+        }
+    }
+
+    fn resolve(&mut self, by: Actor, choice: usize) {
+        let list = |world: &mut World| world.get(by, "/v1/conflicts")["conflicts"].take();
+        let Some(conflict) = items(&list(&mut self.world)).first().cloned() else { return };
+        let choices = Vec::from_iter(
+            items(&conflict["choices"]).iter().filter(|choice| choice["may"] == true),
+        );
+        let Some(chosen) = choices.iter().cycle().nth(choice) else { return };
+        let line = format!("POST /v1/conflicts/{}/resolve", text(&conflict["id"]));
+        let response = self.write(by, &line, &json!({ "keep": chosen["keep"] }));
+        if response.is_silent()
+            && items(&list(&mut self.world)).iter().any(|open| open["id"] == conflict["id"])
+        {
+            self.findings.add(
+                read_back::fault("a resolution"),
+                format!("It stays open after {chosen}: {conflict}"),
+            );
+        }
+    }
+
+    fn erase(&mut self, uid: &str, only_history: bool) {
+        let (admin, before) = (Office::Core.operator(), TermsInForce::read(&mut self.world));
+        // An erasure of history keeps the working copy and the version that calendars show.
+        let versions = ["working", "effective"].into_iter().filter(|_| only_history);
+        let paths = versions.map(|version| format!("/v1/events/{uid}?version={version}"));
+        let mut remaining: String =
+            paths.map(|path| self.world.find(admin, &path).to_string()).collect();
+        if only_history {
+            remaining +=
+                &self.world.find(admin, &format!("/v1/policies/{uid}"))["adopted"].to_string();
+        }
+        let response = self.write(
+            admin,
+            "POST /v1/erasures",
+            &json!({ "events": [uid], "keep_present": only_history }),
+        );
+        if !response.is_success() {
+            return;
+        }
+        // The admin can erase only the text that it has.
+        let is_private = PRIVATE_EVENTS.iter().any(|(private, ..)| *private == uid);
+        if self.is_undisturbed() && !(is_private && only_history) {
+            self.texts.erase(uid, &remaining);
+        }
+        self.settle();
+        let erasure = if only_history { "erasing a history" } else { "erasing an event" };
+        before.check(&TermsInForce::read(&mut self.world), erasure, &mut self.findings);
+    }
+
+    fn erase_guest(&mut self, void_approvals: bool) {
+        let before = TermsInForce::read(&mut self.world);
+        let voided =
+            Vec::from_iter(POLICIES.map(policy_uid).into_iter().filter(|_| void_approvals));
+        let body = json!({ "person": GUEST, "void_approvals": voided });
+        let response = self.write(Office::Core.operator(), "POST /v1/erasures/people", &body);
+        let is_complete = response.json["plan"]["kept"].as_object().is_some_and(Fields::is_empty);
+        // Other offices report their private events separately.
+        let has_private = self.texts.has_private();
+        if is_complete && self.is_undisturbed() && !has_private {
+            self.texts.erase_guest();
+        }
+        self.settle();
+        before.check(&TermsInForce::read(&mut self.world), "erasing a person", &mut self.findings);
+    }
+
+    /// Whether every office has all edits so far, and no system has one that it has yet to send.
+    fn is_undisturbed(&self) -> bool {
+        self.world.network.is_connected() && self.world.systems.borrow().down.is_empty()
+    }
+
+    /// Reconnects first. The scenarios cover restores that lose entries.
+    fn restore_node(&mut self, office: Office) {
+        let Some(backup) = self.node_backups.remove(&office) else { return };
+        self.world.reconnect();
+        self.settle();
+        self.world.restart(office, Arc::new(backup));
+    }
+}

@@ -1,0 +1,136 @@
+//! Steps that people take in calendar apps and in their office's own calendar server.
+
+use std::collections::BTreeMap;
+
+use super::Run;
+use crate::histories::calendar_server::COLLECTION;
+use crate::histories::icalendar::Calendar;
+use crate::histories::oracles::read_back::CalendarEdit;
+use crate::histories::oracles::surprises;
+use crate::histories::step::{Edit, Item, Office, Place, policy_uid};
+use crate::histories::views::{self, Snapshot};
+use crate::histories::world::{SYNCED, items};
+
+impl Run {
+    pub(super) fn edit_calendar(&mut self, place: Place, item: &Item, edit: &Edit) {
+        let (Some(objects), today) = (self.calendar(place), self.world.today()) else { return };
+        let is_item = |object: &Calendar| match item {
+            Item::Policy(policy) => object.uid() == policy_uid(policy),
+            Item::Event(uid) => object.uid() == *uid,
+            Item::MeetingOf(policy) => {
+                let is_upcoming =
+                    object.occurrences().last().is_some_and(|last| last.start.date() > today);
+                object.is_series()
+                    && is_upcoming
+                    && object.description().contains(&format!("by policy {policy}."))
+            }
+        };
+        let found = objects.iter().find(|(_, object)| is_item(object));
+        let stamp = self.world.now().strftime("%Y%m%dT%H%M%SZ").to_string();
+        let saved = match (found, edit, item) {
+            (None, Edit::Create(title, day), Item::Event(uid)) => {
+                vec![Calendar::appointment(uid, title, *day)]
+            }
+            // Apps hide canceled events.
+            (Some((_, object)), ..) if !object.occurrences().is_empty() => {
+                let Some(saved) = object.edited(edit, today, &stamp) else { return };
+                saved
+            }
+            _ => return,
+        };
+        let original = found.map(|(_, object)| object);
+        let conflicts = self.conflicts(place.office());
+        if !self.save(place, found.map(|(path, _)| path.as_str()), &saved) {
+            return;
+        }
+        self.settle();
+        let is_down = matches!(place, Place::Synced(office) if self.world.systems.borrow().down.contains(&office));
+        if is_down || self.conflicts(place.office()) > conflicts || self.lists_a_problem(place) {
+            return;
+        }
+        let input = match (place, item) {
+            (Place::App(_), Item::Policy(_)) => "a policy in an app",
+            (Place::App(_), Item::MeetingOf(_)) => "a policy's meeting in an app",
+            (Place::App(_), Item::Event(_)) => "an event in an app",
+            (Place::Synced(_), Item::Policy(_)) => "a policy in a synced calendar",
+            (Place::Synced(_), Item::MeetingOf(_)) => "a policy's meeting in a synced calendar",
+            (Place::Synced(_), Item::Event(_)) => "an event in a synced calendar",
+        };
+        let (before, after) = (views::occurrences(objects.values()), self.calendar(place).unwrap());
+        CalendarEdit { input, original, saved: &saved, before: &before }
+            .check(&Vec::from_iter(after.values()), &mut self.findings);
+    }
+
+    pub(super) fn restore_calendar(&mut self, office: Office) {
+        let Some(backup) = self.calendar_backups.remove(&office) else { return };
+        // No erasure reaches a backup.
+        for text in backup.items.values() {
+            self.texts.send(Calendar::parse(text).uid(), text);
+        }
+        self.world.systems.borrow_mut().down.remove(&office);
+        self.settle();
+        let before = Snapshot::take(&mut self.world, office);
+        self.world.systems.borrow_mut().calendars.insert(office, backup);
+        self.settle();
+        surprises::calendar_restore(
+            &before,
+            &Snapshot::take(&mut self.world, office),
+            &mut self.findings,
+        );
+        self.world.reject_held_changes(office);
+    }
+
+    fn calendar(&mut self, place: Place) -> Option<BTreeMap<String, Calendar>> {
+        match place {
+            Place::App(by) => Some(views::app_calendar(&mut self.world, by)),
+            Place::Synced(office) => views::synced_calendar(&self.world, office),
+        }
+    }
+
+    /// The first object replaces the one at `path`, and none deletes it. Returns false if the server refuses.
+    fn save(&mut self, place: Place, mut path: Option<&str>, objects: &[Calendar]) -> bool {
+        if objects.is_empty() {
+            return self.store(place, path.unwrap(), None);
+        }
+        objects.iter().all(|object| {
+            let collection =
+                if matches!(place, Place::App(_)) { "/dav/calendars/default/" } else { COLLECTION };
+            let path = path
+                .take()
+                .map_or_else(|| format!("{collection}{}.ics", object.uid()), String::from);
+            self.texts.send(object.uid(), &object.to_string());
+            self.store(place, &path, Some(object.to_string()))
+        })
+    }
+
+    fn store(&mut self, place: Place, path: &str, text: Option<String>) -> bool {
+        let by = match place {
+            Place::App(by) => by,
+            Place::Synced(office) => {
+                let mut systems = self.world.systems.borrow_mut();
+                let items = &mut systems.calendars.get_mut(&office).unwrap().items;
+                items.remove(path);
+                items.extend(text.map(|text| (path.to_owned(), text)));
+                return true;
+            }
+        };
+        let line = format!("{} {path}", if text.is_some() { "PUT" } else { "DELETE" });
+        let response = self.world.request(
+            by,
+            &line,
+            &[("content-type", "text/calendar")],
+            text.unwrap_or_default(),
+        );
+        self.record(response).is_success()
+    }
+
+    fn conflicts(&mut self, office: Office) -> usize {
+        items(&self.world.get(office.operator(), "/v1/conflicts")["conflicts"]).len()
+    }
+
+    fn lists_a_problem(&mut self, place: Place) -> bool {
+        let Place::Synced(office) = place else { return false };
+        self.world.get(office.operator(), &format!("/v1/subscriptions/{SYNCED}"))["problem"]
+            .is_string()
+    }
+}

@@ -1,0 +1,240 @@
+//! Steps that change a policy through the API.
+
+use serde_json::{Value, json};
+
+use super::Run;
+use crate::histories::icalendar::zone;
+use crate::histories::oracles::{quiet, read_back, surprises};
+use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
+use crate::histories::views::{self, Snapshot, plain};
+use crate::histories::world::{Response, day, items, text};
+
+/// A request to change one policy.
+struct Change<'a> {
+    by: Actor,
+    policy: &'a str,
+    input: &'static str,
+    /// Named as in a publication.
+    fields: &'a Fields,
+    /// The delivery that a write-back is based on.
+    base: Option<&'a Value>,
+}
+
+impl Run {
+    pub(super) fn publish(&mut self, by: Actor, policy: &str, kind: &str, fields: &Fields) {
+        let mut body = json!({ "type": kind, "payload": fields });
+        body["payload"]["policy_id"] = json!(policy);
+        self.texts.send(&policy_uid(policy), &body.to_string());
+        let change = Change { by, policy, input: "a publication", fields, base: None };
+        let Some((before, after)) =
+            self.change(&change, |run| run.write(by, "POST /v1/publish", &body))
+        else {
+            return;
+        };
+        if kind == "policy_cancel" {
+            read_back::cancellation("a cancellation", policy, &after, &mut self.findings);
+        }
+        if before.is_adopted(policy) {
+            self.undoable = Some((self.starts.len(), by, before));
+        }
+    }
+
+    pub(super) fn write_back(&mut self, office: Office, policy: &str, age: usize, fields: &Fields) {
+        let (uid, systems) = (policy_uid(policy), self.world.systems.clone());
+        let mut systems = systems.borrow_mut();
+        let webhooks = systems
+            .webhooks
+            .iter_mut()
+            .filter(|webhook| (webhook.office, webhook.format) == (office, Format::Plain));
+        let Some(record) = webhooks
+            .filter_map(|webhook| webhook.records.get_mut(&uid)?.iter_mut().nth_back(age))
+            .last()
+        else {
+            return;
+        };
+        record.is_edited = true;
+        let delivery = record.body.clone();
+        drop(systems);
+        let mut body = json!({ "type": delivery["type"], "payload": delivery["payload"], "base": delivery["base"] });
+        body["payload"].as_object_mut().unwrap().extend(fields.clone());
+        self.texts.send(&uid, &json!(fields).to_string());
+        // A field that is returned as it was delivered is no edit.
+        let mut changed = fields.clone();
+        changed.retain(|name, value| delivery["payload"][name] != *value);
+        let change = Change {
+            by: office.operator(),
+            policy,
+            input: "a write-back",
+            fields: &changed,
+            base: Some(&delivery),
+        };
+        self.change(&change, |run| run.write(change.by, "POST /v1/publish", &body));
+    }
+
+    pub(super) fn import(&mut self, by: Actor, rows: &[Row]) {
+        let cells = |row: &Row| json!({ "title": row.title, "start_date": row.start.to_string(), "note": row.note });
+        let lines = rows
+            .iter()
+            .map(|row| format!("{},{},{},{}\n", row.policy, row.title, row.start, row.note));
+        let file = format!("policy_id,title,start_date,note\n{}", String::from_iter(lines));
+        let (line, headers) =
+            ("POST /v1/import/policies?source=register", [("content-type", "text/csv")]);
+        let earlier = self.registers.insert(by.0, rows.to_vec()).unwrap_or_default();
+        let mut changed = Vec::new();
+        for row in rows {
+            self.texts.send(&policy_uid(row.policy), &cells(row).to_string());
+            let old =
+                earlier.iter().find(|old| old.policy == row.policy).map(cells).unwrap_or_default();
+            let mut fields = cells(row).as_object().unwrap().clone();
+            fields.retain(|name, value| old[name] != *value);
+            changed.extend((!fields.is_empty()).then_some((row.policy, fields)));
+        }
+        let send = |run: &mut Self| {
+            let response = run.world.request(by, line, &headers, file.clone());
+            run.record(response)
+        };
+        // The generator changes one row at a time, but shrinking can merge editions.
+        match &changed[..] {
+            [(policy, fields)] => drop(
+                self.change(&Change { by, policy, input: "an import", fields, base: None }, send),
+            ),
+            _ => drop(send(self)),
+        }
+        quiet::echo(&mut self.world, "an unchanged reimport", &file, &mut self.findings, |world| {
+            world.request(by, line, &headers, file.clone());
+        });
+    }
+
+    /// An edit of the working copy changes the original terms.
+    pub(super) fn edit_policy_event(
+        &mut self,
+        by: Actor,
+        policy: &str,
+        method: &str,
+        body: &Value,
+        patch: &Fields,
+    ) {
+        let uid = policy_uid(policy);
+        self.texts.send(&uid, &body.to_string());
+        let start = patch
+            .get("start")
+            .and_then(day)
+            .map(|day| ("start_date".to_owned(), json!(day.to_string())));
+        let mut fields = Fields::from_iter(start);
+        // The event keeps its length, so a new start moves the last day too.
+        let old =
+            plain(&views::terms(&mut self.world, by.0, policy, jiff::civil::Date::ZERO)["payload"]);
+        if let (Some(new), Some(first), Some(last)) = (
+            patch.get("start").and_then(day),
+            old.get("start_date").and_then(day),
+            old.get("end_date").and_then(day),
+        ) {
+            fields.insert("end_date".into(), json!((new + (last - first)).to_string()));
+        }
+        let change = Change {
+            by,
+            policy,
+            input: "an edit of a policy's event",
+            fields: &fields,
+            base: None,
+        };
+        let mut is_silent = false;
+        self.change(&change, |run| {
+            let response = run.write(by, &format!("{method} /v1/events/{uid}"), body);
+            is_silent = response.is_silent();
+            response
+        });
+        if is_silent {
+            read_back::working_copy(
+                &mut self.world,
+                by,
+                policy,
+                change.input,
+                patch,
+                &mut self.findings,
+            );
+        }
+    }
+
+    pub(super) fn decide(&mut self, by: Actor, policy: &str, action: &str, body: &Value) {
+        let before = Snapshot::take(&mut self.world, by.0);
+        if !self.write(by, &format!("POST /v1/policies/{policy}/{action}"), body).is_silent() {
+            return;
+        }
+        let after = Snapshot::take(&mut self.world, by.0);
+        read_back::decision(&mut self.world, by, policy, action, &after, &mut self.findings);
+        if action == "approve" {
+            surprises::marks(policy, &before, &after, &mut self.findings);
+        }
+    }
+
+    pub(super) fn undo(&mut self, by: Actor, steps: usize) {
+        let first = self.starts.len().saturating_sub(steps + 1);
+        let body = json!({ "since": self.starts[first].to_string(), "until": self.world.now().to_string() });
+        let before = Snapshot::take(&mut self.world, by.0);
+        if !self.write(by, "POST /v1/undo", &body).is_silent() {
+            return;
+        }
+        let after = Snapshot::take(&mut self.world, by.0);
+        if let Some((step, author, original)) = self.undoable.take()
+            && (step, author, steps) == (first + 1, by, 1)
+        {
+            read_back::undo(&original, &after, &mut self.findings);
+        }
+        for policy in POLICIES {
+            surprises::marks(policy, &before, &after, &mut self.findings);
+        }
+    }
+
+    /// Checks a change. Returns the snapshots around it if it took effect with a plain success.
+    fn change(
+        &mut self,
+        change: &Change<'_>,
+        send: impl FnOnce(&mut Self) -> Response,
+    ) -> Option<(Snapshot, Snapshot)> {
+        let Change { by: Actor(office, _), policy, input, fields, base, .. } = *change;
+        let before = Snapshot::take(&mut self.world, office);
+        // A write-back corrects the terms that it was delivered.
+        let delivered = base
+            .map(|delivery| zone().to_datetime(text(&delivery["time"]).parse().unwrap()).date());
+        let day = read_back::day_of(fields, delivered.unwrap_or(before.today));
+        let is_dated = fields.contains_key("fasti:from");
+        let read = |run: &mut Self| {
+            let mut days = surprises::days_around(day, before.today).map(Some);
+            days[..2].iter_mut().for_each(|earlier| *earlier = earlier.filter(|_| is_dated));
+            days.map(|day| {
+                day.map(|day| views::terms(&mut run.world, office, policy, day)).unwrap_or_default()
+            })
+        };
+        let old = read(self);
+        let response = send(self);
+        if !response.is_silent() {
+            return None;
+        }
+        let (after, new) = (Snapshot::take(&mut self.world, office), read(self));
+        // An import says so in its list of changes.
+        let awaits_approval = items(&response.json["changes"])
+            .iter()
+            .any(|item| text(&item["reason"]).contains("approv"));
+        if response.is_pending() || awaits_approval {
+            read_back::working_copy(
+                &mut self.world,
+                change.by,
+                policy,
+                input,
+                fields,
+                &mut self.findings,
+            );
+            read_back::nothing_in_force(&before, &after, &mut self.findings);
+            return None;
+        }
+        read_back::terms(input, fields, &new[2], &mut self.findings);
+        let old_terms = &plain(&old[2]["payload"]);
+        surprises::Write { policy, fields, before: &before, after: &after, old_terms }
+            .check(&mut self.findings);
+        if is_dated && before.is_adopted(policy) {
+            surprises::amendment(fields, base.is_some(), [old, new], &mut self.findings);
+        }
+        Some((before, after))
+    }
+}

@@ -1,0 +1,297 @@
+//! The steps of a history. Each is complete in itself, so any subsequence of a history is a history too.
+
+use std::fmt;
+
+use jiff::civil::{Date, date};
+use serde_json::{Map, Value, json};
+
+pub(crate) const POLICIES: [&str; 3] = ["A", "B", "C"];
+pub(crate) const FIRST_DAY: Date = date(2090, 3, 20);
+/// The zone of the network and of all events. Its days begin six or seven hours after those of UTC.
+pub(crate) const ZONE: &str = "America/Denver";
+/// The person whom histories name and erase.
+pub(crate) const GUEST: &str = "Kim Lee";
+
+pub(crate) type Fields = Map<String, Value>;
+
+/// Core is the admin, Denver may approve, and Boston is an ordinary office.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Office {
+    Core,
+    Denver,
+    Boston,
+}
+
+/// Every office has these users. Ann may approve, Bob edits, and Rita reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum User {
+    Operator,
+    Ann,
+    Bob,
+    Rita,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Actor(pub(crate) Office, pub(crate) User);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Version {
+    Working,
+    Effective,
+    Approved,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Format {
+    Plain,
+    CloudEvents,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Step {
+    Webhook(Office, Version, Format),
+    SyncCalendar(Office),
+    RequireApproval(bool),
+    FourEyes(bool),
+
+    Publish {
+        by: Actor,
+        policy: &'static str,
+        kind: &'static str,
+        fields: Fields,
+    },
+    /// The office's system edits the record that it received `age` deliveries ago.
+    WriteBack {
+        office: Office,
+        policy: &'static str,
+        age: usize,
+        fields: Fields,
+    },
+    /// The office's clerk imports the current edition of one register.
+    Import {
+        by: Actor,
+        rows: Vec<Row>,
+    },
+    Decide {
+        by: Actor,
+        policy: &'static str,
+        action: &'static str,
+        body: Value,
+    },
+    CreateEvent {
+        by: Actor,
+        uid: &'static str,
+        event: Value,
+    },
+    /// A merge patch, or a `PUT` of the patched event if `is_whole`.
+    EditEvent {
+        by: Actor,
+        uid: String,
+        patch: Fields,
+        is_whole: bool,
+    },
+    CancelEvent {
+        by: Actor,
+        uid: String,
+    },
+    EditCalendar {
+        place: Place,
+        item: Item,
+        edit: Edit,
+    },
+    /// Undoes the user's edits of the last `steps` steps.
+    Undo {
+        by: Actor,
+        steps: usize,
+    },
+    Resolve {
+        by: Actor,
+        choice: usize,
+    },
+    Erase {
+        uid: String,
+        only_history: bool,
+    },
+    EraseGuest {
+        void_approvals: bool,
+    },
+
+    Wait {
+        days: i32,
+    },
+    Cut(Office, Office),
+    Isolate(Office),
+    /// The office's systems refuse all requests until the next check.
+    Outage(Office),
+    Restart(Office),
+    BackUpNode(Office),
+    RestoreNode(Office),
+    BackUpCalendar(Office),
+    RestoreCalendar(Office),
+    /// Repairs all links and systems, and compares all outputs. Every history ends with one.
+    Check,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Row {
+    pub(crate) policy: &'static str,
+    pub(crate) title: String,
+    pub(crate) start: Date,
+    pub(crate) note: String,
+}
+
+/// Where a person edits iCalendar data.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Place {
+    /// An app that is connected to the node.
+    App(Actor),
+    /// The office's own calendar server.
+    Synced(Office),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Item {
+    Policy(&'static str),
+    MeetingOf(&'static str),
+    Event(&'static str),
+}
+
+/// The numbers select one of a series' upcoming occurrences.
+#[derive(Clone, Debug)]
+pub(crate) enum Edit {
+    /// Adds an appointment with this title.
+    Create(String, Date),
+    Rename(String),
+    /// Moves the whole item to this hour, or an all-day item by a day.
+    Reschedule(i8),
+    MoveOne(usize),
+    DeleteOne(usize),
+    /// "This and following", to another hour, under a new UID.
+    Split(usize, i8, String),
+    Delete,
+}
+
+impl Office {
+    pub(crate) const ALL: [Self; 3] = [Self::Core, Self::Denver, Self::Boston];
+
+    pub(crate) fn operator(self) -> Actor {
+        Actor(self, User::Operator)
+    }
+}
+
+impl User {
+    pub(crate) fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+}
+
+impl Place {
+    pub(crate) fn office(self) -> Office {
+        match self {
+            Self::App(Actor(office, _)) | Self::Synced(office) => office,
+        }
+    }
+}
+
+impl Step {
+    /// The variant's name, or for a decision its action.
+    pub(crate) fn kind(&self) -> String {
+        match self {
+            Self::Decide { action, .. } => (*action).into(),
+            _ => format!("{self:?}").chars().take_while(char::is_ascii_alphabetic).collect(),
+        }
+    }
+
+    /// The step's fields, which shrinking may remove one by one.
+    pub(crate) fn fields_mut(&mut self) -> Option<&mut Fields> {
+        match self {
+            Self::Publish { fields, .. } | Self::WriteBack { fields, .. } => Some(fields),
+            _ => None,
+        }
+    }
+}
+
+pub(crate) fn policy_uid(policy: &str) -> String {
+    format!("policy-{policy}")
+}
+
+impl fmt::Display for Office {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{self:?}")
+    }
+}
+
+impl fmt::Display for Actor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} at {}", self.1, self.0)
+    }
+}
+
+impl fmt::Display for Item {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Policy(policy) => write!(f, "policy {policy}"),
+            Self::MeetingOf(policy) => write!(f, "the meeting of {policy}"),
+            Self::Event(uid) => write!(f, "the event {uid}"),
+        }
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let on = |is_on: &bool| if *is_on { "on" } else { "off" };
+        match self {
+            Self::Webhook(office, version, format) => {
+                write!(f, "{office} adds a webhook: {version:?}, {format:?}")
+            }
+            Self::SyncCalendar(office) => write!(f, "{office} syncs its calendar server"),
+            Self::RequireApproval(is_on) => write!(f, "Core turns required approval {}", on(is_on)),
+            Self::FourEyes(is_on) => write!(f, "Core turns four eyes {}", on(is_on)),
+            Self::Publish { by, policy, kind, fields } => {
+                write!(f, "{by} publishes {kind} for {policy}: {}", json!(fields))
+            }
+            Self::WriteBack { office, policy, age, fields } => write!(
+                f,
+                "{office}'s system writes back {policy}, as of {age} deliveries ago: {}",
+                json!(fields)
+            ),
+            Self::Import { by, rows } => write!(f, "{by} imports the register: {rows:?}"),
+            Self::Decide { by, policy, action, body } => {
+                write!(f, "{by} requests {action} for {policy}: {body}")
+            }
+            Self::CreateEvent { by, uid, event } => write!(f, "{by} saves {uid}: {event}"),
+            Self::EditEvent { by, uid, patch, is_whole } => {
+                let verb = if *is_whole { "replaces" } else { "patches" };
+                write!(f, "{by} {verb} {uid}: {}", json!(patch))
+            }
+            Self::CancelEvent { by, uid } => write!(f, "{by} deletes {uid}"),
+            Self::EditCalendar { place: Place::App(by), item, edit } => {
+                write!(f, "{by} edits {item} in an app: {edit:?}")
+            }
+            Self::EditCalendar { place: Place::Synced(office), item, edit } => {
+                write!(f, "Someone edits {item} in {office}'s calendar server: {edit:?}")
+            }
+            Self::Undo { by, steps } => write!(f, "{by} undoes the last {steps} steps"),
+            Self::Resolve { by, choice } => {
+                write!(f, "{by} resolves a conflict by choice {choice}")
+            }
+            Self::Erase { uid, only_history: true } => {
+                write!(f, "Core erases the history of {uid}")
+            }
+            Self::Erase { uid, .. } => write!(f, "Core erases {uid}"),
+            Self::EraseGuest { void_approvals } => {
+                write!(f, "Core erases {GUEST}, with voiding of approvals {}", on(void_approvals))
+            }
+            Self::Wait { days } => write!(f, "{days} days pass"),
+            Self::Cut(one, other) => write!(f, "The link between {one} and {other} breaks"),
+            Self::Isolate(office) => write!(f, "{office} goes offline"),
+            Self::Outage(office) => write!(f, "{office}'s systems go down"),
+            Self::Restart(office) => write!(f, "{office} restarts"),
+            Self::BackUpNode(office) => write!(f, "{office} backs up its node"),
+            Self::RestoreNode(office) => write!(f, "{office} reconnects and restores its node"),
+            Self::BackUpCalendar(office) => write!(f, "{office} backs up its calendar server"),
+            Self::RestoreCalendar(office) => write!(f, "{office} restores its calendar server"),
+            Self::Check => write!(f, "All links and systems recover"),
+        }
+    }
+}

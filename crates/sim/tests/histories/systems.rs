@@ -1,0 +1,97 @@
+//! The offices' own systems, which the production connectors reach over HTTP without a socket.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::http::{Request, Response};
+use serde_json::Value;
+
+use super::calendar_server::{CalendarServer, status};
+use super::step::{Format, Office, Version};
+
+#[derive(Default)]
+pub(crate) struct Systems {
+    pub(crate) webhooks: Vec<Webhook>,
+    pub(crate) calendars: BTreeMap<Office, CalendarServer>,
+    pub(crate) down: BTreeSet<Office>,
+    /// The number of deliveries and calendar writes that were not refused for an outage.
+    pub(crate) writes: u64,
+}
+
+/// A receiver as `docs/receiving.md` describes it.
+pub(crate) struct Webhook {
+    pub(crate) office: Office,
+    pub(crate) version: Version,
+    pub(crate) format: Format,
+    /// The accepted deliveries by UID, oldest first.
+    pub(crate) records: BTreeMap<String, Vec<Record>>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Record {
+    pub(crate) body: Value,
+    /// Whether the system has written back a change to it.
+    pub(crate) is_edited: bool,
+}
+
+impl Systems {
+    /// Hosts are named `webhook-N.invalid` and `calendar-N.invalid`.
+    pub(crate) fn respond(&mut self, request: &Request<String>) -> Response<String> {
+        let host = request.uri().host().unwrap().strip_suffix(".invalid").unwrap();
+        let (kind, number) = host.split_once('-').unwrap();
+        let number: usize = number.parse().unwrap();
+        let office =
+            if kind == "webhook" { self.webhooks[number].office } else { Office::ALL[number] };
+        if self.down.contains(&office) {
+            return status(503);
+        }
+        self.writes += u64::from(["POST", "PUT", "DELETE"].contains(&request.method().as_str()));
+        if kind == "calendar" {
+            return self.calendars.get_mut(&office).unwrap().respond(request);
+        }
+        self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
+        status(204)
+    }
+}
+
+impl Webhook {
+    pub(crate) fn live(&self) -> impl Iterator<Item = (&String, &Record)> {
+        let newest = self.records.iter().filter_map(|(uid, all)| Some((uid, all.last()?)));
+        newest.filter(|(_, record)| record.is_live())
+    }
+
+    fn receive(&mut self, body: Value) {
+        let record = Record { body, is_edited: false };
+        let all = self.records.entry(record.data()["uid"].as_str().unwrap().into()).or_default();
+        if all.last().is_none_or(|last| last.version() < record.version()) {
+            all.push(record);
+        }
+    }
+}
+
+impl std::fmt::Display for Webhook {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}'s webhook ({:?}, {:?})", self.office, self.version, self.format)
+    }
+}
+
+impl Record {
+    pub(crate) fn is_live(&self) -> bool {
+        self.body["type"] != "policy_cancel" && self.data()["state"] != "cancelled"
+    }
+
+    pub(crate) fn payload(&self) -> &Value {
+        self.body.get("payload").unwrap_or(&self.data()["fasti:payload"])
+    }
+
+    pub(crate) fn event(&self) -> &Value {
+        &self.data()["event"]
+    }
+
+    fn data(&self) -> &Value {
+        self.body.get("data").unwrap_or(&self.body)
+    }
+
+    fn version(&self) -> u64 {
+        self.data()["version"].as_u64().unwrap()
+    }
+}

@@ -1,0 +1,299 @@
+//! The network and its systems as users reach them: by HTTP requests, and by waiting.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::{Arc, mpsc};
+
+use axum::body::{Body, to_bytes};
+use axum::http::{HeaderMap, Request};
+use fasti_api::testing::InMemoryServer;
+use jiff::Timestamp;
+use jiff::civil::Date;
+use serde_json::{Value, json};
+use tokio::runtime::{Builder, Runtime};
+
+use super::calendar_server::COLLECTION;
+use super::icalendar::zone;
+use super::network::Network;
+use super::node::Storage;
+use super::step::{Actor, FIRST_DAY, Format, Office, User, Version, ZONE};
+use super::systems::{Systems, Webhook};
+
+pub(crate) const CALENDARS: [&str; 2] = ["default", "policies"];
+/// The name of an office's subscription for its calendar server.
+pub(crate) const SYNCED: &str = "synced";
+/// A poll finds a deletion within a second, and imports it at the next one.
+const QUIET_SECONDS: u32 = 3;
+const BUSY_SECONDS_MAX: u32 = 120;
+
+pub(crate) struct World {
+    servers: BTreeMap<Office, InMemoryServer>,
+    pub(crate) network: Network,
+    pub(crate) systems: Rc<RefCell<Systems>>,
+    credentials: BTreeMap<(Office, User), String>,
+    pub(crate) feeds: BTreeMap<Office, Vec<String>>,
+    /// Tokio advances a paused clock by itself, except while a blocking task runs. Dropping this ends such a task.
+    _clock_brake: mpsc::Sender<()>,
+    runtime: Runtime,
+}
+
+#[derive(Debug)]
+pub(crate) struct Response {
+    pub(crate) status: u16,
+    pub(crate) headers: HeaderMap,
+    pub(crate) bytes: Vec<u8>,
+    /// Null unless the body is JSON.
+    pub(crate) json: Value,
+}
+
+impl World {
+    pub(crate) fn new() -> Self {
+        let runtime =
+            Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+        let (brake, released) = mpsc::channel();
+        runtime.spawn_blocking(move || released.recv());
+        let systems = Rc::<RefCell<Systems>>::default();
+        let shared = Rc::clone(&systems);
+        fasti_delivery::testing::serve_on_this_thread(move |request| {
+            shared.borrow_mut().respond(&request)
+        });
+        // In the evening, UTC is already on the next day.
+        let start = zone().to_timestamp(FIRST_DAY.at(20, 0, 0, 0)).unwrap();
+        let mut world = Self {
+            servers: BTreeMap::new(),
+            network: runtime.block_on(Network::found(start.as_millisecond())),
+            systems,
+            credentials: BTreeMap::new(),
+            feeds: BTreeMap::new(),
+            _clock_brake: brake,
+            runtime,
+        };
+        Office::ALL.into_iter().for_each(|office| world.start_server(office));
+        world.settle();
+        let admin = Office::Core.operator();
+        world.expect(admin, "PUT /v1/level", &json!({ "level": 3 }));
+        world.expect(admin, "PATCH /v1/policy-settings", &json!({ "time_zone": ZONE }));
+        world.expect(admin, "PATCH /v1/calendars/policies", &json!({ "title": "Policies" }));
+        world.settle();
+        Office::ALL.into_iter().for_each(|office| world.add_users_and_feeds(office));
+        world
+    }
+
+    pub(crate) fn restart(&mut self, office: Office, storage: Arc<Storage>) {
+        self.runtime.block_on(async { self.network.start(office, storage) });
+        self.start_server(office);
+        // A restored node waits for five seconds before it has caught up.
+        self.wait(7);
+    }
+
+    pub(crate) fn add_webhook(&mut self, office: Office, version: Version, format: Format) {
+        let number = self.systems.borrow().webhooks.len();
+        let webhook = Webhook { office, version, format, records: BTreeMap::new() };
+        self.systems.borrow_mut().webhooks.push(webhook);
+        let settings = json!({
+            "name": format!("webhook-{number}"), "callback_url": format!("http://webhook-{number}.invalid/"),
+            "kind": "webhook", "format": format!("{format:?}").to_lowercase(), "start": "beginning",
+            "approved": version == Version::Approved, "options": { "effective": version == Version::Effective },
+        });
+        self.expect(office.operator(), "POST /v1/subscriptions", &settings);
+    }
+
+    pub(crate) fn add_calendar_server(&mut self, office: Office) {
+        self.systems.borrow_mut().calendars.entry(office).or_default();
+        let settings = json!({
+            "name": SYNCED, "callback_url": format!("caldav://calendar-{}.invalid{COLLECTION}", office as u8),
+            "start": "beginning", "options": { "calendar": "default", "look_every_s": 1, "zone": ZONE },
+        });
+        self.expect(office.operator(), "POST /v1/subscriptions", &settings);
+    }
+
+    /// Restores all links and systems, and does what the manual tells operators to do afterward.
+    pub(crate) fn recover(&mut self) {
+        self.reconnect();
+        self.systems.borrow_mut().down.clear();
+        self.settle();
+        for by in Office::ALL.map(Office::operator) {
+            for subscription in items(&self.get(by, "/v1/subscriptions")["subscriptions"]) {
+                let path = format!("/v1/subscriptions/{}", text(&subscription["name"]));
+                if subscription["pending"] != 0 {
+                    self.expect(by, &format!("PATCH {path}"), &json!({ "paused": false }));
+                }
+                if subscription["dead"] != 0 {
+                    self.expect(by, &format!("POST {path}/replay"), &json!({}));
+                }
+            }
+        }
+        self.settle();
+        let synced = Vec::from_iter(self.systems.borrow().calendars.keys().copied());
+        for office in synced {
+            self.reject_held_changes(office);
+        }
+    }
+
+    pub(crate) fn reject_held_changes(&mut self, office: Office) {
+        let line = format!("POST /v1/subscriptions/{SYNCED}/resolve");
+        self.expect(office.operator(), &line, &json!({ "keep": "fasti" }));
+    }
+
+    pub(crate) fn reconnect(&mut self) {
+        for one in Office::ALL {
+            Office::ALL.into_iter().for_each(|other| self.network.link(one, other));
+        }
+    }
+
+    pub(crate) fn now(&self) -> Timestamp {
+        Timestamp::from_millisecond(self.network.now.wall).unwrap()
+    }
+
+    pub(crate) fn today(&self) -> Date {
+        zone().to_datetime(self.now()).date()
+    }
+
+    pub(crate) fn skip_days(&mut self, days: i32) {
+        self.runtime.block_on(self.network.skip(days as u64 * 86_400));
+    }
+
+    pub(crate) fn wait(&mut self, seconds: u32) {
+        (0..seconds).for_each(|_| self.runtime.block_on(self.network.run_for_a_second()));
+    }
+
+    /// Waits until no office writes an entry and no system gets a write. Returns false if that never happens.
+    pub(crate) fn settle(&mut self) -> bool {
+        let mut quiet_seconds = 0;
+        for _ in 0..BUSY_SECONDS_MAX {
+            let before = self.writes();
+            self.wait(1);
+            quiet_seconds = if self.writes() == before { quiet_seconds + 1 } else { 0 };
+            if quiet_seconds == QUIET_SECONDS {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// The numbers of log entries and of writes to systems.
+    pub(crate) fn writes(&self) -> (u64, u64) {
+        (self.network.entries(), self.systems.borrow().writes)
+    }
+
+    /// Reads a resource that must exist.
+    #[track_caller]
+    pub(crate) fn get(&mut self, by: Actor, path: &str) -> Value {
+        self.expect(by, &format!("GET {path}"), &Value::Null)
+    }
+
+    /// Reads a resource, or returns null if there is none.
+    pub(crate) fn find(&mut self, by: Actor, path: &str) -> Value {
+        let response = self.send(by, &format!("GET {path}"), &Value::Null);
+        if response.is_success() { response.json } else { Value::Null }
+    }
+
+    #[track_caller]
+    pub(crate) fn expect(&mut self, by: Actor, line: &str, body: &Value) -> Value {
+        let response = self.send(by, line, body);
+        assert!(response.is_success(), "{line} by {by}: {}", response.text());
+        response.json
+    }
+
+    pub(crate) fn send(&mut self, by: Actor, line: &str, body: &Value) -> Response {
+        let text = if body.is_null() { String::new() } else { body.to_string() };
+        self.request(by, line, &[("content-type", "application/json")], text)
+    }
+
+    /// `line` is the method and the path.
+    pub(crate) fn request(
+        &mut self,
+        by: Actor,
+        line: &str,
+        headers: &[(&str, &str)],
+        body: String,
+    ) -> Response {
+        let (Actor(office, user), (method, path)) = (by, line.split_once(' ').unwrap());
+        let mut request = Request::builder().method(method).uri(path).header("host", "localhost");
+        request = request.header("authorization", &self.credentials[&(office, user)]);
+        request = request.header("content-length", body.len());
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        let server = &self.servers[&office];
+        let exchange = async {
+            let (parts, body) =
+                server.respond(request.body(Body::from(body)).unwrap()).await.into_parts();
+            (parts, to_bytes(body, usize::MAX).await.unwrap().to_vec())
+        };
+        let (parts, bytes) = self.runtime.block_on(self.network.serve(office, exchange));
+        let json = serde_json::from_slice(&bytes).unwrap_or_default();
+        let response =
+            Response { status: parts.status.as_u16(), headers: parts.headers, bytes, json };
+        assert_ne!(response.status, 500, "{line} by {by}: {}", response.text());
+        response
+    }
+
+    fn start_server(&mut self, office: Office) {
+        let starting = InMemoryServer::start(self.network.nodes[&office].handle.clone(), ZONE);
+        let server = self.runtime.block_on(self.network.serve(office, starting));
+        self.servers.insert(office, server.unwrap());
+        self.credentials
+            .insert((office, User::Operator), format!("Bearer {}", InMemoryServer::TOKEN));
+    }
+
+    fn add_users_and_feeds(&mut self, office: Office) {
+        for (user, role) in [(User::Ann, "approver"), (User::Bob, "editor"), (User::Rita, "reader")]
+        {
+            let added = self.expect(
+                office.operator(),
+                "POST /v1/users",
+                &json!({ "name": user.name(), "role": role }),
+            );
+            let login = format!("{}:{}", user.name(), text(&added["password"]));
+            let header = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
+            self.credentials.insert((office, user), header);
+        }
+        for calendar in CALENDARS {
+            let feed =
+                self.expect(office.operator(), "POST /v1/feeds", &json!({ "calendar": calendar }));
+            self.feeds.entry(office).or_default().push(text(&feed["path"]).into());
+        }
+    }
+}
+
+impl Response {
+    pub(crate) fn is_success(&self) -> bool {
+        (200..300).contains(&self.status)
+    }
+
+    pub(crate) fn text(&self) -> String {
+        String::from_utf8_lossy(&self.bytes).into()
+    }
+
+    /// Whether the writer got a plain success: no error, no warning and no list of problems.
+    pub(crate) fn is_silent(&self) -> bool {
+        self.is_success() && !self.headers.contains_key("fasti-warning") && !has_warning(&self.json)
+    }
+
+    pub(crate) fn is_pending(&self) -> bool {
+        self.json["pending"] == true || self.headers.contains_key("fasti-pending")
+    }
+}
+
+fn has_warning(value: &Value) -> bool {
+    let warns = |name: &str| !items(&value[name]).is_empty() || value[name].is_string();
+    ["warnings", "problems", "problem", "kept"].into_iter().any(warns)
+        || items(&value["events"]).iter().any(has_warning)
+}
+
+/// An array's items, or none.
+pub(crate) fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// A string, or the empty one.
+pub(crate) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// The day of a date or a local time.
+pub(crate) fn day(value: &Value) -> Option<Date> {
+    value.as_str()?.get(..10)?.parse().ok()
+}
