@@ -52,8 +52,6 @@ mod network;
 mod openapi;
 mod page;
 mod peer_addresses;
-#[path = "policy_model/main.rs"]
-mod policy_model;
 mod policy_sheets;
 #[cfg(target_os = "linux")]
 mod ports;
@@ -72,6 +70,7 @@ mod stall;
 mod subscription_options;
 mod subscription_urls;
 mod timeline;
+mod timeline_model;
 mod tokens;
 mod upgrade;
 mod webhook_auth;

@@ -1,4 +1,4 @@
-"""Changes random policies while days pass. dated.rs runs it as: main.py SEED POLICIES CLOCK_FILE."""
+"""Changes random policies while days pass. timeline_model.rs runs it as: main.py SEED POLICIES CLOCK_FILE."""
 
 import runpy
 import sys

@@ -1,6 +1,8 @@
 //! Days pass at real nodes, and every output must match the reference model in `tests/cases/timeline`.
 //!
-//! The scripts in `dated/` generate the steps and compare. This module runs the nodes for them.
+//! The scripts in `timeline_model/` generate the steps and compare. This module runs the nodes for them.
+//! `FASTI_POLICY_SEED=N` runs the short test with another seed.
+#![allow(clippy::unwrap_used)]
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::{Command, Stdio};
@@ -11,7 +13,7 @@ use serde_json::{Value, json};
 #[test]
 #[ignore = "needs Python and libfaketime: .ci/test installs them"]
 fn every_output_follows_the_timeline() {
-    run(super::seed(), 9);
+    run(std::env::var("FASTI_POLICY_SEED").map_or(1, |seed| seed.parse().unwrap()), 9);
 }
 
 #[test]
@@ -33,7 +35,7 @@ fn run(seed: u64, policies: usize) {
     let mut cluster = Cluster::of(&fasti, &["Core", "Denver"]).unwrap();
     let mut script = Command::new("python3")
         .arg("-B")
-        .arg(tests_dir().join("tests/policy_model/dated/main.py"))
+        .arg(tests_dir().join("tests/timeline_model/main.py"))
         .args([&seed.to_string(), &policies.to_string(), clock.to_str().unwrap()])
         .env("PYTHONPATH", tests_dir().join("cases/timeline"))
         .stdin(Stdio::piped())

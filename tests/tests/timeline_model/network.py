@@ -1,4 +1,4 @@
-"""The nodes that dated.rs runs, their clock, and a subscriber of each kind at each node."""
+"""The nodes that timeline_model.rs runs, their clock, and a subscriber of each kind at each node."""
 
 import json
 import threading
@@ -42,7 +42,7 @@ class Network:
         self.control("sync")
 
     def control(self, command: str) -> None:
-        """Sends a command to dated.rs, which replies with each running node's address and token."""
+        """Sends a command to timeline_model.rs, which replies with each running node's address and token."""
         print(command, flush=True)
         self.offices = json.loads(input())
 
