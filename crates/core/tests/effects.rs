@@ -359,6 +359,7 @@ fn the_list_is_bounded_and_long_values_keep_their_difference() {
 
 #[test]
 #[ignore = "a benchmark"]
+#[expect(clippy::disallowed_methods, reason = "a benchmark reads the clock")]
 fn measure_time_of_effects_with_500_amendments_and_100_offices() {
     let (mut world, core) = World::new();
     for seed in 2..=100 {

@@ -108,7 +108,7 @@ fn check_erasure(history: &str, route: &str, has_timelines: bool, stays: bool) {
     let case = format!("{history}, by {route}");
     assert_eq!(
         network.in_force(),
-        if stays { before.clone() } else { Default::default() },
+        before.each_ref().map(|terms| terms.clone().filter(|_| stays)),
         "{case}"
     );
     let goes_out = !stays && before.iter().any(Option::is_some);

@@ -116,7 +116,7 @@ impl Calendar {
                 edited.events.push(moved);
             }
             Edit::DeleteOne(nth) => {
-                edited.events[0].0.push(format!("EXDATE{}", local(upcoming(*nth)?)))
+                edited.events[0].0.push(format!("EXDATE{}", local(upcoming(*nth)?)));
             }
             Edit::Split(nth, hour, uid) => {
                 let (start, mut following) = (upcoming(*nth)?, series.clone());

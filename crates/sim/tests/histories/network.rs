@@ -228,10 +228,10 @@ impl Network {
                     drop(node.callers.remove(&request).unwrap().send(reply));
                 }
                 Effect::Push { to, frame } => {
-                    to.into_iter().for_each(|to| _ = send(to, frame.clone()))
+                    to.into_iter().for_each(|to| _ = send(to, frame.clone()));
                 }
                 Effect::Sync { to, frames } => {
-                    frames.into_iter().for_each(|frame| _ = send(to, frame))
+                    frames.into_iter().for_each(|frame| _ = send(to, frame));
                 }
                 Effect::Serve { to, fetch, wanted } => {
                     let chunk =
@@ -244,7 +244,7 @@ impl Network {
                 }
                 Effect::Appended(changes) => drop(node.api.appended.send(changes.into())),
                 Effect::Deliver(_) | Effect::Subscriptions(_) => {
-                    self.deferred.push((office, effect))
+                    self.deferred.push((office, effect));
                 }
                 // No user reads the node's log, so a warning there tells no writer anything.
                 Effect::Alarm(_)

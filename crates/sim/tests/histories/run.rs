@@ -105,19 +105,19 @@ impl Run {
                 );
             }
             Step::FourEyes(is_on) => {
-                drop(self.world.expect(admin, "PUT /v1/four-eyes", &json!({ "on": is_on })))
+                drop(self.world.expect(admin, "PUT /v1/four-eyes", &json!({ "on": is_on })));
             }
             Step::Publish { by, policy, kind, fields } => self.publish(*by, policy, kind, fields),
             Step::WriteBack { office, policy, age, fields } => {
-                self.write_back(*office, policy, *age, fields)
+                self.write_back(*office, policy, *age, fields);
             }
             Step::Import { by, rows } => self.import(*by, rows),
             Step::Decide { by, policy, action, body } => self.decide(*by, policy, action, body),
             Step::CreateEvent { by, uid, event } => {
-                self.save_event(*by, "PUT", uid, event, event.as_object().unwrap())
+                self.save_event(*by, "PUT", uid, event, event.as_object().unwrap());
             }
             Step::EditEvent { by, uid, patch, is_whole } => {
-                self.edit_event(*by, uid, patch, *is_whole)
+                self.edit_event(*by, uid, patch, *is_whole);
             }
             Step::CancelEvent { by, uid } => self.cancel_event(*by, uid),
             Step::EditCalendar { place, item, edit } => self.edit_calendar(*place, item, edit),
@@ -128,7 +128,7 @@ impl Run {
             Step::Wait { days } => self.world.skip_days(*days),
             Step::Cut(one, other) => self.world.network.cut(*one, *other),
             Step::Isolate(office) => {
-                Office::ALL.into_iter().for_each(|peer| self.world.network.cut(*office, peer))
+                Office::ALL.into_iter().for_each(|peer| self.world.network.cut(*office, peer));
             }
             Step::Outage(office) => drop(self.world.systems.borrow_mut().down.insert(*office)),
             Step::Restart(office) => {
