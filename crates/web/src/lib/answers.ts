@@ -154,8 +154,10 @@ export interface components {
         ApprovePolicyBody: {
             /** @description The policies that this one replaces. */
             supersedes?: string[] | null;
+            /** @description Approve only these of the `pending_changes`, by name or by an amendment's day. The default is the whole working copy. */
+            only?: string[] | null;
         };
-        /** @description A policy after its approval. */
+        /** @description A policy after a decision, or before it in a dry run. */
         ApprovedPolicy: {
             /** @description The publisher's policy ID, or the event's UID. */
             policy: string;
@@ -200,8 +202,19 @@ export interface components {
             discarded?: components["schemas"]["Approval"][];
             /** @description The day of an amendment that undoes a concurrent change, which prevents approval. Absent if there is none. */
             outdated_amendment?: string;
-            /** @description The rooms that its meeting needs while they are taken. Absent if there are none. */
+            /** @description The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute. */
+            pending_changes: components["schemas"]["PendingChange"][];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description The surprising effects, and the rooms that an approved meeting needs while they are taken. Absent if there are none. */
             warnings?: string[];
+            /** @description Whether nothing was changed. */
+            dry_run?: boolean;
         };
         /** @description The point in history that a report covers. */
         AsOf: "now" | {
@@ -270,6 +283,15 @@ export interface components {
             pending?: boolean;
             /** @description Whether this is the result of an earlier request with the same idempotency key. */
             replayed?: boolean;
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
+            dry_run?: boolean;
             /**
              * Format: int64
              * @description Always 201.
@@ -527,6 +549,8 @@ export interface components {
             timeline: components["schemas"]["Period"][];
             /** @description The number of each of the policy's `versions`, in the same order. Empty in an overview. */
             version_numbers: number[];
+            /** @description The effects of each version on its day, in the same order. Absent in an overview, and in a bundle from release 0.3. */
+            version_effects?: components["schemas"]["Effects"][];
             /** @description The members that it applies to on any day, or that have signed it off, sorted by name. */
             offices: components["schemas"]["OfficeDuties"][];
             /** @description The edits that an auditor should review, oldest first. */
@@ -1153,6 +1177,48 @@ export interface components {
             /** @description Messages to show to the operator. */
             warnings: string[];
         };
+        /** @description A change to one term, standing or duty of a policy. */
+        Effect: {
+            /** @description The policy ID. */
+            policy: string;
+            /** @description The kind of change. */
+            kind: components["schemas"]["EffectKind"];
+            /** @description A term's payload field, such as `title` or `fasti:deadlines/Inspect`; `standing`; or a sign-off request's name. */
+            field: string;
+            /** @description The offices' names. Null for all offices. */
+            offices: string[] | null;
+            /** @description The first day that it affects. Null if there is no limit. */
+            from: string | null;
+            /** @description The last day that it affects. Null if there is no limit. */
+            until: string | null;
+            /** @description The old value as text, shortened if it is long. Null if there was none. */
+            before: string | null;
+            /** @description The new value. Null if it was removed. */
+            after: string | null;
+            /** @description Whether it applies only after an approval. */
+            pending: boolean;
+            /** @description The effect in one line, such as `Erie, from 2027-03-01: suspended -> in force`. */
+            text: string;
+        };
+        /**
+         * @description The part of a policy that an effect changes.
+         *
+         *     - `term`: A field.
+         *     - `standing`: Whether the policy binds an office.
+         *     - `duty`: The state of a sign-off request at an office.
+         * @enum {string}
+         */
+        EffectKind: "term" | "standing" | "duty";
+        /** @description A bounded list of effects. */
+        Effects: {
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+        };
         EraseEventsBody: {
             /** @description The UIDs of 1 to 256 events. */
             events: string[];
@@ -1266,7 +1332,14 @@ export interface components {
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
             };
-            /** @description Names the subscriptions that can keep erased data. */
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data. */
             warnings?: string[];
         };
         /**
@@ -1315,7 +1388,14 @@ export interface components {
              * @default 0
              */
             held: number;
-            /** @description Names the subscriptions that can keep erased data. */
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data. */
             warnings?: string[];
         };
         /** @description An event or task in JSCalendar (RFC 8984). Only common properties are listed. Custom properties need a prefix, as in `example.org:budget`. */
@@ -1403,7 +1483,7 @@ export interface components {
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         EventHistory: {
             /** @description The accepted edits, ordered by their authors' clocks. */
-            edits: components["schemas"]["Edit"][];
+            edits: components["schemas"]["HistoryEntry"][];
             /** @description Whether there are earlier edits. */
             more: boolean;
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
@@ -1623,6 +1703,40 @@ export interface components {
         HideCalendarBody: {
             hidden: boolean;
         };
+        /** @description An entry in an event's history. */
+        HistoryEntry: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The user, if the office recorded one. */
+            person?: string;
+            /**
+             * Format: int64
+             * @description The time by the office's clock (Unix milliseconds).
+             */
+            time: number;
+            /** @description The entry's hash. */
+            entry: components["schemas"]["Id"];
+            /**
+             * Format: int64
+             * @description Reports only: the earliest possible time, judging by other offices' ancestor entries (Unix milliseconds).
+             */
+            not_before?: number;
+            /** @description Reports only: true if other offices' entries contradict `time`. */
+            impossible?: boolean;
+            /** @description The fields that it set, as JSON Pointers without the leading slash. Removed fields are not listed. */
+            fields: string[];
+            /** @description The policy decision, if the entry is one. */
+            decision?: components["schemas"]["Decision"];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+        };
         /** @description Evidence that an office held a version of a policy. */
         Holder: {
             /** @description The office's public key. */
@@ -1798,6 +1912,13 @@ export interface components {
             pending_cancellations: number;
             /** @description How each sheet of a spreadsheet was read. */
             sheets: components["schemas"]["ImportSheet"][];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
             /** @description Present if the node failed partway. */
             stopped?: components["schemas"]["ImportStop"];
         };
@@ -2486,6 +2607,15 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /** @description A pending change that can be approved or rejected separately. */
+        PendingChange: {
+            /** @description A field such as `limit`, or an amendment's field such as `2027-07-01/limit`. The day alone names the whole amendment. */
+            name: string;
+            /** @description Its name in English. */
+            label: string;
+            /** @description Its authors, each with their last edit, oldest first. */
+            by: components["schemas"]["Signature"][];
+        };
         /** @description Consecutive days with the same terms and standing. */
         Period: {
             /** @description The first day. */
@@ -2543,10 +2673,18 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /** @description A bounded list of effects. */
         PersonOutcome: {
             /** @description The name and addresses that were searched for. */
             names: string[];
             plan: components["schemas"]["UserErasurePlan"];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
             /**
              * Format: int64
              * @description The number of records that cannot be erased, such as bookings.
@@ -2634,7 +2772,7 @@ export interface components {
             /** @description Why the event is skipped. */
             problem: string | null;
         };
-        /** @description A policy, its approval, and its terms for this office today. */
+        /** @description A policy, its approval, and its terms for this office today, or for the office and day that a list names. */
         Policy: {
             /** @description The publisher's policy ID, or the event's UID. */
             policy: string;
@@ -2679,6 +2817,8 @@ export interface components {
             discarded?: components["schemas"]["Approval"][];
             /** @description The day of an amendment that undoes a concurrent change, which prevents approval. Absent if there is none. */
             outdated_amendment?: string;
+            /** @description The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute. */
+            pending_changes: components["schemas"]["PendingChange"][];
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {
@@ -2853,6 +2993,13 @@ export interface components {
             version: string;
             /** @description The sign-offs that offices would then owe, by request and office name. */
             sign_offs: components["schemas"]["OwedSignOff"][];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
         };
         /** @description The network's settings for policies. */
         PolicySettings: {
@@ -3002,6 +3149,8 @@ export interface components {
             systems: number;
             /** @description All members. */
             offices: components["schemas"]["OfficeReach"][];
+            /** @description Whether a change, a draft or a first proposal awaits approval. A system can then have confirmed without having those terms. */
+            awaits_approval: boolean;
             /** @description The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay. */
             dead: components["schemas"]["DeadSystem"][];
         };
@@ -3023,6 +3172,8 @@ export interface components {
         RejectPolicyBody: {
             /** @description The explanation for the change's authors. All offices can read it. */
             reason: string;
+            /** @description Reject only these of the `pending_changes`, by name or by an amendment's day. The default is all of them. */
+            only?: string[] | null;
         };
         /** @description A rejected version of a policy. */
         Rejection: {
@@ -3824,8 +3975,18 @@ export interface components {
              */
             preview: boolean;
         };
+        /** @description A bounded list of effects. */
         UndoResult: {
             events: components["schemas"]["Undone"][];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description The surprising effects. Absent if there are none. */
+            warnings?: string[];
         };
         /** @description The result of an undo for one event, with its effect on a policy. */
         Undone: {
@@ -4020,6 +4181,15 @@ export interface components {
             pending?: boolean;
             /** @description Whether this is the result of an earlier request with the same idempotency key. */
             replayed?: boolean;
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
+            dry_run?: boolean;
         };
     };
     responses: never;
@@ -4114,6 +4284,9 @@ export type EditSubscriptionBody = components['schemas']['EditSubscriptionBody']
 export type EditUserBody = components['schemas']['EditUserBody'];
 export type EditedMember = components['schemas']['EditedMember'];
 export type EditedUser = components['schemas']['EditedUser'];
+export type Effect = components['schemas']['Effect'];
+export type EffectKind = components['schemas']['EffectKind'];
+export type Effects = components['schemas']['Effects'];
 export type EraseEventsBody = components['schemas']['EraseEventsBody'];
 export type ErasePersonBody = components['schemas']['ErasePersonBody'];
 export type Erased = components['schemas']['Erased'];
@@ -4147,6 +4320,7 @@ export type HandedEvent = components['schemas']['HandedEvent'];
 export type HandedOver = components['schemas']['HandedOver'];
 export type HeldChanges = components['schemas']['HeldChanges'];
 export type HideCalendarBody = components['schemas']['HideCalendarBody'];
+export type HistoryEntry = components['schemas']['HistoryEntry'];
 export type Holder = components['schemas']['Holder'];
 export type Id = components['schemas']['Id'];
 export type ImportColumn = components['schemas']['ImportColumn'];
@@ -4195,6 +4369,7 @@ export type OwedSignOff = components['schemas']['OwedSignOff'];
 export type Owner = components['schemas']['Owner'];
 export type Password = components['schemas']['Password'];
 export type PasswordList = components['schemas']['PasswordList'];
+export type PendingChange = components['schemas']['PendingChange'];
 export type Period = components['schemas']['Period'];
 export type PersonBusy = components['schemas']['PersonBusy'];
 export type PersonErasure = components['schemas']['PersonErasure'];
