@@ -253,11 +253,8 @@ impl Mirror {
         if is_gone && before.text.is_empty() {
             return Ok(skipped(before.released()));
         }
-        let text = if is_gone {
-            without_content(&before.text)
-        } else {
-            roles::written_over(&before, delivery)
-        };
+        let text =
+            if is_gone { cancelled(&before.text) } else { roles::written_over(&before, delivery) };
         let text = fasti_core::attachments::restore_copy(text, &before.text);
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
@@ -538,24 +535,6 @@ fn cancelled(text: &str) -> String {
         }
         Err(_) => text.to_owned(),
     }
-}
-
-/// The same event, canceled and with only its times. A CalDAV server keeps canceled events, and must not keep erased text.
-fn without_content(text: &str) -> String {
-    const KEPT: [&str; 8] = [
-        "@type",
-        "uid",
-        "sequence",
-        "start",
-        "duration",
-        "timeZone",
-        "timeZones",
-        "showWithoutTime",
-    ];
-    let Ok(mut event) = event_in(text) else { return text.to_owned() };
-    event.retain(|name, _| KEPT.contains(&name.as_str()));
-    Status::cancel(&mut event);
-    ical::write(&[event])
 }
 
 /// The calendar has the delivered state. Without a receipt, the stored one stays.

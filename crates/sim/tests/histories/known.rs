@@ -11,7 +11,7 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[
     (Fault(SurprisesAreReported, "a restored calendar server cancels an event"), 12),
     // The note about a pending change stays as it was at the last delivery.
     (Fault(HistoryDoesNotMatter, "the notes in a webhook's events"), 19),
-    // An erasure of history does not reach a copy that was already canceled or deleted.
+    // A CalDAV copy is canceled with its text, and an erasure of history skips copies that were already canceled or deleted.
     (Fault(HiddenTextStaysHidden, "erased text in a system's canceled copy"), 4),
     (Fault(HiddenTextStaysHidden, "erased text in a calendar's sync state"), 22),
     // Saving an event that came from a synced calendar writes an edit without visible fields.
