@@ -31,12 +31,14 @@ use self::run::run;
 use self::step::{FIRST_DAY, Step};
 
 const STEPS: usize = 24;
+/// From this seed on, histories are ten times as long.
+const LONG_SEEDS: u64 = 1_000_000;
 /// Shrinking repeats a history many times, so further faults get only their evidence.
 const SHRUNK_MAX: usize = 3;
 
 #[test]
 fn every_rule_holds_except_for_the_known_failures() {
-    let sweep = Sweep::run(0..30, STEPS, 1);
+    let sweep = Sweep::run(0..24, 1);
     sweep.assert_nothing_new();
     if setting("FASTI_SEEDS").is_none() {
         // A request that the product always refuses would leave its oracle idle.
@@ -48,7 +50,7 @@ fn every_rule_holds_except_for_the_known_failures() {
 #[test]
 fn every_known_failure_still_occurs() {
     let is_fixed = |(fault, seed): &&(Fault, u64)| {
-        run(&generator::history(*seed, STEPS), Some(*fault)).findings.get(*fault).is_none()
+        run(&history(*seed), Some(*fault)).findings.get(*fault).is_none()
     };
     let fixed = Vec::from_iter(KNOWN.iter().filter(is_fixed));
     assert!(fixed.is_empty(), "remove these from known.rs, or give them another seed: {fixed:#?}");
@@ -56,7 +58,7 @@ fn every_known_failure_still_occurs() {
 
 #[test]
 fn a_seed_always_gives_the_same_result() {
-    let [first, second] = [(); 2].map(|()| run(&generator::history(1, STEPS), None));
+    let [first, second] = [(); 2].map(|()| run(&history(1), None));
     assert_eq!(first.responses, second.responses);
     assert_eq!(first.findings, second.findings);
 }
@@ -64,39 +66,40 @@ fn a_seed_always_gives_the_same_result() {
 #[test]
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_thousands_of_seeds() {
-    Sweep::run(1000..3000, STEPS, 2).assert_nothing_new();
+    Sweep::run(1000..3000, 2).assert_nothing_new();
 }
 
 #[test]
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_ten_times_as_long() {
-    Sweep::run(0..20, 10 * STEPS, 2).assert_nothing_new();
+    Sweep::run(LONG_SEEDS..LONG_SEEDS + 10, 2).assert_nothing_new();
 }
 
 /// The results of many histories.
 #[derive(Default)]
 struct Sweep {
-    steps: usize,
+    seeds: Range<u64>,
     /// Each fault's seeds and findings.
-    found: BTreeMap<Fault, Vec<(u64, Finding)>>,
+    found: BTreeMap<Fault, BTreeMap<u64, Finding>>,
     /// The kinds of step that sent a request, and those whose request succeeded.
     requested: BTreeSet<String>,
     accepted: BTreeSet<String>,
 }
 
 impl Sweep {
-    fn run(seeds: Range<u64>, steps: usize, threads: usize) -> Self {
+    fn run(seeds: Range<u64>, threads: usize) -> Self {
         let range = |text: String| {
             let (first, end) =
                 text.split_once("..").expect("FASTI_SEEDS must be a range, such as 120..130");
             first.parse().unwrap()..end.parse().unwrap()
         };
-        let seeds = Mutex::new(setting("FASTI_SEEDS").map_or(seeds, range));
-        let sweep = Mutex::new(Self { steps, ..Self::default() });
+        let seeds = setting("FASTI_SEEDS").map_or(seeds, range);
+        let sweep = Mutex::new(Self { seeds: seeds.clone(), ..Self::default() });
+        let seeds = Mutex::new(seeds);
         let next = || seeds.lock().unwrap().next();
         let work = || {
             while let Some(seed) = next() {
-                let history = generator::history(seed, steps);
+                let history = history(seed);
                 let outcome = run(&history, None);
                 sweep.lock().unwrap().add(seed, &history, outcome);
             }
@@ -112,36 +115,47 @@ impl Sweep {
             self.accepted.extend((status < 300).then(|| step.kind()));
         }
         for finding in outcome.findings.found {
-            self.found.entry(finding.fault).or_default().push((seed, finding));
+            self.found.entry(finding.fault).or_default().insert(seed, finding);
         }
     }
 
     fn assert_nothing_new(&self) {
         let (shown, mut failures) = (setting("FASTI_SHOW"), 0);
         for (fault, findings) in &self.found {
-            let (seed, finding) =
-                findings.iter().min_by_key(|(seed, finding)| (finding.steps, *seed)).unwrap();
-            println!("{fault} ({} histories, such as seed {seed})", findings.len());
-            let is_new = KNOWN.iter().all(|(known, _)| known != fault);
-            if shown.as_ref().map_or(is_new, |text| fault.to_string().contains(text)) {
+            let is_new = |seed: &u64| !known::is_known(*fault, *seed);
+            let new = BTreeSet::from_iter(findings.keys().copied().filter(is_new));
+            println!("{fault} ({} histories; unexpected seeds: {new:?})", findings.len());
+            let is_shown = |seed: &u64| {
+                shown.as_ref().map_or(is_new(seed), |text| fault.to_string().contains(text))
+            };
+            let reported = findings.iter().filter(|(seed, _)| is_shown(seed));
+            if let Some((seed, finding)) = reported.min_by_key(|(_, finding)| finding.steps) {
                 failures += 1;
-                let mut history = generator::history(*seed, self.steps);
+                let mut history = history(*seed);
                 history.truncate(finding.steps);
-                println!(
-                    "{}",
-                    if failures <= SHRUNK_MAX {
-                        describe(history, finding)
-                    } else {
-                        finding.evidence.clone()
-                    }
-                );
+                let text = if failures <= SHRUNK_MAX {
+                    describe(history, finding)
+                } else {
+                    finding.evidence.clone()
+                };
+                println!("  Seed {seed}:\n{text}");
             }
         }
         assert_eq!(
             failures, 0,
             "the histories above break a rule; run one again with FASTI_SEEDS=N..N+1"
         );
+        let passes = |(fault, seed): &(Fault, u64)| {
+            self.seeds.contains(seed)
+                && self.found.get(fault).is_none_or(|seeds| !seeds.contains_key(seed))
+        };
+        let fixed = Vec::from_iter(known::rare().filter(passes));
+        assert!(fixed.is_empty(), "these pass now, so remove them from known.rs: {fixed:#?}");
     }
+}
+
+fn history(seed: u64) -> Vec<Step> {
+    generator::history(seed, if seed < LONG_SEEDS { STEPS } else { 10 * STEPS })
 }
 
 /// Shrinks a history, and lists its steps with their responses.

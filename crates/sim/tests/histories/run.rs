@@ -161,6 +161,7 @@ impl Run {
 
     fn check(&mut self) {
         self.world.recover();
+        Office::ALL.into_iter().for_each(|office| self.reject_held_changes(office));
         self.world.wait(RECEIPT_SECONDS);
         self.settle();
         agreement::check(&mut self.world, &mut self.findings);
@@ -242,8 +243,8 @@ impl Run {
         let mut remaining: String =
             paths.map(|path| self.world.find(admin, &path).to_string()).collect();
         if only_history {
-            remaining +=
-                &self.world.find(admin, &format!("/v1/policies/{uid}"))["adopted"].to_string();
+            let policy = self.world.find(admin, &format!("/v1/policies/{uid}"));
+            remaining += &json!([policy["approved"], policy["adopted"]]).to_string();
         }
         let response = self.write(
             admin,

@@ -125,15 +125,6 @@ impl World {
             }
         }
         self.settle();
-        let synced = Vec::from_iter(self.systems.borrow().calendars.keys().copied());
-        for office in synced {
-            self.reject_held_changes(office);
-        }
-    }
-
-    pub(crate) fn reject_held_changes(&mut self, office: Office) {
-        let line = format!("POST /v1/subscriptions/{SYNCED}/resolve");
-        self.expect(office.operator(), &line, &json!({ "keep": "fasti" }));
     }
 
     pub(crate) fn reconnect(&mut self) {

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
+
 use super::Run;
 use crate::histories::calendar_server::COLLECTION;
 use crate::histories::icalendar::Calendar;
-use crate::histories::oracles::read_back::CalendarEdit;
+use crate::histories::oracles::read_back::{self, CalendarEdit};
 use crate::histories::oracles::surprises;
 use crate::histories::step::{Edit, Item, Office, Place, policy_uid};
 use crate::histories::views::{self, Snapshot};
@@ -77,7 +79,18 @@ impl Run {
             &Snapshot::take(&mut self.world, office),
             &mut self.findings,
         );
-        self.world.reject_held_changes(office);
+        self.reject_held_changes(office);
+    }
+
+    pub(super) fn reject_held_changes(&mut self, office: Office) {
+        if !self.world.systems.borrow().calendars.contains_key(&office) {
+            return;
+        }
+        let line = format!("POST /v1/subscriptions/{SYNCED}/resolve");
+        let response = self.world.send(office.operator(), &line, &json!({ "keep": "fasti" }));
+        if !response.is_success() {
+            self.findings.add(read_back::fault("rejecting held changes"), response.text());
+        }
     }
 
     fn calendar(&mut self, place: Place) -> Option<BTreeMap<String, Calendar>> {
