@@ -28,6 +28,8 @@ struct Subject {
     terms: Value,
     periods: Periods,
     today: Date,
+    /// Whether it is canceled or revoked for its whole audience, which need not include this office.
+    is_canceled: bool,
 }
 
 /// Needs a connected and settled network.
@@ -48,8 +50,20 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
             let policy = world.find(office.operator(), &format!("/v1/policies/{id}"));
             let terms = views::terms(world, office, id, snapshot.today);
             let (name, periods) = (format!("{id} at {office}"), Periods::parse(&terms["timeline"]));
-            let subject =
-                Subject { office, id, name, policy, terms, periods, today: snapshot.today };
+            let is_canceled = snapshot
+                .policies
+                .get(id)
+                .is_some_and(|report| report["compliance"]["standing"] == "cancelled");
+            let subject = Subject {
+                office,
+                id,
+                name,
+                policy,
+                terms,
+                periods,
+                today: snapshot.today,
+                is_canceled,
+            };
             subject.check_document(&document["policies"][id], findings);
             snapshots.iter().for_each(|snapshot| subject.check_report(snapshot, findings));
             subject.check_labels(snapshot, findings);
@@ -136,8 +150,7 @@ impl Subject {
 
     /// A draft, or a proposal with no approved version beside it, even if an earlier version was revoked.
     fn is_proposal(&self) -> bool {
-        self.standing() == "draft"
-            || (self.standing(), text(&self.policy["state"])) == ("cancelled", "proposed")
+        self.standing() == "draft" || self.is_canceled && self.policy["state"] == "proposed"
     }
 
     fn check_document(&self, entry: &Value, findings: &mut Findings) {

@@ -143,10 +143,12 @@ pub(crate) fn amendment(
     terms: [[Value; 3]; 2],
     findings: &mut Findings,
 ) {
+    // An amendment that precedes the first day leaves no earlier days.
+    let has_earlier_days = terms[0][0]["standing"] != "upcoming";
     let [[old_past, old_eve, old], [new_past, _, new]] =
         terms.map(|all| all.map(|terms| plain(&terms["payload"])));
     let deadlines = |terms: &Fields| terms.get("fasti:deadlines").cloned();
-    if deadlines(&old_past).is_some() {
+    if has_earlier_days && deadlines(&old_past).is_some() {
         findings.compare(
             fault("a dated write changes earlier deadlines"),
             "deadlines",

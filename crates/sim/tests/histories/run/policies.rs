@@ -208,26 +208,31 @@ impl Run {
         };
         let old = read(self);
         let response = send(self);
+        // An import says so in its list of changes.
+        let mut changes = items(&response.json["changes"]).iter();
+        if response.is_pending() || changes.any(|item| text(&item["reason"]).contains("approv")) {
+            // The first warning of a pending change only says that it is pending.
+            if items(&response.json["warnings"]).len() <= 1 {
+                read_back::working_copy(
+                    &mut self.world,
+                    change.by,
+                    policy,
+                    input,
+                    fields,
+                    &mut self.findings,
+                );
+            }
+            read_back::nothing_in_force(
+                &before,
+                &Snapshot::take(&mut self.world, office),
+                &mut self.findings,
+            );
+            return None;
+        }
         if !response.is_silent() {
             return None;
         }
         let (after, new) = (Snapshot::take(&mut self.world, office), read(self));
-        // An import says so in its list of changes.
-        let awaits_approval = items(&response.json["changes"])
-            .iter()
-            .any(|item| text(&item["reason"]).contains("approv"));
-        if response.is_pending() || awaits_approval {
-            read_back::working_copy(
-                &mut self.world,
-                change.by,
-                policy,
-                input,
-                fields,
-                &mut self.findings,
-            );
-            read_back::nothing_in_force(&before, &after, &mut self.findings);
-            return None;
-        }
         read_back::terms(input, fields, &new[2], &mut self.findings);
         let old_terms = &plain(&old[2]["payload"]);
         surprises::Write { policy, fields, before: &before, after: &after, old_terms }
