@@ -140,7 +140,7 @@ impl Watch {
     }
 }
 
-/// `known` is the working copy, if it is at hand. A private event has no effects, because the actor may not be allowed to
+/// `known` is the working copy, if already loaded. A private event has no effects, because the actor may not be allowed to
 /// read it.
 fn snapshot(
     log: &Replica,

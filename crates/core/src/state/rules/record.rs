@@ -135,7 +135,7 @@ impl<'a> PolicyRecord<'a> {
         Self { is_current: true, ..Self::at(Scope::now(log, calendars), uid, calendars.today()) }
     }
 
-    /// Like [`Self::now`], with a working copy that is at hand, masked or predicted.
+    /// Like [`Self::now`], with a working copy that is already loaded, masked or predicted.
     pub(crate) fn of(log: &'a Replica, calendars: &'a CalendarState, copy: WorkingCopy) -> Self {
         Self::now(log, calendars, &copy.uid).with_working(copy)
     }
