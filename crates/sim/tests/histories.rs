@@ -25,6 +25,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::sync::Mutex;
 
+use self::generator::EXTENDED_SEEDS;
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
 use self::run::run;
@@ -38,7 +39,7 @@ const SHRUNK_MAX: usize = 3;
 
 #[test]
 fn every_rule_holds_except_for_the_known_failures() {
-    let sweep = Sweep::run(0..24, 1);
+    let sweep = Sweep::run(EXTENDED_SEEDS..EXTENDED_SEEDS + 24, 1);
     sweep.assert_nothing_new();
     if setting("FASTI_SEEDS").is_none() {
         // A request that the product always refuses would leave its oracle idle.
@@ -67,6 +68,12 @@ fn a_seed_always_gives_the_same_result() {
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_thousands_of_seeds() {
     Sweep::run(1000..3000, 2).assert_nothing_new();
+}
+
+#[test]
+#[ignore = "needs an optimized build; run .ci/full histories"]
+fn sweep_extended_seeds() {
+    Sweep::run(EXTENDED_SEEDS..EXTENDED_SEEDS + 1000, 2).assert_nothing_new();
 }
 
 #[test]

@@ -48,9 +48,17 @@ const ACTIVITIES: [(u64, Activity); 19] = [
     (2, Generator::restore_calendar),
 ];
 
+/// Activities that only extended histories have.
+const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[];
+
+/// Seeds whose last six digits are below this number keep their histories when inputs are added, so that the seeds in
+/// `known.rs` still reproduce their faults. The other seeds give extended histories, which have every input.
+pub(crate) const EXTENDED_SEEDS: u64 = 10_000;
+
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     let mut generator = Generator {
         rng: Rng::new(seed),
+        extended: seed % 1_000_000 >= EXTENDED_SEEDS,
         steps: Vec::new(),
         today: FIRST_DAY,
         texts: 0,
@@ -62,7 +70,8 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     };
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
-    for (weight, activity) in ACTIVITIES {
+    let added = if generator.extended { EXTENDED_ACTIVITIES } else { &[] };
+    for &(weight, activity) in ACTIVITIES.iter().chain(added) {
         if generator.rng.chance(0.6) {
             enabled.extend((0..weight).map(|_| activity));
         }
@@ -78,6 +87,8 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
 /// Remembers only what it asked for, in order to ask for things that are likely to exist.
 struct Generator {
     rng: Rng,
+    /// Test this before drawing a random number for a new input: see [`EXTENDED_SEEDS`].
+    extended: bool,
     steps: Vec<Step>,
     today: Date,
     texts: u32,
