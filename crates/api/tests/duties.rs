@@ -207,6 +207,12 @@ fn only_the_author_of_a_separately_rejected_change_learns_of_it() {
     let [change] = &policy["pending_changes"].as_array().unwrap()[..] else { panic!("{policy}") };
     assert_eq!([&change["name"], &change["by"][0]["person"]], ["2022-01-01/fee", "bob"]);
     assert!(kim.duties().starts_with("approve"), "{}", kim.duties());
+    assert_eq!(policy["effects"], Value::Null, "a rejection changes no term");
+
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+    assert_eq!(authors.each_ref().map(User::duties), ["revise P", "", ""]);
+    authors[0].publish("P", json!({ "fasti:from": "2021-01-01", "fee": "less" }));
+    assert_eq!(authors[0].duties(), "");
 }
 
 #[test]

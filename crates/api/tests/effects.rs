@@ -4,7 +4,8 @@ use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
 use serde_json::{Value, json};
 
-use crate::common::{self, Got};
+use crate::common;
+use crate::timeline::{get, send};
 
 const JSON: (&str, &str) = ("content-type", "application/json");
 
@@ -15,19 +16,6 @@ fn start() -> TestNode {
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     publish(&node, "A", json!({ "start_date": "2020-01-01", "limit": 50 }));
     node
-}
-
-#[track_caller]
-fn send(node: &TestNode, request: &str, body: &Value) -> Got {
-    let body = if body.is_null() { String::new() } else { body.to_string() };
-    let got = common::json(node, request, &body);
-    assert!(got.status < 300, "{request}: {}", got.text);
-    got
-}
-
-#[track_caller]
-fn get(node: &TestNode, path: &str) -> Got {
-    send(node, &format!("GET {path}"), &Value::Null)
 }
 
 fn publication(id: &str, mut payload: Value) -> Value {
@@ -204,6 +192,23 @@ fn history_and_every_report_format_keep_earlier_dates_and_removals() {
         );
         let words = Vec::from_iter(text.split_whitespace()).join(" ").replace("&gt;", ">");
         assert!(changes.iter().all(|change| words.contains(change)), "{text}");
+    }
+}
+
+#[test]
+fn every_report_format_says_what_an_earlier_rejection_refused() {
+    let node = start();
+    publish(&node, "A", json!({ "limit": 5000, "fasti:review": "proposal" }));
+    send(&node, "POST /v1/policies/A/reject", &json!({ "reason": "Too much" }));
+    publish(&node, "A", json!({ "limit": 60, "fasti:review": "proposal" }));
+    send(&node, "POST /v1/policies/A/approve", &json!({}));
+    let refused = "All offices, all days: limit: 50 -> 5000 (if approved)";
+    let report = get(&node, "/v1/report").json();
+    assert_eq!(lines(&report["policies"][0]["compliance"]["refusals"][0]), [refused]);
+    for format in ["text", "html", "csv"] {
+        let text = get(&node, &format!("/v1/report?format={format}")).text;
+        let words = Vec::from_iter(text.split_whitespace()).join(" ").replace("&gt;", ">");
+        assert!(words.contains("Too much") && words.contains(refused), "{text}");
     }
 }
 

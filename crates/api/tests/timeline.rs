@@ -14,7 +14,7 @@ fn start() -> TestNode {
 }
 
 #[track_caller]
-fn send(node: &TestNode, request: &str, body: &Value) -> Got {
+pub(crate) fn send(node: &TestNode, request: &str, body: &Value) -> Got {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let got = common::json(node, request, &body);
     assert!(got.status < 300, "{request}: {}", got.text);
@@ -22,7 +22,7 @@ fn send(node: &TestNode, request: &str, body: &Value) -> Got {
 }
 
 #[track_caller]
-fn get(node: &TestNode, path: &str) -> Got {
+pub(crate) fn get(node: &TestNode, path: &str) -> Got {
     send(node, &format!("GET {path}"), &Value::Null)
 }
 

@@ -36,9 +36,9 @@ pub use self::amendments::published_amendments;
 pub use self::cells::{CANCELED_MARK, cell_digests};
 pub(crate) use self::days::complete_edit;
 #[doc(hidden)]
-pub use self::display::{differences, path_label};
+pub use self::display::path_label;
 pub use self::duties::DutyState;
-pub use self::effects::{EffectKind, Effects, PolicyEffect};
+pub use self::effects::{EffectKind, Effects, PolicyEffect, differences};
 #[doc(hidden)]
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;

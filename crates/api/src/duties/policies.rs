@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_core::CommandError;
 use fasti_core::command::{
     Decision, DutyView, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings, ReadScope,
-    SignatureView, WrittenView,
+    SeparateRejection, SignatureView, WrittenView,
 };
 use fasti_core::policy::DutyState;
 
@@ -93,7 +93,9 @@ async fn revisions(
 ) -> Result<Vec<Revision>, CommandError> {
     let oldest = jiff::Timestamp::now().as_millisecond() - REJECTION_MS;
     let rejection = outline.rejection.as_ref().filter(|(by, _)| by.time >= oldest);
-    if rejection.is_none() && !outline.discarded {
+    let separate = outline.separate_rejections.iter();
+    let separate = Vec::from_iter(separate.filter(|rejection| rejection.by.time >= oldest));
+    if rejection.is_none() && separate.is_empty() && !outline.discarded {
         return Ok(Vec::new());
     }
     let history = client
@@ -117,6 +119,12 @@ async fn revisions(
             authors.extend(rejected_work(earlier).into_iter().map(|edit| edit.by.clone()));
         }
         authors.retain(|author| !has_resubmitted(author));
+        all.push((Duty::revise(id, &outline.title, by, Some(reason.as_str())), authors));
+    }
+    for SeparateRejection { by, reason, authors, .. } in separate {
+        let later = history.iter().skip_while(|edit| edit.by.entry != by.entry).skip(1);
+        let mut authors = authors.clone();
+        authors.retain(|author| !later.clone().any(|edit| is_same_user(&edit.by, author)));
         all.push((Duty::revise(id, &outline.title, by, Some(reason.as_str())), authors));
     }
     let revert = history.iter().rfind(|edit| edit.decision.is_none()).map(|edit| &edit.by);

@@ -28,7 +28,7 @@ pub use crate::model::members::{
 };
 pub use crate::model::read_plan::{
     PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan, PolicyOutline,
-    PolicyRange, ReadPlan, ReadScope,
+    PolicyRange, ReadPlan, ReadScope, SeparateRejection,
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;

@@ -115,4 +115,18 @@ pub struct PolicyOutline {
     pub changed: bool,
     /// Whether an edit reverted a proposed change before any decision.
     pub discarded: bool,
+    /// The earlier rejections that left other changes pending. A decision on those does not concern their authors.
+    pub separate_rejections: Vec<SeparateRejection>,
+}
+
+/// A rejection of only some pending changes.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SeparateRejection {
+    /// The approver, and the time.
+    pub by: SignatureView,
+    /// The approver's explanation.
+    pub reason: String,
+    /// The authors and proposers of the changes that it refused.
+    pub authors: Vec<SignatureView>,
 }

@@ -103,6 +103,10 @@ pub struct TermsView {
     pub time_zone: String,
     /// Whether the terms bind the office on that day.
     pub standing: Standing,
+    /// Whether approvers decided differently at the same time. The terms then lack changes that only the other decision
+    /// has. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub disputed: bool,
     /// The policy's fields on that day, or on its first day if that is later.
     #[schemars(with = "std::collections::BTreeMap<String, serde_json::Value>")]
     pub payload: Object,
@@ -203,6 +207,24 @@ pub struct DatedPolicy {
     /// The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute.
     #[serde(default)]
     pub pending_changes: Vec<PendingChange>,
+    /// The terms in which the working copy differs from the adopted version. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed_terms: Vec<ChangedTerm>,
+    /// The terms in which the working copy differs from the closest open proposal. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed_since_proposal: Vec<ChangedTerm>,
+}
+
+/// A term that has another value in the working copy, for display.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct ChangedTerm {
+    /// Its name in English, with the days if the values differ only on some.
+    pub label: String,
+    /// The earlier value. Of a policy's text, only the paragraphs that differ.
+    pub before: String,
+    /// The working copy's value.
+    pub after: String,
 }
 
 /// A pending change that can be approved or rejected separately.
@@ -269,6 +291,9 @@ pub struct Compliance {
     /// The adopted content with that day's terms. An overview has only the original terms, the status and that day's text.
     #[serde(skip)]
     pub content: Object,
+    /// The earliest due date of an unanswered sign-off request, or else that of the last request.
+    #[serde(skip)]
+    pub next_due: Option<String>,
     /// The terms on that day. Empty in an overview.
     pub fields: Vec<FieldView>,
     /// The periods, each with the most binding standing among the offices. Empty in an overview.
@@ -310,6 +335,9 @@ pub struct PolicyRefusal {
     pub version: Option<String>,
     /// The reason for a rejection. Empty for a withdrawal.
     pub reason: String,
+    /// The effects that the rejected change would have had on that day. Absent in a bundle from release 0.3.
+    #[serde(flatten)]
+    pub effects: Effects,
 }
 
 /// An approval that needed no second user, because the four-eyes rule was off.
@@ -352,6 +380,9 @@ pub struct OfficeDuties {
     pub timeline: Vec<PeriodView>,
     /// One item for each sign-off request. Empty for an auditor.
     pub duties: Vec<DutyView>,
+    /// The earliest due date of its unanswered requests.
+    #[serde(skip)]
+    pub next_due: Option<String>,
     /// All its sign-offs, oldest first, including retracted ones.
     pub sign_offs: Vec<SignOffRecord>,
 }

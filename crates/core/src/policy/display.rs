@@ -1,60 +1,19 @@
 //! A policy's terms as text, by the table of terms.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::amendments::{self, ORIGINAL, published_amendments};
+use super::amendments::{self, ORIGINAL};
 use super::fields::{CUSTOM, Kind, Term};
 use super::marks;
 use super::meeting::Meeting;
-use super::payload::published;
-use super::{paragraphs, parse_day, text};
+use super::{paragraphs, text};
 use crate::base::error::Object;
 use crate::events::event::flatten;
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
 
 const ABSENT: &str = "none";
-
-/// The terms in which two versions differ: each label, with the old and the new value.
-#[doc(hidden)]
-pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> {
-    let mut all: BTreeMap<(String, String), [Option<String>; 2]> = BTreeMap::new();
-    for (side, event) in [old, new].into_iter().enumerate() {
-        let mut original = published(event).unwrap_or_default();
-        original.extend(event.get("status").map(|status| ("Status".to_owned(), status.clone())));
-        original.extend(other_fields(event));
-        for (day, fields) in
-            published_amendments(event).into_iter().chain([(String::new(), original.into())])
-        {
-            for (name, value) in fields.as_object().into_iter().flatten() {
-                all.entry((day.clone(), name.clone())).or_default()[side] =
-                    Some(describe(name, value));
-            }
-        }
-    }
-    all.retain(|_, [old, new]| old != new);
-    let row = |((day, name), values): ((String, String), [Option<String>; 2])| {
-        let (absent, from) = if day.is_empty() { (ABSENT, "") } else { ("not amended", " from ") };
-        let excerpts = (name == text::FIELD).then(|| changed_text([old, new], &day)).flatten();
-        let [old, new] = excerpts
-            .map_or(values, |texts| texts.map(Some))
-            .map(|value| value.unwrap_or_else(|| absent.to_owned()));
-        (format!("{}{from}{day}", label(&name)), old, new)
-    };
-    all.into_iter().map(row).collect()
-}
-
-/// The paragraphs in which two versions' texts differ on a day. `None` if they are equal or have one paragraph each.
-fn changed_text(versions: [&Object; 2], day: &str) -> Option<[String; 2]> {
-    let [old, new] = versions.map(|version| {
-        let amended = parse_day(day).map(|day| amendments::on(version, day));
-        text::of(amended.as_ref().unwrap_or(version)).unwrap_or_default().to_owned()
-    });
-    changed_paragraphs(&old, &new)
-}
 
 /// The paragraphs that only the old text has, and those that only the new one has.
 pub(super) fn changed_paragraphs(old: &str, new: &str) -> Option<[String; 2]> {

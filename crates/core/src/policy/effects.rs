@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use self::offices::OfficeChanges;
 pub(crate) use self::surprises::Named;
@@ -137,6 +138,17 @@ pub(crate) struct Answers {
 /// The effects of going from one state to another. `None` is a policy that does not exist.
 pub(crate) fn effects(before: Option<&Facts>, after: Option<&Facts>, today: Date) -> Effects {
     Comparison::new(before, after, today).effects()
+}
+
+/// The terms in which two versions differ: each label, with the old and the new value. Unlike effects, these are not
+/// shortened, because approvers review them.
+#[doc(hidden)]
+pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> {
+    let [before, after] = [old, new]
+        .map(|version| version.get("status").and_then(Value::as_str).unwrap_or("none").to_owned());
+    let status = (before != after).then(|| ("Status".to_owned(), before, after));
+    let changes = terms::changes([Some(old), Some(new)]);
+    status.into_iter().chain(changes.iter().map(terms::Change::difference)).collect()
 }
 
 /// Whether two versions differ in a term or in their cancellation.

@@ -338,6 +338,7 @@ fn describe(
                 audit.evidence_keys = audience.evidence_keys(&holders, &versions);
                 if is_full && question.has_effects() {
                     audit.version_effects = effects::of_versions(&record);
+                    effects::add_to_refusals(&record, &mut audit.refusals);
                 }
             }
         }

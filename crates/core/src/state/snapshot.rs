@@ -7,8 +7,9 @@ use jiff::civil::Date;
 use crate::base::ids::OfficeIdentity;
 use crate::policy::duties::Request;
 use crate::policy::effects::{Answers, Comparison, Effects, Facts, Named, Office, differs};
-use crate::policy::{self};
+use crate::policy::{self, selection};
 use crate::replication::statement::Role;
+use crate::state::approvals::{Ignoring, substance};
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::record::PolicyRecord;
 
@@ -66,6 +67,12 @@ impl Snapshot {
             }
         }
         let old = before.map(|before| before.pending.as_ref().unwrap_or(&before.adopted));
+        if let (Some(after), Some(old), Some(new)) = (after, old, pending)
+            && after.is_adopted
+            && only_reverts([&after.adopted, old, new])
+        {
+            return Default::default();
+        }
         let comparison = Comparison::new(old, pending, today);
         // The approval will warn about the changes that a decision leaves pending.
         let warnings = if named.covers_all() { Vec::new() } else { comparison.surprises(named) };
@@ -80,6 +87,14 @@ impl Snapshot {
             |facts: &Facts| !facts.has_applied || differs(&adopted.content, &facts.content);
         pending.filter(is_other).unwrap_or(adopted)
     }
+}
+
+/// Whether every part that a write changed has its adopted value again, so that an approval would not touch it.
+fn only_reverts(versions: [&Facts; 3]) -> bool {
+    let [adopted, old, new] = versions
+        .map(|facts| substance(&facts.content, Ignoring::ResponsesAndForm).unwrap_or_default());
+    let pending = selection::differences(&adopted, &new);
+    selection::differences(&old, &new).keys().all(|part| !pending.contains_key(part))
 }
 
 /// See [`Facts::offices`].

@@ -1,8 +1,7 @@
 //! Phrases for a policy's standing, timeline and sign-off duties, which the text, CSV and HTML reports share.
 
 use fasti_core::command::{
-    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, PolicyRefusal, SignOffRecord,
-    UncheckedApproval,
+    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, SignOffRecord, UncheckedApproval,
 };
 use fasti_core::policy::DutyState;
 
@@ -134,23 +133,13 @@ pub(super) fn facts(section: Section<'_>) -> Vec<(&'static str, String)> {
     let phrases =
         |(label, all): (_, Vec<String>)| all.into_iter().map(move |phrase| (label, phrase));
     let dated = section.compliance.into_iter().flat_map(dated_facts);
-    labeled.into_iter().flat_map(phrases).chain(dated).chain(refusals(section)).collect()
+    labeled.into_iter().flat_map(phrases).chain(dated).chain(withdrawals(section)).collect()
 }
 
-/// The withdrawals and earlier rejections. The latest rejections have their own lines.
-fn refusals(section: Section<'_>) -> Vec<(&'static str, String)> {
-    let latest = &section.policy.policy.rejected;
-    let describe = |PolicyRefusal { by, version, reason, .. }: &PolicyRefusal| {
-        let by = format!("by {} at {}", signer(by), dated(by));
-        match version {
-            Some(version) => ("rejected", format!("version {version} {by}: {reason:?}")),
-            None => ("withdrawn", by),
-        }
-    };
+fn withdrawals(section: Section<'_>) -> Vec<(&'static str, String)> {
     let all = section.compliance.into_iter().flat_map(|compliance| &compliance.refusals);
-    all.filter(|refusal| latest.iter().all(|other| other.by.entry != refusal.by.entry))
-        .map(describe)
-        .collect()
+    let describe = |by| ("withdrawn", format!("by {} at {}", signer(by), dated(by)));
+    all.filter(|refusal| refusal.version.is_none()).map(|refusal| describe(&refusal.by)).collect()
 }
 
 /// Qualifies a successor that was withdrawn or suspended before it replaced anything.

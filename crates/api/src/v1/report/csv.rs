@@ -76,7 +76,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
         };
         let details = [
             pending(policy),
-            rejections(policy),
+            rejections(section),
             schedule::meetings(reported(section)),
             schedule::deadlines(reported(section)),
             Vec::from_iter(compliance.map(|compliance| timeline(compliance).join(" | "))),

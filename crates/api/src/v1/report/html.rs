@@ -104,7 +104,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
     for author in pending(policy) {
         let _ = writeln!(out, "<p>Pending change {}</p>", escaped(&author));
     }
-    for rejection in rejections(policy) {
+    for rejection in rejections(section) {
         let _ = writeln!(out, "<p>Rejected {}</p>", escaped(&rejection));
     }
     for written in &policy.written {

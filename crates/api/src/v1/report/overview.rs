@@ -1,6 +1,5 @@
 //! A compact, paged summary of the report: one row for each policy, with each office's progress.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use axum::Json;
@@ -199,17 +198,6 @@ impl Overview {
             let last = office.sign_offs.iter().rfind(|record| record.retracted.is_none())?;
             Some(zone.to_local(Timestamp::from_millisecond(last.by.time).ok()?).date().to_string())
         };
-        let duties = compliance.offices.iter().flat_map(|office| &office.duties);
-        let next_due = compliance.offices.iter().filter_map(earliest_due).min();
-        let next_due = next_due
-            .or_else(|| {
-                duties
-                    .max_by_key(|duty| {
-                        (duty.request != "original", &duty.request, Reverse(&duty.due))
-                    })
-                    .map(|duty| &duty.due)
-            })
-            .cloned();
         let (view, event) = (&report.policy, reported(section));
         let terms = Policy::of(event);
         let day = |pick: fn(&Policy) -> Option<Date>| Some(pick(terms.as_ref()?)?.to_string());
@@ -227,7 +215,7 @@ impl Overview {
             canceled: Status::of(event) == Status::Canceled,
             start: day(Policy::start),
             end: day(Policy::end),
-            implement_by: next_due.or_else(|| day(Policy::implement_by)),
+            implement_by: compliance.next_due.clone(),
             deadlines: deadlines.into_iter().flatten().filter_map(deadline).collect(),
             applies_to: select(&|_| true),
             received: select(&|office| {
@@ -243,7 +231,7 @@ impl Overview {
             missed: select(&|office| has_duty(office, DutyState::Missed)),
             standings: members.iter().map(|(_, office)| office.standing).collect(),
             signed_on: members.iter().map(|(_, office)| signed_on(office)).collect(),
-            due_on: members.iter().map(|(_, office)| earliest_due(office).cloned()).collect(),
+            due_on: members.iter().map(|(_, office)| office.next_due.clone()).collect(),
             flags: compliance.flags.len(),
             conflicts: compliance.conflicts.len(),
         });
@@ -295,12 +283,4 @@ fn decode_cursor(text: &str) -> Result<(Vec<EntryHash>, String), Problem> {
             .then(|| (heads.iter().copied().map(EntryHash).collect(), uid.to_owned()))
     };
     decode().ok_or_else(|| Problem::malformed("after must be the next value of the previous page"))
-}
-
-/// The first due date among an office's unanswered requests.
-fn earliest_due(office: &OfficeDuties) -> Option<&String> {
-    let duties = office.duties.iter();
-    let unanswered =
-        duties.filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Open));
-    unanswered.map(|duty| &duty.due).min()
 }

@@ -82,7 +82,7 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
         for author in pending(policy) {
             wrap(&mut out, "  pending   ", &format!("change {author}"));
         }
-        for rejection in rejections(policy) {
+        for rejection in rejections(section) {
             wrap(&mut out, "  rejected  ", &rejection);
         }
         for written in &policy.written {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fasti_core::command::{
-    AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyReport, RejectionView,
+    AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyRefusal, PolicyReport,
     ReportView, SignatureView,
 };
 use fasti_core::policy::{Effects, differences, path_label};
@@ -123,11 +123,20 @@ pub(super) fn pending(policy: &PolicyReport) -> Vec<String> {
     authors.map(|by| format!("by {} at {}", signer(by), dated(by))).collect()
 }
 
-pub(super) fn rejections(policy: &PolicyReport) -> Vec<String> {
-    let describe = |RejectionView { version, reason, by, .. }: &RejectionView| {
+/// All rejections, with what each refused. A bundle from release 0.2 or earlier has only the latest.
+pub(super) fn rejections<'a>(section: Section<'a>) -> Vec<String> {
+    let line = |version: &str, by, reason: &str| {
         format!("version {version} by {} at {}: {reason:?}", signer(by), dated(by))
     };
-    policy.policy.rejected.iter().map(describe).collect()
+    let Some(compliance) = section.compliance else {
+        let latest = section.policy.policy.rejected.iter();
+        return latest.map(|old| line(&old.version, &old.by, &old.reason)).collect();
+    };
+    let describe = |PolicyRefusal { by, version, reason, effects, .. }: &'a PolicyRefusal| {
+        let rejection = line(version.as_ref()?, by, reason);
+        Some([vec![rejection], effects.lines()].concat().join(" | "))
+    };
+    compliance.refusals.iter().filter_map(describe).collect()
 }
 
 /// What a field is to people; none for those that say how an event is written and not what it says.

@@ -81,30 +81,20 @@ impl Change {
     pub(super) fn effect(&self, policy: &str) -> PolicyEffect {
         let Self { name, item, days, values } = self;
         let kind = Term::named(name).map(|term| term.kind);
-        let (field, label) = match (item, kind) {
-            (None, _) => (name.clone(), display::label(name).to_owned()),
-            (Some(item), Some(Kind::Moves)) => {
-                (format!("{name}/{item}"), format!("Move of the meeting on {item}"))
-            }
-            (Some(item), _) => (format!("{name}/{item}"), format!("Deadline {item:?}")),
-        };
+        let field = item.as_ref().map_or_else(|| name.clone(), |item| format!("{name}/{item}"));
         let is_long = |text: &str| name == text::FIELD && text.chars().nth(CHARS_MAX).is_some();
         let size = |text: &str| format!("[{} characters]", text.chars().count());
-        let paragraphs = match values {
-            [Value::String(old), Value::String(new)] if name == text::FIELD => {
-                display::changed_paragraphs(old, new)
-            }
+        let texts = shortened(match values {
             // The beginning of a long text says little about it.
-            [Value::Null, Value::String(new)] if is_long(new) => Some(["none".into(), size(new)]),
-            [Value::String(old), Value::Null] if is_long(old) => Some([size(old), "none".into()]),
-            _ => None,
-        };
-        let describe = |value| display::describe(name, value);
-        let texts = shortened(paragraphs.unwrap_or_else(|| values.each_ref().map(describe)));
+            [Value::Null, Value::String(new)] if is_long(new) => ["none".into(), size(new)],
+            [Value::String(old), Value::Null] if is_long(old) => [size(old), "none".into()],
+            _ => self.texts(),
+        });
         let [old, new] = [0, 1].map(|side| match (kind, &values[side]) {
             (None | Some(Kind::Text), Value::String(_)) => format!("\"{}\"", texts[side]),
             _ => texts[side].clone(),
         });
+        let label = self.label();
         let ([from, until], [before, after]) = (days.limits(), texts);
         PolicyEffect {
             policy: policy.into(),
@@ -118,6 +108,32 @@ impl Change {
             pending: false,
             text: format!("All offices, {days}: {label}: {old} -> {new}").replace('\n', " "),
         }
+    }
+
+    /// The label with the days, and the old and the new value.
+    pub(super) fn difference(&self) -> (String, String, String) {
+        let (label, [old, new]) = (self.label(), self.texts());
+        (if self.days == Days::ALL { label } else { format!("{label} {}", self.days) }, old, new)
+    }
+
+    fn label(&self) -> String {
+        match (&self.item, Term::named(&self.name).map(|term| term.kind)) {
+            (None, _) => display::label(&self.name).to_owned(),
+            (Some(item), Some(Kind::Moves)) => format!("Move of the meeting on {item}"),
+            (Some(item), _) => format!("Deadline {item:?}"),
+        }
+    }
+
+    /// Of the policy's text, only the paragraphs that differ.
+    fn texts(&self) -> [String; 2] {
+        let paragraphs = match &self.values {
+            [Value::String(old), Value::String(new)] if self.name == text::FIELD => {
+                display::changed_paragraphs(old, new)
+            }
+            _ => None,
+        };
+        let describe = |value| display::describe(&self.name, value);
+        paragraphs.unwrap_or_else(|| self.values.each_ref().map(describe))
     }
 }
 

@@ -12,7 +12,8 @@ use crate::model::{
     Compliance, FlagView, KeyReplacement, OfficeDuties, PeriodView, PolicyRefusal, ReportDetail,
     SignOffRecord, UncheckedApproval,
 };
-use crate::policy::duties::Request;
+use crate::policy::duties::{DutyState, Request};
+use crate::policy::effects::Effects;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, Term};
 use crate::policy::{amendments, display, marks, text};
 use crate::query::views::terms;
@@ -46,6 +47,9 @@ pub(super) fn of(
         let (origin, own) = (&office.origin, Vec::from_iter(record.sign_offs(office.origin, day)));
         let duty = |request: &Request| record.duty(*origin, request, day);
         if timeline.ever_covers(origin) || !own.is_empty() {
+            let duties = Vec::from_iter(requests.iter().filter(|_| !office.is_auditor).map(duty));
+            let unanswered = (duties.iter())
+                .filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Open));
             rows.push(OfficeDuties {
                 office: office.newest_key,
                 name: scope.log.name_of(&office.newest_key),
@@ -64,13 +68,20 @@ pub(super) fn of(
                     }
                     _ => Vec::new(),
                 },
-                duties: requests.iter().filter(|_| !office.is_auditor).map(duty).collect(),
+                next_due: unanswered.map(|duty| &duty.due).min().cloned(),
+                duties,
                 sign_offs: own.iter().map(|signed| sign_off(record, signed, &requests)).collect(),
             });
         }
     }
     let edits = scope.edits(&record.uid);
+    let next_due = rows.iter().filter_map(|row| row.next_due.clone()).min().or_else(|| {
+        let last = rows.iter().filter_map(|row| row.duties.last());
+        let due = last.map(|duty| duty.due.clone()).min();
+        due.or_else(|| requests.first().map(|request| request.due.to_string()))
+    });
     Compliance {
+        next_due,
         day: day.to_string(),
         time_zone: terms::zone_name(scope),
         title: record.title(day).unwrap_or_default().to_owned(),
@@ -101,7 +112,8 @@ fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {
             What::Rejected { content, reason } => (Some(content.version()), reason.clone()),
             _ => continue,
         };
-        all.push(PolicyRefusal { by: signature(record.scope.log, *at), version, reason });
+        let by = signature(record.scope.log, *at);
+        all.push(PolicyRefusal { by, version, reason, effects: Effects::default() });
     }
     all.sort_by_key(|refusal| (refusal.by.time, refusal.by.entry));
     all

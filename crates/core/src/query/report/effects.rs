@@ -11,12 +11,13 @@ use crate::base::person::PersonRole;
 use crate::events::event;
 use crate::model::lists::Page;
 use crate::model::read_plan::{ReadPlan, ReadScope};
-use crate::model::{HistoryEntry, VersionName, VersionState, WrittenView};
+use crate::model::{HistoryEntry, PolicyRefusal, VersionName, VersionState, WrittenView};
 use crate::policy::effects::{Effects, Facts, Named, effects};
 use crate::policy::{self};
 use crate::query::viewer::Context;
 use crate::query::views;
 use crate::replication::log::graph::Index;
+use crate::state::approvals::What;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
@@ -25,6 +26,8 @@ use crate::state::snapshot::Snapshot;
 
 /// Each entry's state is merged from the policy's edits, so a long history has shorter pages.
 const EDIT_READS_MAX: usize = 20_000;
+/// The number of rejections whose effects a report lists.
+const REFUSALS_MAX: usize = 100;
 
 impl ReadPlan {
     /// Like [`Self::history_page`], with each entry's effects on a policy. Only editors get the effects on a draft.
@@ -147,6 +150,24 @@ pub(super) fn of_versions(record: &PolicyRecord<'_>) -> Vec<Effects> {
         });
     }
     all
+}
+
+/// Gives the latest rejections the effects that the refused content would have had on their day.
+pub(super) fn add_to_refusals(record: &PolicyRecord<'_>, refusals: &mut [PolicyRefusal]) {
+    let (scope, graph) = (record.scope, record.scope.log.graph());
+    let effects = |refusal: &PolicyRefusal| {
+        let at = graph.index(&refusal.by.entry)?;
+        let What::Rejected { content, .. } = &record.statements.said.get(&at)?.what else {
+            return None;
+        };
+        let includes = |other| other != at && scope.precedes(other, at);
+        let before = Scope { includes: &includes, ..scope };
+        let refused = WorkingCopy::new(&record.uid, None, content.object(graph));
+        of_approval(&PolicyRecord::at(before, &record.uid, scope.day_of(at)).with_working(refused))
+    };
+    for refusal in refusals.iter_mut().rev().take(REFUSALS_MAX) {
+        refusal.effects = effects(refusal).unwrap_or_default();
+    }
 }
 
 /// The state in a scope, if the working copy had this content.

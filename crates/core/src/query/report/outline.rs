@@ -6,13 +6,18 @@ use jiff::civil::Date;
 
 use crate::base::disk::Disk;
 use crate::base::error::CommandError;
-use crate::model::read_plan::{PolicyCalendarPlan, PolicyOutline};
+use crate::model::read_plan::{PolicyCalendarPlan, PolicyOutline, SeparateRejection};
 use crate::policy::duties::Request;
 use crate::policy::timeline::Period;
 use crate::policy::{self, Standing};
+use crate::replication::log::graph::Index;
+use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::policies;
 use crate::state::rules::record::{PolicyRecord, approval};
+use crate::state::rules::{history, policies};
+
+/// The number of earlier rejections that an outline examines.
+const REJECTIONS_MAX: usize = 20;
 
 impl PolicyCalendarPlan {
     /// The requested policies and their predecessors, by ID. `None` stands for a missing or private event, or one that is no policy.
@@ -50,9 +55,24 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         discarded: !approval::discarded(&record).is_empty(),
         rejection: rejection.map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
         rejected_authors: entry
-            .map(|at| approval::rejected_authors(&record, at))
+            .map(|at| approval::refused(&record, at).authors)
             .unwrap_or_default(),
+        separate_rejections: separate_rejections(&record, entry),
     })
+}
+
+fn separate_rejections(record: &PolicyRecord<'_>, last: Option<Index>) -> Vec<SeparateRejection> {
+    let rejections =
+        record.statements.said.iter().rev().filter_map(|(at, said)| match &said.what {
+            What::Rejected { reason, .. } if Some(*at) != last => Some((*at, reason)),
+            _ => None,
+        });
+    let separate = |(at, reason): (Index, &String)| {
+        let approval::Refused { authors, is_partial } = approval::refused(record, at);
+        let by = history::signature(record.scope.log, at);
+        is_partial.then(|| SeparateRejection { by, reason: reason.clone(), authors })
+    };
+    rejections.take(REJECTIONS_MAX).filter_map(separate).collect()
 }
 
 fn spans(periods: &[Period]) -> Vec<(Date, Option<Date>)> {

@@ -6,7 +6,8 @@ use crate::base::actor::Actor;
 use crate::base::error::Object;
 use crate::base::ids::OfficeIdentity;
 use crate::model::{
-    ApprovalView, DatedPolicy, FieldView, PendingChange, PeriodView, PolicySettingsView, TermsView,
+    ApprovalView, ChangedTerm, DatedPolicy, FieldView, PendingChange, PeriodView,
+    PolicySettingsView, TermsView,
 };
 use crate::policy::fields::ID;
 use crate::policy::timeline::Period;
@@ -40,26 +41,26 @@ pub(crate) fn dated(
     let terms =
         (record.timeline().first > Date::MIN).then(|| view(&record, &policy.policy, office, day));
     let discarded = approval::discarded(&record);
-    let is_edited = |content: &Object| {
-        policy.changed
-            || record.is_revoked && !display::differences(content, &policy.content).is_empty()
-    };
-    let adopted = record
-        .adopted
-        .as_ref()
-        .filter(|content| policy.approved.is_empty() && is_edited(content))
-        .map(|content| ApprovalView {
+    let base = policy.approved.first().map(|first| &first.content).or(record.adopted.as_ref());
+    let base = base.filter(|_| policy.changed || record.is_revoked);
+    let changed_terms = base.map(|base| changes(base, &policy.content)).unwrap_or_default();
+    let proposals = policy.proposed.iter().map(|old| changes(&old.content, &policy.content));
+    let changed_since_proposal = proposals.min_by_key(Vec::len).unwrap_or_default();
+    let is_edited = policy.changed || !changed_terms.is_empty();
+    let adopted = record.adopted.as_ref().filter(|_| policy.approved.is_empty() && is_edited).map(
+        |content| ApprovalView {
             version: approvals::version(&approvals::content(content)),
             content: content.clone(),
             by: Vec::new(),
-        });
+        },
+    );
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
     let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);
     let outdated_amendment = conflicts.first().map(|found| found.day.to_string());
-    let changes = policy.changed.then(|| &record.pending().changes).filter(|_| !policy.disputed);
+    let separate = policy.changed.then(|| &record.pending().changes).filter(|_| !policy.disputed);
     let pending_changes =
-        Vec::from_iter(changes.into_iter().flatten().map(|change| PendingChange {
+        Vec::from_iter(separate.into_iter().flatten().map(|change| PendingChange {
             name: change.name.clone(),
             label: change.label.clone(),
             by: approval::authors(scope.log, change.edits.iter().copied()),
@@ -73,7 +74,14 @@ pub(crate) fn dated(
         discarded,
         outdated_amendment,
         pending_changes,
+        changed_terms,
+        changed_since_proposal,
     }
+}
+
+fn changes(old: &Object, new: &Object) -> Vec<ChangedTerm> {
+    let all = policy::differences(old, new).into_iter();
+    all.map(|(label, before, after)| ChangedTerm { label, before, after }).collect()
 }
 
 pub(crate) fn view(
@@ -89,6 +97,7 @@ pub(crate) fn view(
         on: day.to_string(),
         time_zone: zone_name(scope),
         standing: record.timeline().standing(office, day),
+        disputed: record.reviewed().is_some_and(|view| view.disputed),
         fields: fields(&payload),
         payload,
         timeline: timeline(record, &[*office]),

@@ -85,10 +85,10 @@ fn pending_change(client: &Client, conflict: &ConflictView) -> Option<String> {
         return None;
     }
     let answer = client.get(&format!("/v1/policies/{}", path_segment(&conflict.uid))).ok()?;
-    let DatedPolicy { policy, adopted, .. } = read(&answer).ok()?;
-    let changes = super::policy::pending_changes(&policy, adopted.as_ref());
+    let dated: DatedPolicy = read(&answer).ok()?;
+    let changes = super::policy::pending_changes(&dated);
     // Another policy's ID can equal this event's UID.
-    if policy.uid != conflict.uid || changes.is_empty() {
+    if dated.policy.uid != conflict.uid || changes.is_empty() {
         return None;
     }
     let changes = table(["CHANGE"], changes.iter().map(|change| [cell(change)]).collect());

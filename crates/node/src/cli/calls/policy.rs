@@ -2,10 +2,10 @@
 
 use fasti_api::path_segment;
 use fasti_core::command::{
-    ApprovalView, ConflictKind, ConflictView, DatedPolicy, Object, PolicySettingsView, PolicyState,
+    ChangedTerm, ConflictKind, ConflictView, DatedPolicy, Object, PolicySettingsView, PolicyState,
     PolicyView, SignatureView, TermsView,
 };
-use fasti_core::policy::{Standing, differences, path_label};
+use fasti_core::policy::{Standing, path_label};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -187,7 +187,7 @@ fn approve(
     json: bool,
 ) -> anyhow::Result<String> {
     let path = format!("/v1/policies/{}", path_segment(&args.policy));
-    let before: PolicyView = read(&client.get(&path)?)?;
+    let before: DatedPolicy = read(&client.get(&path)?)?;
     let conflicts: Vec<ConflictView> = client.all("/v1/conflicts?", "conflicts")?;
     let answer = send_decision(client, "approve", args, body)?;
     if args.dry_run {
@@ -205,8 +205,7 @@ fn approve(
             ));
         }
     }
-    let proposed = if body["only"].is_null() { before.proposed } else { Vec::new() };
-    let edits = since_proposal(&PolicyView { proposed, ..approved });
+    let edits = if body["only"].is_null() { since_proposal(&before) } else { Vec::new() };
     if json {
         edits.iter().for_each(|edit| warning(&format!("edited since the proposal: {edit}")));
     }
@@ -230,7 +229,11 @@ fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<St
         return Ok(pretty(&answer));
     }
     let terms: TermsView = read(&answer)?;
-    Ok(card(&terms.policy, term_facts(&terms)))
+    let mut facts = term_facts(&terms);
+    let dispute =
+        "approvers decided differently, and only one decision applies; see fasti conflicts";
+    facts.extend(terms.disputed.then(|| ("disputed", styled(dispute, RED))));
+    Ok(card(&terms.policy, facts))
 }
 
 fn query<const N: usize>(parameters: [(&str, Option<String>); N]) -> String {
@@ -304,7 +307,9 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     if answer["dry_run"] == true {
         return Ok(effects(answer)? + DRY_RUN);
     }
-    let DatedPolicy { policy, terms, adopted, pending_changes: separate, .. } = read(answer)?;
+    let dated: DatedPolicy = read(answer)?;
+    let (changes, edits) = (pending_changes(&dated), since_proposal(&dated));
+    let DatedPolicy { policy, terms, pending_changes: separate, .. } = dated;
     let mut facts = vec![("state", state(&policy, terms.as_ref()))];
     for (by, when) in signatures(&policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
@@ -319,13 +324,12 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     for rejection in &policy.rejected {
         facts.push(("rejected", cell(format!("by {}: {}", user(&rejection.by), rejection.reason))));
     }
-    let changes = pending_changes(&policy, adopted.as_ref());
     facts.extend(changes.into_iter().map(|change| ("changed", cell(change))));
     facts.extend(separate.iter().map(|change| {
         let authors = change.by.iter().map(|by| signer(&by.name, by.person.as_deref()));
         ("to decide", cell(format!("{} by {}", change.name, Vec::from_iter(authors).join("; "))))
     }));
-    facts.extend(since_proposal(&policy).into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
+    facts.extend(edits.into_iter().map(|edit| ("edited", styled(edit, YELLOW))));
     if let Some(by) = &policy.superseded_by {
         let applies = terms
             .as_ref()
@@ -348,13 +352,9 @@ pub(super) fn conflict_problem(ConflictView { problem, path, .. }: &ConflictView
 }
 
 /// One line for each term that a pending change alters.
-pub(super) fn pending_changes(policy: &PolicyView, adopted: Option<&ApprovalView>) -> Vec<String> {
-    let Some(base) = policy.approved.first().filter(|_| policy.changed).or(adopted) else {
-        return Vec::new();
-    };
-    let verb = if policy.approved.is_empty() { "adopted" } else { "approved" };
-    let changes = differences(&base.content, &policy.content).into_iter();
-    changes.map(|(field, old, new)| format!("{field}: {verb} {old}, now {new}")).collect()
+pub(super) fn pending_changes(dated: &DatedPolicy) -> Vec<String> {
+    let verb = if dated.policy.approved.is_empty() { "adopted" } else { "approved" };
+    change_lines(&dated.changed_terms, verb)
 }
 
 fn state(policy: &PolicyView, terms: Option<&TermsView>) -> Cell {
@@ -406,13 +406,13 @@ fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
     facts
 }
 
-/// The differences between the working copy and the proposal that is closest to it.
-fn since_proposal(policy: &PolicyView) -> Vec<String> {
-    let all =
-        policy.proposed.iter().map(|proposal| differences(&proposal.content, &policy.content));
-    let closest = all.min_by_key(Vec::len).unwrap_or_default();
-    closest
-        .into_iter()
-        .map(|(field, old, new)| format!("{field}: proposed {old}, now {new}"))
-        .collect()
+fn since_proposal(policy: &DatedPolicy) -> Vec<String> {
+    change_lines(&policy.changed_since_proposal, "proposed")
+}
+
+fn change_lines(changes: &[ChangedTerm], verb: &str) -> Vec<String> {
+    let line = |ChangedTerm { label, before, after, .. }: &ChangedTerm| {
+        format!("{label}: {verb} {before}, now {after}")
+    };
+    changes.iter().map(line).collect()
 }

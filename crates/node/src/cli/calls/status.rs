@@ -7,7 +7,6 @@ use fasti_core::command::{
     DatedPolicy, Deliveries, MemberView, OfficeReach, PrivateVisibility, ReachView, StatusView,
     SystemReach, SystemStatus, SystemView,
 };
-use fasti_core::policy::published_amendments;
 use jiff::Timestamp;
 
 use super::keep::kept;
@@ -209,12 +208,11 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
 }
 
 /// Whether the terms can change without a new entry.
-fn has_dated_changes(DatedPolicy { policy, adopted, .. }: &DatedPolicy) -> bool {
-    let versions = policy.approved.iter().chain(adopted).map(|version| &version.content);
+fn has_dated_changes(DatedPolicy { policy, terms, content_today, .. }: &DatedPolicy) -> bool {
+    let mut periods = terms.iter().flat_map(|terms| &terms.timeline);
     policy.superseded_by.is_some()
-        || versions
-            .chain([&policy.content])
-            .any(|content| !published_amendments(content).is_empty())
+        || content_today.is_some()
+        || periods.any(|period| !period.amendments.is_empty())
 }
 
 fn is_confirmed_offline(office: &OfficeReach, status: &StatusView) -> bool {

@@ -128,7 +128,10 @@ fn choices(policy: &PolicyView) -> Vec<ChoiceView> {
         );
         choice(version.clone(), effect)
     });
-    versions.chain([choice("withdraw", "no version remains approved (approvers only)")]).collect()
+    let none = choice("withdraw", "no version remains approved (approvers only)");
+    let both =
+        "your office approves the working copy, which has both sides' edits (approvers only)";
+    versions.chain([none]).chain(policy.changed.then(|| choice("approve", both))).collect()
 }
 
 /// The fields in which the working copy and the approved versions are not all equal.

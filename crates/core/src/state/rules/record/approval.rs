@@ -128,8 +128,16 @@ fn pending_authors(record: &PolicyRecord<'_>, discarded: &BTreeSet<Index>) -> Ve
     authors(log, edits.chain(pending.left_over.iter().copied()))
 }
 
-/// The authors and proposers of the changes that a rejection refused. Empty if it refused the whole policy.
-pub(crate) fn rejected_authors(record: &PolicyRecord<'_>, rejection: Index) -> Vec<SignatureView> {
+/// The changes that a rejection refused.
+#[derive(Default)]
+pub(crate) struct Refused {
+    /// Their authors and proposers. Empty if it refused the whole policy.
+    pub(crate) authors: Vec<SignatureView>,
+    /// Whether it left other changes pending.
+    pub(crate) is_partial: bool,
+}
+
+pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
     let (scope, graph) = (record.scope, record.scope.log.graph());
     let includes = |at| {
         at != rejection && scope.precedes(at, rejection) && !scope.is_written_with(at, rejection)
@@ -139,15 +147,16 @@ pub(crate) fn rejected_authors(record: &PolicyRecord<'_>, rejection: Index) -> V
     let (What::Rejected { content, .. }, Some(adopted)) =
         (&record.statements.said[&rejection].what, before.protected())
     else {
-        return Vec::new();
+        return Refused::default();
     };
     let [old, new] = [adopted, &content.object(graph)]
         .map(|version| approvals::substance(version, record.ignoring).unwrap_or_default());
     let refused = selection::differences(&old, &new);
-    let changes =
-        before.pending().changes.iter().filter(|change| refused.contains_key(&change.key));
-    let edits = changes.flat_map(|change| change.edits.clone()).collect();
-    authors(scope.log, pending::first_proposals(&before, &edits).into_iter().chain(edits))
+    let (changes, others): (Vec<_>, Vec<_>) =
+        before.pending().changes.iter().partition(|change| refused.contains_key(&change.key));
+    let edits = changes.into_iter().flat_map(|change| change.edits.clone()).collect();
+    let entries = pending::first_proposals(&before, &edits).into_iter().chain(edits);
+    Refused { authors: authors(scope.log, entries), is_partial: !others.is_empty() }
 }
 
 /// The last of these entries by each user, oldest first.
