@@ -49,7 +49,7 @@ const ACTIVITIES: [(u64, Activity); 19] = [
 ];
 
 /// Activities that only extended histories have.
-const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[];
+const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[(3, Generator::decide_separately)];
 
 /// Seeds whose last six digits are below this number keep their histories when inputs are added, so that the seeds in
 /// `known.rs` still reproduce their faults. The other seeds give extended histories, which have every input.
@@ -196,6 +196,18 @@ impl Generator {
             _ => (self.approver(), "withdraw", json!({})),
         };
         self.steps.push(Step::Decide { by, policy, action, body });
+    }
+
+    fn decide_separately(&mut self) {
+        let policy = self.policy();
+        for _ in 0..2 {
+            let (by, mut fields) = (self.editor(), self.changes(&AMENDABLE));
+            fields.insert("fasti:from".into(), json!(self.amendment_day().to_string()));
+            fields.insert("fasti:review".into(), json!("proposal"));
+            self.steps.push(Step::Publish { by, policy, kind: "policy_update", fields });
+        }
+        let (by, approves, choice) = (self.approver(), self.rng.chance(0.5), self.pick(&[0, 1, 2]));
+        self.steps.push(Step::DecideOne { by, policy, approves, choice });
     }
 
     fn succeed(&mut self) {

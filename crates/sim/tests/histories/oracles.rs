@@ -2,6 +2,7 @@
 //! request. None of them computes what the product should have done.
 
 pub(crate) mod agreement;
+pub(crate) mod effects;
 pub(crate) mod erasure;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
@@ -17,6 +18,7 @@ pub(crate) enum Rule {
     HistoryDoesNotMatter,
     WritesReadBack,
     SurprisesAreReported,
+    EffectsAreTrue,
     ErasureKeepsTerms,
     HiddenTextStaysHidden,
     TrafficStops,
@@ -88,6 +90,7 @@ impl fmt::Display for Fault {
             Rule::HistoryDoesNotMatter => "An old subscriber holds the same records as a new one",
             Rule::WritesReadBack => "A write reads back, or the writer is told why not",
             Rule::SurprisesAreReported => "A write with a surprising effect says so",
+            Rule::EffectsAreTrue => "A write lists its effects, and a dry run predicts them",
             Rule::ErasureKeepsTerms => "Erasure puts no terms in force",
             Rule::HiddenTextStaysHidden => "Erased and private text stays hidden",
             Rule::TrafficStops => "An echo writes nothing, and traffic stops",

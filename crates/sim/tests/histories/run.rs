@@ -14,7 +14,7 @@ use super::calendar_server::CalendarServer;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
 use super::oracles::erasure::{TermsInForce, Texts};
-use super::oracles::{Fault, Findings, Rule, agreement, quiet, read_back, subscribers};
+use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
 use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, policy_uid};
 use super::views::Snapshot;
 use super::world::{Response, World, items, text};
@@ -113,6 +113,9 @@ impl Run {
             }
             Step::Import { by, rows } => self.import(*by, rows),
             Step::Decide { by, policy, action, body } => self.decide(*by, policy, action, body),
+            Step::DecideOne { by, policy, approves, choice } => {
+                self.decide_one(*by, policy, *approves, *choice);
+            }
             Step::CreateEvent { by, uid, event } => {
                 self.save_event(*by, "PUT", uid, event, event.as_object().unwrap());
             }
@@ -170,7 +173,11 @@ impl Run {
 
     /// Sends the step's request, and keeps the response for a failure's description.
     fn write(&mut self, by: Actor, line: &str, body: &Value) -> Response {
+        let predicted = effects::dry_run(&mut self.world, by, line, body, &mut self.findings);
         let response = self.world.send(by, line, body);
+        if let Some(predicted) = predicted {
+            effects::prediction(&predicted, &response, &mut self.findings);
+        }
         self.record(response)
     }
 

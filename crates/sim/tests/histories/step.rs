@@ -78,6 +78,13 @@ pub(crate) enum Step {
         action: &'static str,
         body: Value,
     },
+    /// Approves or rejects one of a policy's pending changes.
+    DecideOne {
+        by: Actor,
+        policy: &'static str,
+        approves: bool,
+        choice: usize,
+    },
     CreateEvent {
         by: Actor,
         uid: &'static str,
@@ -258,6 +265,10 @@ impl fmt::Display for Step {
             Self::Import { by, rows } => write!(f, "{by} imports the register: {rows:?}"),
             Self::Decide { by, policy, action, body } => {
                 write!(f, "{by} requests {action} for {policy}: {body}")
+            }
+            Self::DecideOne { by, policy, approves, choice } => {
+                let verb = if *approves { "approves" } else { "rejects" };
+                write!(f, "{by} {verb} only the pending change {choice} of {policy}")
             }
             Self::CreateEvent { by, uid, event } => write!(f, "{by} saves {uid}: {event}"),
             Self::EditEvent { by, uid, patch, is_whole } => {

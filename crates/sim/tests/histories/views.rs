@@ -58,6 +58,11 @@ impl Snapshot {
         Periods::parse(&owner["timeline"])
     }
 
+    /// Whether its first day is still to come, so that the report shows that day's terms.
+    pub(crate) fn is_upcoming(&self, policy: &str) -> bool {
+        day(&self.policies[policy]["compliance"]["timeline"][0]["from"]) > Some(self.today)
+    }
+
     /// Whether the policy has terms that can bind an office, unlike a draft.
     pub(crate) fn is_adopted(&self, policy: &str) -> bool {
         self.policies.get(policy).is_some_and(|report| report["compliance"]["standing"] != "draft")

@@ -78,6 +78,7 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
         }
     }
     offices(world, findings);
+    super::effects::dated_lists(world, &snapshots[0], findings);
 }
 
 fn calendars(world: &mut World, office: Office, snapshot: &Snapshot, findings: &mut Findings) {

@@ -1,10 +1,12 @@
 //! Steps that change a policy through the API.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::Run;
 use crate::histories::icalendar::zone;
-use crate::histories::oracles::{quiet, read_back, surprises};
+use crate::histories::oracles::{effects, quiet, read_back, surprises};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
 use crate::histories::views::{self, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
@@ -158,13 +160,49 @@ impl Run {
 
     pub(super) fn decide(&mut self, by: Actor, policy: &str, action: &str, body: &Value) {
         let before = Snapshot::take(&mut self.world, by.0);
-        if !self.write(by, &format!("POST /v1/policies/{policy}/{action}"), body).is_silent() {
+        let compared =
+            self.world.send(by, &format!("GET /v1/policies/{policy}/compare"), &Value::Null);
+        let response = self.write(by, &format!("POST /v1/policies/{policy}/{action}"), body);
+        if !response.is_success() {
             return;
         }
         let after = Snapshot::take(&mut self.world, by.0);
+        effects::check(&response.json, [&before, &after], &mut self.findings);
+        if action == "approve" {
+            effects::comparison(policy, &compared.json, &response.json, &mut self.findings);
+        }
+        if !response.is_silent() {
+            return;
+        }
         read_back::decision(&mut self.world, by, policy, action, &after, &mut self.findings);
         if action == "approve" {
             surprises::marks(policy, &before, &after, &mut self.findings);
+        }
+    }
+
+    pub(super) fn decide_one(&mut self, by: Actor, policy: &str, approves: bool, choice: usize) {
+        let pending = |policy: &Value| {
+            let changes = items(&policy["pending_changes"]).iter();
+            BTreeSet::from_iter(changes.map(|change| text(&change["name"]).to_owned()))
+        };
+        let mut names = pending(&self.world.find(by, &format!("/v1/policies/{policy}")));
+        let Some(name) = names.iter().cycle().nth(choice).cloned() else { return };
+        let (action, body) = match approves {
+            true => ("approve", json!({ "only": [name] })),
+            false => ("reject", json!({ "only": [name], "reason": "No funds" })),
+        };
+        let before = Snapshot::take(&mut self.world, by.0);
+        let response = self.write(by, &format!("POST /v1/policies/{policy}/{action}"), &body);
+        if !response.is_success() {
+            return;
+        }
+        let after = Snapshot::take(&mut self.world, by.0);
+        effects::check(&response.json, [&before, &after], &mut self.findings);
+        names.remove(&name);
+        let (fault, subject) = (read_back::fault("a separate decision"), "What is still pending");
+        self.findings.compare_sets(fault, subject, &names, &pending(&response.json));
+        if !approves {
+            read_back::nothing_in_force(&before, &after, &mut self.findings);
         }
     }
 
@@ -172,10 +210,12 @@ impl Run {
         let first = self.starts.len().saturating_sub(steps + 1);
         let body = json!({ "since": self.starts[first].to_string(), "until": self.world.now().to_string() });
         let before = Snapshot::take(&mut self.world, by.0);
-        if !self.write(by, "POST /v1/undo", &body).is_silent() {
+        let response = self.write(by, "POST /v1/undo", &body);
+        let after = Snapshot::take(&mut self.world, by.0);
+        effects::check(&response.json, [&before, &after], &mut self.findings);
+        if !response.is_silent() {
             return;
         }
-        let after = Snapshot::take(&mut self.world, by.0);
         if let Some((step, author, original)) = self.undoable.take()
             && (step, author, steps) == (first + 1, by, 1)
         {
@@ -208,6 +248,8 @@ impl Run {
         };
         let old = read(self);
         let response = send(self);
+        let after = Snapshot::take(&mut self.world, office);
+        effects::check(&response.json, [&before, &after], &mut self.findings);
         // An import says so in its list of changes.
         let mut changes = items(&response.json["changes"]).iter();
         if response.is_pending() || changes.any(|item| text(&item["reason"]).contains("approv")) {
@@ -222,17 +264,13 @@ impl Run {
                     &mut self.findings,
                 );
             }
-            read_back::nothing_in_force(
-                &before,
-                &Snapshot::take(&mut self.world, office),
-                &mut self.findings,
-            );
+            read_back::nothing_in_force(&before, &after, &mut self.findings);
             return None;
         }
         if !response.is_silent() {
             return None;
         }
-        let (after, new) = (Snapshot::take(&mut self.world, office), read(self));
+        let new = read(self);
         read_back::terms(input, fields, &new[2], &mut self.findings);
         let old_terms = &plain(&old[2]["payload"]);
         surprises::Write { policy, fields, before: &before, after: &after, old_terms }
