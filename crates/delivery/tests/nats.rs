@@ -4,14 +4,15 @@
 
 use crate::common;
 
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::process::Command;
+use std::sync::Arc;
 
 use common::{
     Certificate, Process, Subscriber, arrived, delivery, free_port, large_delivery, peer, program,
     refused, wait_for,
 };
-use fasti_core::outbox::Target;
+use fasti_core::outbox::{SubscriptionId, Target};
 use fasti_delivery::Reach;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -34,14 +35,14 @@ impl Nats {
 
     /// On the same port, with what it had.
     async fn restart(&mut self) {
-        self.start_with(&[]).await;
+        self.start_with(&["--auth", TOKEN]).await;
     }
 
     async fn start_with(&mut self, more: &[&str]) {
         let (home, port) = (self.home.path(), self.port);
         let mut command = Command::new(program("/usr/sbin/nats-server"));
         command
-            .args(["-a", "127.0.0.1", "-p", &port.to_string(), "--auth", TOKEN, "-js", "-sd"])
+            .args(["-a", "127.0.0.1", "-p", &port.to_string(), "-js", "-sd"])
             .arg(home.join("streams"))
             .args(more);
         let log = home.join("nats.log");
@@ -85,7 +86,8 @@ async fn a_confirmed_delivery_is_in_a_stream_once() {
     let messages = nats.read("fasti").await;
     let [first, second] = &messages[..] else { panic!("expected two messages: {messages:?}") };
     assert_eq!(first["subject"], "fasti.policies.event_update");
-    assert_eq!(first["headers"]["Nats-Msg-Id"], first["event"]["id"]);
+    let [header, id] = [&first["headers"]["Nats-Msg-Id"], &first["event"]["id"]];
+    assert!(header.as_str().unwrap().starts_with(id.as_str().unwrap()), "{first}");
     assert_eq!(first["headers"]["content-type"], "application/cloudevents+json");
     assert_eq!(first["headers"]["fasti-uid"], "a%0Ab");
     assert_eq!(first["event"]["subject"], "a\nb");
@@ -150,7 +152,7 @@ async fn over_tls_only_who_can_prove_his_name_is_told_anything() {
     nats.kill();
     let Certificate { ca, certificate, key } = Certificate::new(nats.home.path());
     let [certificate, key] = [certificate, key].map(|it| it.display().to_string());
-    nats.start_with(&["--tls", "--tlscert", &certificate, "--tlskey", &key]).await;
+    nats.start_with(&["--auth", TOKEN, "--tls", "--tlscert", &certificate, "--tlskey", &key]).await;
 
     let url = |host: &str| format!("tls://{TOKEN}@{host}:{}/fasti.all", nats.port);
     let mut subscriber = Subscriber::new(&url("localhost"), &json!({ "ca": ca }));
@@ -198,4 +200,97 @@ async fn an_oversized_message_names_the_limit_to_raise() {
     let problem = subscriber.failure(large_delivery(20_000)).await;
     assert!(problem.contains("raise the stream's max_msg_size"), "{problem}");
     subscriber.confirmed(delivery("small", 1)).await;
+}
+
+/// JetStream drops a repeated message ID on any of a stream's subjects.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a NATS server: .ci/test installs it"]
+async fn subscriptions_that_share_a_stream_each_store_their_messages() {
+    let nats = Nats::start().await;
+    nats.stream("fasti", "fasti.>").await;
+    // The first subscription is also edited to use another subject.
+    let routes = [(1, "fasti.crm"), (2, "fasti.payroll"), (3, "fasti.payroll"), (1, "fasti.sales")];
+    for (id, subject) in routes {
+        let mut subscriber = Subscriber::new(&nats.url(subject), &json!({}));
+        Arc::make_mut(&mut subscriber.subscription).id = SubscriptionId(id);
+        for _ in 0..2 {
+            subscriber.deliver_all(20, async |_, failed| assert_eq!(failed, 0)).await;
+        }
+    }
+    let messages = nats.read("fasti").await;
+    assert_eq!(messages.len(), 20 * routes.len());
+    for (stored, (_, subject)) in messages.chunks(20).zip(routes) {
+        assert!(stored.iter().all(|message| message["subject"] == subject));
+        assert_eq!(arrived(stored, 20), 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a NATS server: .ci/test installs it"]
+async fn one_working_host_among_several_is_enough() {
+    let nats = Nats::start().await;
+    nats.stream("fasti", "fasti.>").await;
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut ports = [nats.port, free_port(), silent.local_addr().unwrap().port()];
+    let url = |token: &str, ports: &[u16]| {
+        let hosts: Vec<String> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
+        format!("nats://{token}@{}/fasti.all", hosts.join(","))
+    };
+    let problem = Subscriber::new(&url("wrong", &ports[..2]), &json!({})).test().await.unwrap_err();
+    assert_eq!(problem, "the server rejected the user name or password");
+    for version in 1..=12 {
+        ports.rotate_left(1);
+        Subscriber::new(&url(TOKEN, &ports), &json!({})).confirmed(delivery("a", version)).await;
+    }
+    assert_eq!(nats.read("fasti").await.len(), 12);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a NATS server: .ci/test installs it"]
+async fn a_missing_permission_is_reported_with_the_servers_reason() {
+    let mut nats = Nats::start().await;
+    nats.stream("fasti", "fasti.>").await;
+    nats.kill();
+    let config = nats.home.path().join("nats.conf");
+    let users = r#"authorization { users = [
+        { user: writer, password: x, permissions: { publish: ["fasti.open", "fasti.test"] } }
+        { user: reader, password: x, permissions: { publish: "$JS.API.>" } }
+        { user: deaf, password: x, permissions: { subscribe: "other" } }
+    ] }"#;
+    std::fs::write(&config, users).unwrap();
+    nats.start_with(&["-c", config.to_str().unwrap()]).await;
+    let as_user = |user: &str, subject: &str| {
+        Subscriber::new(&format!("nats://{user}:x@127.0.0.1:{}/{subject}", nats.port), &json!({}))
+    };
+
+    let mut reader = as_user("reader", "fasti.all");
+    for problem in [reader.test().await.unwrap_err(), reader.failure(delivery("a", 1)).await] {
+        assert!(
+            problem.ends_with("Permissions Violation for Publish to \"fasti.all\""),
+            "{problem}"
+        );
+    }
+    let mut deaf = as_user("deaf", "fasti.all");
+    for _ in 0..2 {
+        let problem = deaf.failure(delivery("unconfirmed", 2)).await;
+        assert!(problem.contains("Permissions Violation for Subscription"), "{problem}");
+    }
+
+    // This user cannot call the JetStream API. A denied subject fails no other delivery.
+    let mut writer = as_user("writer", "fasti.{uid}");
+    assert_eq!(writer.test().await.unwrap(), "stream fasti accepts fasti.test");
+    for version in 10..30 {
+        writer.send(delivery(["open", "closed"][version % 2], version as u64));
+    }
+    for _ in 10..30 {
+        let tried = writer.next().await;
+        let outcome = format!("{:?}", tried.outcome);
+        let expected = if tried.uid == "open" { "Confirmed" } else { "fasti.closed" };
+        assert!(outcome.contains(expected), "{outcome}");
+    }
+    nats.kill();
+    nats.restart().await;
+    let mut stored = nats.read("fasti").await;
+    stored.retain(|message| message["event"]["subject"] != "unconfirmed");
+    assert_eq!(stored.len(), 10, "{stored:?}");
 }

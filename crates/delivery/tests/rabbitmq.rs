@@ -25,12 +25,18 @@ struct RabbitMq {
     port: u16,
     ports: [u16; 3],
     certificate: Certificate,
+    /// Above this, the broker raises its memory alarm.
+    memory: &'static str,
     broker: Option<Process>,
     _mapper: Process,
 }
 
 impl RabbitMq {
     async fn start() -> Self {
+        Self::with_memory("512MB").await
+    }
+
+    async fn with_memory(memory: &'static str) -> Self {
         let home = tempfile::tempdir().unwrap();
         let ports = [free_port(), free_port(), free_port()];
         let certificate = Certificate::new(home.path());
@@ -38,7 +44,7 @@ impl RabbitMq {
         mapper.args(["-port", &ports[0].to_string(), "-address", "127.0.0.1"]);
         let mapper = Process::start(&mut mapper, &home.path().join("epmd.log"));
         let (port, broker) = (free_port(), None);
-        let mut new = Self { home, port, ports, certificate, broker, _mapper: mapper };
+        let mut new = Self { home, port, ports, certificate, memory, broker, _mapper: mapper };
         new.restart().await;
         new
     }
@@ -50,13 +56,13 @@ impl RabbitMq {
     /// On the same port, with what it had.
     async fn restart(&mut self) {
         let path = |name: &str| self.path(name).display().to_string();
-        let port = self.port;
+        let (port, memory) = (self.port, self.memory);
         for folder in ["home", "mnesia", "log"] {
             fs::create_dir_all(self.path(folder)).unwrap();
         }
         fs::write(self.path("plugins"), "[].\n").unwrap();
         let config = format!(
-            "listeners.tcp.1 = 127.0.0.1:{port}\nvm_memory_high_watermark.absolute = 512MB\n\
+            "listeners.tcp.1 = 127.0.0.1:{port}\nvm_memory_high_watermark.absolute = {memory}\nchannel_max = 32\n\
              disk_free_limit.absolute = 1MB\nlog.console = true\nlog.file = false\nmax_message_size = 100000\n\
              listeners.ssl.1 = 127.0.0.1:{}\nssl_options.certfile = {}\n\
              ssl_options.keyfile = {}\nssl_options.verify = verify_none\n",
@@ -190,6 +196,11 @@ async fn what_is_confirmed_is_in_a_queue_and_what_is_not_says_why() {
             "{problem}"
         );
     }
+    // Each refusal closes a channel, so this reuses all channel IDs.
+    for _ in 0..100 {
+        let problem = missing.failure(delivery("c", 3)).await;
+        assert!(problem.contains("no exchange 'later'"), "{problem}");
+    }
     rabbit.declare("later", "late", "#").await;
     missing.confirmed(delivery("c", 3)).await;
     assert_eq!(rabbit.read("late").await.len(), 1);
@@ -246,6 +257,20 @@ async fn a_broker_that_is_killed_and_comes_back_loses_nothing() {
         .await;
     assert!(restarted);
     arrived(&rabbit.read("inbox").await, count);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs RabbitMQ: .ci/test installs it"]
+async fn a_memory_alarm_is_reported() {
+    let rabbit = RabbitMq::with_memory("1MB").await;
+    rabbit.declare("", "inbox", "").await;
+    let options = json!({ "routing_key": "inbox", "timeout_s": 5 });
+    let mut subscriber = Subscriber::new(&rabbit.url(), &options);
+    for version in 1..=2 {
+        let problem = subscriber.failure(delivery("a", version)).await;
+        assert!(problem.contains("low on memory or disk space"), "{problem}");
+        assert_eq!(subscriber.test().await.unwrap_err(), problem);
+    }
 }
 
 #[tokio::test]

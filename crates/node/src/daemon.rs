@@ -77,7 +77,7 @@ async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> 
 }
 
 fn start_logging(args: &RunArgs, writer: LogWriter) {
-    // It logs messages that a broker returns, with what is in them.
+    // It logs each refusal, which the delivery already reports.
     let filter = args.log.clone().with_target("lapin", tracing::Level::ERROR);
     // With one node in the process, its span would only repeat the same prefix on every line.
     let filter = filter.with_target(embed::SPAN_TARGET, LevelFilter::OFF);

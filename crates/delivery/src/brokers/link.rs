@@ -37,6 +37,11 @@ impl<T> Link<T> {
         Ok(new)
     }
 
+    /// Whether there is a connection that passes a test. It does not wait for one that is being made.
+    pub(crate) fn is(&self, test: impl Fn(&T) -> bool) -> bool {
+        self.0.try_lock().is_ok_and(|link| link.as_deref().is_some_and(test))
+    }
+
     /// Makes it anew for the next who wants it.
     pub(crate) async fn forget(&self, broken: &Arc<T>) {
         let mut link = self.0.lock().await;

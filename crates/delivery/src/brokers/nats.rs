@@ -1,21 +1,24 @@
-//! NATS JetStream: a CloudEvent to a subject. It is confirmed once a stream has stored it. The stream drops what it has
-//! under the same id already, within its window for duplicates.
+//! NATS JetStream: a CloudEvent to a subject. It is confirmed once a stream has stored it. Within its duplicate window, a
+//! stream drops a message whose ID it has seen on any subject.
 
 use std::error::Error as _;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_nats::jetstream::context::{
-    ContextBuilder, GetStreamByNameErrorKind, PublishError, PublishErrorKind,
-};
+use async_nats::header::NATS_EXPECTED_STREAM;
+use async_nats::jetstream::context::{ContextBuilder, PublishError, PublishErrorKind};
 use async_nats::jetstream::message::PublishMessage;
 use async_nats::jetstream::{self, Context, ErrorCode};
-use async_nats::{ConnectErrorKind, ConnectOptions, Event, ServerAddr};
+use async_nats::{
+    ConnectErrorKind, ConnectOptions, Event, HeaderMap, RequestErrorKind, ServerAddr, ServerError,
+};
 use fasti_core::outbox::{Attempt, Target};
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use percent_encoding::{CONTROLS, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 
 use super::Broker;
 use super::link::{Link, Message, within};
@@ -24,7 +27,7 @@ use crate::address::Address;
 use crate::envelope::CONTENT_TYPE;
 use crate::error::{BrokerError, Cause, DeliveryError};
 use crate::reach::Reach;
-use crate::remote::Asked;
+use crate::remote::{Asked, hashed};
 use crate::target::example::NATS as EXAMPLE;
 use crate::target::{Timeout, parse_options};
 use crate::{TargetError, tls};
@@ -32,6 +35,10 @@ use crate::{TargetError, tls};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// So often it is asked whether the server is there; after two that it didn't answer it is not.
 const PING_INTERVAL: Duration = Duration::from_secs(10);
+/// The limit on unread permission errors. An attempt that misses its own times out.
+const DENIALS_MAX: usize = 256;
+/// A test message expects this stream. No stream's name can contain a dot, so it is never stored.
+const NO_STREAM: &str = "fasti.test";
 
 /// How it is published, as the subscription says it.
 #[derive(Default, Serialize, Deserialize)]
@@ -55,8 +62,10 @@ pub(crate) struct Nats {
 
 struct Server {
     streams: Context,
-    /// Whether the connection broke, since when it is not used any more.
-    broke: watch::Receiver<bool>,
+    /// Why the connection is no longer usable.
+    failure: watch::Receiver<Option<BrokerError>>,
+    /// The server's errors for subjects that the user may not publish to.
+    denials: broadcast::Sender<String>,
 }
 
 impl Broker for Nats {
@@ -72,17 +81,21 @@ impl Broker for Nats {
         Box::pin(within(self.timeout, self.publish(attempt)))
     }
 
-    /// Whether a stream takes the subject.
+    /// Checks that the user may publish to the subject, and that a stream takes it.
     fn test(&self) -> Asked<'_, String> {
         Box::pin(within(self.timeout, async {
-            let subject = self.subject.sample();
-            let server = self.server().await?;
-            match server.streams.stream_by_subject(&*subject).await {
-                Ok(stream) => Ok(format!("stream {stream} accepts {subject}")),
-                Err(error) if error.kind() == GetStreamByNameErrorKind::NotFound => {
-                    Err(BrokerError::NoStream { subject }.into())
-                }
-                Err(error) => Err(DeliveryError::transport(error)),
+            let (subject, server) = (self.subject.sample(), self.server().await?);
+            let (client, mut headers) = (server.streams.client(), HeaderMap::new());
+            headers.insert(NATS_EXPECTED_STREAM, NO_STREAM);
+            let request = client.request_with_headers(subject.clone(), headers, "".into());
+            let reply: Value = match server.response(&subject, request).await? {
+                Ok(reply) => serde_json::from_slice(&reply.payload).unwrap_or_default(),
+                Err(error) if error.kind() == RequestErrorKind::NoResponders => Value::Null,
+                Err(error) => return Err(DeliveryError::transport(error)),
+            };
+            match reply["stream"].as_str() {
+                Some(stream) => Ok(format!("stream {stream} accepts {subject}")),
+                None => Err(BrokerError::NoStream { subject }.into()),
             }
         }))
     }
@@ -110,22 +123,18 @@ impl Nats {
         let bytes = message.body.len();
         let subject = self.subject.fill(delivery);
         let uid = utf8_percent_encode(&delivery.uid, CONTROLS).to_string();
+        // Other subscriptions send this change too, and a replay can send it to a new subject.
+        let route = hashed(&format!("{} {subject}", attempt.subscription.id));
         let publish = PublishMessage::build()
-            .message_id(&message.id)
+            .message_id(format!("{}-{}", message.id, &route[..16]))
             .header("content-type", CONTENT_TYPE)
             .header("fasti-uid", &*uid)
             .header("fasti-version", &*delivery.version.to_string())
             .payload(message.body.into());
         let server = self.server().await?;
-        let mut broke = server.broke.clone();
         let acknowledged =
             async { server.streams.send_publish(subject.clone(), publish).await?.await };
-        let result = tokio::select! {
-            result = acknowledged => result,
-            // Nobody will answer. It may have arrived: it is sent again under the same id.
-            _ = broke.wait_for(|it| *it) => return Err(BrokerError::Disconnected.into()),
-        };
-        let Err(error) = result else { return Ok(()) };
+        let Err(error) = server.response(&subject, acknowledged).await? else { return Ok(()) };
         if error.kind() == PublishErrorKind::MaxPayloadExceeded {
             // The client learns of a raised limit when it connects.
             self.link.forget(&server).await;
@@ -134,24 +143,56 @@ impl Nats {
     }
 
     async fn server(&self) -> Result<Arc<Server>, DeliveryError> {
-        self.link.get(|it| !*it.broke.borrow(), async || self.connect().await).await
+        self.link
+            .get(|server| server.failure.borrow().is_none(), async || self.connect().await)
+            .await
     }
 
+    /// Tries all hosts at once, so that one that is down does not use up the timeout.
     async fn connect(&self) -> Result<Server, DeliveryError> {
         tls::choose_cryptography();
-        let servers = self.servers().await?;
-        let (is_broken, broke) = watch::channel(false);
+        let hosts = self.address.hosts.iter();
+        let mut attempts: FuturesUnordered<_> =
+            hosts.map(|(host, port)| self.connect_to(host, *port)).collect();
+        let mut problem = BrokerError::Disconnected.into();
+        while let Some(result) = attempts.next().await {
+            match result {
+                Ok(server) => return Ok(server),
+                // A rejected login explains more than a host that is down.
+                Err(_) if problem == BrokerError::NatsLogin.into() => {}
+                Err(error) => problem = error,
+            }
+        }
+        Err(problem)
+    }
+
+    async fn connect_to(&self, host: &str, port: u16) -> Result<Server, DeliveryError> {
+        let addresses = self.addresses(host, port).await?;
+        let (failed, failure) = watch::channel(None);
+        let denials = broadcast::Sender::new(DENIALS_MAX);
+        let denied = denials.clone();
         let mut options = ConnectOptions::new()
             .name("fasti")
             .connection_timeout(CONNECT_TIMEOUT)
             .ping_interval(PING_INTERVAL)
             // A server could send us to any address.
             .ignore_discovered_servers()
-            // Once broken it is given up: we check addresses and connect by ourselves.
-            .max_reconnects(1)
+            // The first connection counts each address against this limit. A broken connection is never used again.
+            .max_reconnects(addresses.len())
             .event_callback(move |event| {
-                if matches!(event, Event::Disconnected | Event::Closed) {
-                    is_broken.send_replace(true);
+                match event {
+                    Event::ServerError(ServerError::Other(reason))
+                        if reason.starts_with("Permissions Violation for Publish") =>
+                    {
+                        drop(denied.send(reason));
+                    }
+                    Event::ServerError(ServerError::Other(reason)) => {
+                        failed.send_replace(Some(BrokerError::NatsRefused(reason)));
+                    }
+                    Event::Disconnected | Event::Closed if failed.borrow().is_none() => {
+                        failed.send_replace(Some(BrokerError::Disconnected));
+                    }
+                    _ => {}
                 }
                 async {}
             })
@@ -165,39 +206,58 @@ impl Nats {
                 false => options.user_and_password(user, password),
             };
         }
-        let client = options.connect(servers).await.map_err(|error| match error.kind() {
+        let client = options.connect(addresses).await.map_err(|error| match error.kind() {
             ConnectErrorKind::AuthorizationViolation | ConnectErrorKind::Authentication => {
                 BrokerError::NatsLogin.into()
             }
-            _ => DeliveryError::Unreachable { address: self.hosts(), cause: Cause::of(&error) },
+            _ => DeliveryError::Unreachable {
+                address: format!("{host}:{port}"),
+                cause: Cause::of(&error),
+            },
         })?;
         let streams = ContextBuilder::new().timeout(self.timeout).build(client);
-        Ok(Server { streams, broke })
+        Ok(Server { streams, failure, denials })
     }
 
     /// Addresses that were checked are the ones that are dialled. Only with TLS the client needs the name; whoever
     /// answers then has to prove that it is his before anything is told him.
-    async fn servers(&self) -> Result<Vec<ServerAddr>, DeliveryError> {
-        let mut servers = Vec::new();
-        for (host, port) in &self.address.hosts {
-            let found = self.reach.resolve(host, *port).await;
-            let found = found.map_err(|error| DeliveryError::connect(host, error))?;
-            let urls = match self.is_tls {
-                true if host.contains(':') => vec![format!("tls://[{host}]:{port}")],
-                true => vec![format!("tls://{host}:{port}")],
-                false => found.iter().map(|it| format!("nats://{it}")).collect(),
-            };
-            for url in urls {
-                servers.push(url.parse::<ServerAddr>().map_err(DeliveryError::request)?);
+    async fn addresses(&self, host: &str, port: u16) -> Result<Vec<ServerAddr>, DeliveryError> {
+        let found = self.reach.resolve(host, port).await;
+        let found = found.map_err(|error| DeliveryError::connect(host, error))?;
+        let urls = match self.is_tls {
+            true if host.contains(':') => vec![format!("tls://[{host}]:{port}")],
+            true => vec![format!("tls://{host}:{port}")],
+            false => found.iter().map(|it| format!("nats://{it}")).collect(),
+        };
+        urls.iter().map(|url| url.parse().map_err(DeliveryError::request)).collect()
+    }
+}
+
+impl Server {
+    /// Runs a request to a subject. The server reports errors apart from requests, which would wait for their timeout.
+    async fn response<T>(
+        &self,
+        subject: &str,
+        request: impl Future<Output = T>,
+    ) -> Result<T, BrokerError> {
+        let (mut failure, mut denials) = (self.failure.clone(), self.denials.subscribe());
+        let denial = async {
+            loop {
+                if let Ok(reason) = denials.recv().await
+                    && reason.ends_with(&format!(" \"{subject}\""))
+                {
+                    return reason;
+                }
+            }
+        };
+        tokio::select! {
+            response = request => Ok(response),
+            reason = denial => Err(BrokerError::NatsRefused(reason)),
+            // The message may have arrived. Its retry has the same ID.
+            failure = failure.wait_for(Option::is_some) => {
+                Err(failure.ok().and_then(|error| error.clone()).unwrap_or(BrokerError::Disconnected))
             }
         }
-        Ok(servers)
-    }
-
-    fn hosts(&self) -> String {
-        let hosts: Vec<String> =
-            self.address.hosts.iter().map(|(host, port)| format!("{host}:{port}")).collect();
-        hosts.join(", ")
     }
 }
 

@@ -77,7 +77,15 @@ impl Broker for RabbitMq {
     }
 
     fn deliver<'a>(&'a self, attempt: &'a Attempt) -> Asked<'a, ()> {
-        Box::pin(within(self.timeout, self.publish(attempt)))
+        Box::pin(async {
+            // A broker announces its alarm only after a publish, which it then leaves unanswered.
+            within(self.timeout, self.publish(attempt)).await.map_err(|error| match error {
+                DeliveryError::Timeout(_) if self.link.is(Server::is_blocked) => {
+                    BrokerError::Blocked.into()
+                }
+                other => other,
+            })
+        })
     }
 
     /// Whether the exchange, or the queue, is there.
@@ -196,7 +204,9 @@ impl RabbitMq {
     }
 
     async fn broker(&self) -> Result<Arc<Server>, DeliveryError> {
-        self.link.get(|it| it.connection.status().connected(), async || self.connect().await).await
+        let is_connected = |server: &Server| server.connection.status().connected();
+        let server = self.link.get(is_connected, async || self.connect().await).await?;
+        if server.is_blocked() { Err(BrokerError::Blocked.into()) } else { Ok(server) }
     }
 
     async fn connect(&self) -> Result<Server, DeliveryError> {
@@ -232,6 +242,10 @@ impl RabbitMq {
 }
 
 impl Server {
+    fn is_blocked(&self) -> bool {
+        self.connection.status().blocked()
+    }
+
     async fn channel(&self) -> lapin::Result<Channel> {
         let known = || self.channels.lock().unwrap_or_else(PoisonError::into_inner).pop();
         // The broker closes those that asked for what it hasn't.

@@ -20,6 +20,8 @@ pub enum BrokerError {
     Nack,
     #[error("the broker did not confirm it")]
     NoConfirms,
+    #[error("the broker blocks publishers because it is low on memory or disk space; see its log")]
+    Blocked,
     #[error("{reply}: check the password of {user}, and that user's permissions")]
     AmqpAccessRefused { reply: String, user: String },
     #[error("{reply}: declare it, or subscribe with another name")]
@@ -43,6 +45,8 @@ pub enum BrokerError {
     Disconnected,
     #[error("the server rejected the user name or password")]
     NatsLogin,
+    #[error("the server refused it: {0}")]
+    NatsRefused(String),
     #[error("there is no topic {0}: create it (kafka-topics.sh --create --topic {0} …)")]
     NoTopic(String),
     #[error("the user is not authorized to write to the topic {0}: grant write access")]
