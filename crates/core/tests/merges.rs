@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod newer;
+mod series_moves;
 
 use fasti_core::command::{
     ActivateLevel, AgendaQuery, Approve, AsOf, Condition, ConflictKind, ConflictView, Resolve,

@@ -1,7 +1,7 @@
 //! Changes to single occurrences.
 //!
-//! An override is *orphaned* when a concurrent edit moves its series, so that its occurrence no
-//! longer exists. It is hidden until a user decides, or the occurrence would take place twice.
+//! An override is *orphaned* when its occurrence no longer exists: a concurrent edit moved the series,
+//! or an edit removed that day. It is hidden until a user decides, or the occurrence would take place twice.
 
 use std::collections::BTreeSet;
 

@@ -323,6 +323,7 @@ fn edit_current_version(
         }
         replace_orphans(log, calendars, &target, &mut edits);
         warnings.extend(schedule_input::warnings(&after, &edits));
+        warnings.extend(series_edit::warn_of_orphans(target.fields(), &edits));
         if let Some(copy) = target.current().filter(|copy| copy.event.policy().is_some()) {
             warnings.extend(conflicts::outdated::warnings(Scope::now(log, calendars), uid, &edits));
             warnings.extend(advice::on_edit(copy.event.object(), &after, &edits));

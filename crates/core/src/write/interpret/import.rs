@@ -27,6 +27,7 @@ use crate::events::place::{CALENDAR, says_when};
 use crate::events::privacy::Privacy;
 use crate::events::responses::{Slot, follow_series, is_response, reset};
 use crate::events::series_edit;
+use crate::events::series_move::Move;
 use crate::events::status::Status;
 use crate::events::timing;
 use crate::model::{CopyOwner, ImportEdit};
@@ -162,19 +163,38 @@ fn resolve(
     let keeps_responses =
         import.event.as_ref().is_some_and(|copy| copy.contains_key(KEEPS_RESPONSES));
     // Private details have no history, and so no concurrent values.
-    if is_sequential || has_private_part(calendars, uid, target.fields(), &wanted) {
+    let is_private = has_private_part(calendars, uid, target.fields(), &wanted);
+    if let Some((copy, _)) = import.before.as_ref().filter(|_| is_private)
+        && !wanted.contains_key("start")
+        && let Some(moved) = Move::between(&event::flatten(copy)?, target.fields())
+    {
+        wanted = moved.rebase(&wanted);
+    }
+    let base = (!is_sequential && !is_private)
+        .then(|| history::fields_at(log, calendars, uid, was_seen).unwrap_or_default());
+    let combined = base.as_ref().and_then(|base| {
+        series_edit::combine(base, target.fields(), &event::carried_over(base, &wanted))
+    });
+    let Some(base) = base.filter(|_| combined.is_none()) else {
+        let wanted = combined.unwrap_or(wanted);
         let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
         if keeps_responses {
             follow_series(target.fields(), &mut edits);
             reset(target.fields(), &mut edits, None, false);
         }
         return Ok(Resolved::Current(edits));
-    }
-    let base = history::fields_at(log, calendars, uid, was_seen).unwrap_or_default();
+    };
     let mut edits = event::carried_over(&base, &wanted);
     if keeps_responses {
         follow_series(&base, &mut edits);
     }
+    // Only the system's own version shows which occurrences it added.
+    let own = if base.is_empty() { target.fields() } else { &base };
+    series_edit::complete(
+        own,
+        &mut event::unflatten(&event::edited(own.clone(), &edits)),
+        &mut edits,
+    );
     edits.retain(|path, leaf| target.fields().get(path) != leaf.as_ref());
     if edits.is_empty() {
         return Ok(Resolved::Outdated(if import.before.is_some() { seen_hashes } else { heads }));
@@ -186,8 +206,7 @@ fn resolve(
         }
     }
     let mut edits = target.complete(edits)?;
-    let mut after = target.after(&edits)?;
-    series_edit::complete(&base, &mut after, &mut edits);
+    let after = target.after(&edits)?;
     if edits.is_empty() {
         return Ok(Resolved::Outdated(seen_hashes));
     }

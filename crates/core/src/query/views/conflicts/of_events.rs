@@ -157,7 +157,7 @@ pub(super) fn orphan(
         choice(ADD, "keep the changed occurrence in addition to the series"),
     ];
     let problem =
-        format!("the occurrence at {id} was changed while another office moved the series");
+        format!("the occurrence at {id} has changes, but the series no longer includes it");
     ConflictView {
         values: values.into_iter().flatten().collect(),
         choices: nearest.into_iter().chain(others).collect(),

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::edits::{Edits, Write, Writes};
 use super::reconcile::Merged;
 use crate::events::event::{Flat, Leaf};
-use crate::events::exclusions::Move;
 use crate::events::overrides;
+use crate::events::series_move::Move;
 use crate::events::time_fields::{
     self, ALL_DAY, DUE, DURATION, EXCLUDED, EXCLUDED_RULES, FIRST_DAY, LAST_DAY, OF_SERIES,
     OPEN_END, RULES, START, TIME_ZONE,
