@@ -9,8 +9,9 @@ mod series;
 use fasti_calendar::ical;
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
-    Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, Condition,
-    NewResource, PersonRole, PutObject, Resolve, RoomClashes, SchedulingContext, Split,
+    Approve, Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking,
+    Condition, NewResource, PersonRole, PutObject, Resolve, Revoke, RoomClashes, SchedulingContext,
+    Split,
 };
 use fasti_core::outbox::Filter;
 use fasti_core::resource::{Description, ResourceKind, Terms};
@@ -292,4 +293,42 @@ fn an_offices_own_room_follows_amendments_stays_and_moved_meetings() {
         assert_eq!(offices.held("P"), expected);
     }
     assert_eq!(offices.settled_bookings(None).len(), 3);
+}
+
+#[test]
+fn a_successor_keeps_the_times_that_it_shares_with_its_predecessor() {
+    // The IDs vary the order in which the meetings are booked.
+    for (successor, is_proposed) in [("B", false), ("C", true), ("D", false), ("E", true)] {
+        let mut offices = offices();
+        offices.publish_meeting("YSP", "MO", Some("Hall"));
+        offices.approve("YSP", &[]);
+        assert_eq!(offices.held("YSP").len(), 2);
+        offices.plan(2, "rival", "08T0900", 60, HALL);
+        assert_eq!(offices.held("rival"), NONE);
+
+        let meeting = json!({"time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO", "room": "Hall"});
+        let mut payload = json!({"policy_id": successor, "start_date": "2024-01-05", "end_date": "2024-01-20", "fasti:meeting": meeting});
+        if is_proposed {
+            (payload["fasti:review"], payload["fasti:replaces"]) =
+                (json!("proposal"), json!("YSP"));
+        }
+        let warnings = offices.publish("policy_start", payload).unwrap().warnings.concat();
+        assert_eq!(warnings.contains("taken"), !is_proposed, "{warnings}");
+        offices.world.settle_for(10);
+        let supersedes = if is_proposed { Vec::new() } else { vec!["YSP".into()] };
+        let approve =
+            Approve { policy: successor.into(), supersedes, condition: Condition::Always };
+        offices.world.ask(offices.all[2], approve).unwrap();
+        let clashes = RoomClashes { uid: format!("policy-{successor}") };
+        assert_eq!(offices.world.ask(offices.all[2], clashes).unwrap(), NONE);
+        assert_eq!(offices.held(successor), ["Hall 08T09:00-10:00", "Hall 15T09:00-10:00"]);
+        assert_eq!(offices.held("YSP"), ["Hall 01T09:00-10:00"]);
+        assert_eq!(offices.held("rival"), NONE);
+
+        // The time returns with the predecessor.
+        let revoke = Revoke { policy: successor.into() };
+        offices.by(offices.all[0], "ann", PersonRole::Approver, revoke.into()).unwrap();
+        assert_eq!(offices.held("YSP"), ["Hall 01T09:00-10:00", "Hall 08T09:00-10:00"]);
+        assert_eq!((offices.held("rival"), offices.held(successor)), (vec![], vec![]));
+    }
 }

@@ -3,10 +3,14 @@
 //! A meeting can be several series, which come and go with amendments. Each has its own bookings. An office's choice is
 //! recorded under the meeting's *base UID*, with which the UIDs of all its series begin.
 
+use std::collections::BTreeSet;
+
+use super::adoption::Scope;
 use super::bookings::{Times, timestamp};
 use super::effective;
 use crate::base::ids::{OfficeId, ResourceId};
 use crate::booking::{Key, Span};
+use crate::policy::fields::REPLACES;
 use crate::policy::{self, parts};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
@@ -38,6 +42,18 @@ pub(crate) fn series(calendars: &CalendarState, base: &str) -> Vec<String> {
         is_series
     });
     uids
+}
+
+/// The base UIDs of the meetings of a policy, its predecessors and its successors. They pass time to each other.
+pub(crate) fn succession(
+    log: &Replica,
+    calendars: &CalendarState,
+    policy: &str,
+) -> BTreeSet<String> {
+    let mut uids = Scope::now(log, calendars).all_successors(policy);
+    uids.insert(policy.to_owned());
+    uids.extend(calendars.approvals().all_predecessors(&uids));
+    uids.iter().map(|uid| base_uid(uid)).collect()
 }
 
 /// The UIDs whose bookings a request about this name concerns.
@@ -72,6 +88,10 @@ pub(crate) fn clashes(
     };
     let (base, effective) = (base_uid(uid), effective::of(log, calendars, &copy));
     let meetings = effective.parts.iter().filter(|part| parts::is_meeting(&part.uid));
+    let mut related = succession(log, calendars, uid);
+    // A proposal's predecessor is linked only at the approval.
+    let replaced = REPLACES.value(copy.event.object()).and_then(|id| id.as_str());
+    related.extend(replaced.map(|id| base_uid(&policy::uid(id))));
     let mut warnings = Vec::new();
     for copy in meetings.chain([effective.event.as_ref().unwrap_or(&copy)]) {
         let own_room = parts::room(copy.event.object());
@@ -86,9 +106,9 @@ pub(crate) fn clashes(
             };
             let is_own = |key: Key| {
                 let holder = &register.book(key.book).uid;
-                holder == uid || holder.starts_with(&base)
+                holder == uid || parts::is_meeting(holder) && related.contains(&base_uid(holder))
             };
-            let unbooked = unbooked_meetings(calendars, register.id, &base, now);
+            let unbooked = unbooked_meetings(calendars, register.id, &base, &related, now);
             let mut slots = times.into_parts().0;
             slots.retain(|slot| {
                 let span = Span::of(slot);
@@ -112,13 +132,14 @@ fn unbooked_meetings(
     calendars: &CalendarState,
     room: ResourceId,
     except: &str,
+    related: &BTreeSet<String>,
     now: i64,
 ) -> Vec<Span> {
     let bookings = calendars.bookings();
     bookings
         .recent_meetings()
         .take_while(|uid| !uid.starts_with(except))
-        .filter(|uid| !bookings.is_booked(&room, uid))
+        .filter(|uid| !bookings.is_booked(&room, uid) && !related.contains(&base_uid(uid)))
         .filter_map(|uid| Some(calendars.projection().working_copy(uid)?.event))
         .filter(|event| !event.is_canceled() && parts::room(event.object()) == Some(room))
         .filter_map(|event| Times::live(&event, now).ok())

@@ -9,7 +9,8 @@ use crate::booking::{Flag, Key};
 use crate::events::parsed::Event;
 use crate::policy::parts;
 use crate::state::rules::bookings::{self, Times};
-use crate::state::rules::meeting_rooms::{base_uid, chosen, series};
+use crate::state::rules::effective;
+use crate::state::rules::meeting_rooms::{base_uid, chosen, series, succession};
 use crate::state::rules::wanted::Demand;
 use crate::write::transaction::Transaction;
 
@@ -63,19 +64,24 @@ pub(super) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
     update(tx, uid, None)
 }
 
+/// A policy's predecessors and successors are booked with it, so that the time which they share is never released.
 fn update(
     tx: &mut Transaction<'_>,
     uid: &str,
     requested: Option<ResourceId>,
 ) -> Result<(), CommandError> {
-    let (base, office) = (base_uid(uid), tx.log().origin().first_key());
-    let uids: BTreeSet<String> =
-        series(tx.calendars(), &base).into_iter().chain([uid.to_owned()]).collect();
+    let (own_base, office) = (base_uid(uid), tx.log().origin().first_key());
+    let mut uids = BTreeSet::from_iter(series(tx.calendars(), &own_base));
+    if let Some(first) = uids.first() {
+        let bases = succession(tx.log(), tx.calendars(), &effective::source(tx.calendars(), first));
+        uids.extend(bases.iter().flat_map(|base| series(tx.calendars(), base)));
+    }
+    uids.insert(uid.to_owned());
     let events: Vec<(&str, Option<Event>)> =
         uids.iter().map(|uid| (uid.as_str(), tx.event(uid).ok().map(|copy| copy.event))).collect();
-    let chosen = chosen(tx.calendars(), &base, &office);
-    let mut resources = BTreeSet::from_iter(chosen.iter().copied());
+    let mut resources = BTreeSet::new();
     for (uid, event) in &events {
+        resources.extend(chosen(tx.calendars(), &base_uid(uid), &office));
         resources.extend(tx.calendars().bookings().of_event(uid));
         resources.extend(event.as_ref().and_then(|event| parts::room(event.object())));
     }
@@ -84,6 +90,7 @@ fn update(
         let (is_owner, mut wanted, mut leftovers) =
             (register.owner() == office, Vec::new(), Vec::new());
         for (uid, event) in &events {
+            let base = base_uid(uid);
             let is_named = event.as_ref().is_some_and(|event| {
                 !event.is_canceled() && parts::room(event.object()) == Some(resource)
             });
@@ -92,8 +99,10 @@ fn update(
             let booker = last.filter(|booker| tx.log().roster().has_member(booker));
             let has_claims = register.live(uid, |author| *author == office).next().is_some();
             let is_wanted = is_named && (has_claims || is_owner && booker.is_none())
-                || chosen.contains(&resource) && !tx.calendars().projection().is_hidden(uid);
-            let is_request = requested == Some(resource) || is_named && last.is_none();
+                || register.is_adopted(&base, &office)
+                    && !tx.calendars().projection().is_hidden(uid);
+            let is_request =
+                requested == Some(resource) && base == own_base || is_named && last.is_none();
             let demand = if is_request { Demand::Request } else { Demand::Inherit(uid) };
             wanted.extend(match event {
                 Some(event) if is_wanted => reconcile::times(tx, resource, (uid, event), demand),
