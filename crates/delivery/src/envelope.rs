@@ -59,10 +59,18 @@ pub(crate) fn data(delivery: &Delivery) -> Map<String, Value> {
 /// no longer approved.
 pub(crate) fn for_calendars(delivery: &Delivery) -> Map<String, Value> {
     let mut event = delivery.event.clone();
+    mark_free(&mut event);
     if delivery.state == DeliveryState::Cancelled {
         Status::cancel(&mut event);
     }
     event
+}
+
+/// States that a policy's all-day event blocks no time. Without Fasti's own members, nothing else would show that.
+pub(crate) fn mark_free(event: &mut Map<String, Value>) {
+    if fasti_calendar::ical::is_always_free(event) {
+        event.insert("freeBusyStatus".into(), json!("free"));
+    }
 }
 
 /// The CloudEvent.

@@ -36,6 +36,8 @@ at_both! {
     a_series_has_the_same_occurrences_whatever_is_done_to_it
     rules_mean_the_same_days_on_both_sides
     a_calendar_that_is_added_anew_gets_nothing_twice
+    a_policy_makes_nobody_busy
+    changed_days_follow_a_new_time
 }
 
 fn tell(service: Service, story: fn(&Node, &StandIn)) {
@@ -257,4 +259,71 @@ fn rules_mean_the_same_days_on_both_sides(node: &Node, there: &StandIn) {
             true,
         );
     }
+}
+
+fn a_policy_makes_nobody_busy(node: &Node, there: &StandIn) {
+    node.api().publish("YSP", &day(0).to_string(), "Sports").unwrap();
+    delivers_all(node);
+    let id = there.find("Sports").unwrap();
+    let (name, free) = match there.service {
+        Service::Google => ("transparency", "transparent"),
+        Service::Microsoft => ("showAs", "free"),
+    };
+    assert_eq!(there.ask("GET", &format!("/{id}"), &Value::Null).unwrap()[name], free);
+    // It is not stored, or it would be a change to the policy.
+    assert!(there.edit(&id, &Edit::Title("Games".into())));
+    becomes(node, || event(node, "policy-YSP")["title"].take(), "Games");
+    assert_eq!(event(node, "policy-YSP")["freeBusyStatus"], Value::Null);
+}
+
+fn changed_days_follow_a_new_time(node: &Node, there: &StandIn) {
+    node.add("Round", hour(0, 9), true);
+    let at = |after: i64, hour: i8| day(after).at(hour, 0, 0, 0).to_string();
+    let days = json!({ at(1, 9): { "start": at(1, 15) }, at(2, 9): { "description": "Agenda" } });
+    write(node, "PATCH", "Round", json!({ "recurrenceOverrides": days }));
+    delivers_all(node);
+    assert!(node.edit("Round", &Edit::Move(hour(0, 10))));
+    delivers_all(node);
+    let wanted = (0..6).map(|after| hour(after, if after == 1 { 15 } else { 10 }));
+    let (starts, ids): (Vec<_>, Vec<_>) =
+        instances(there, &there.find("Round").unwrap()).into_iter().unzip();
+    assert_eq!(starts, Vec::from_iter(wanted));
+    assert_eq!(starts_here(node, "Round"), BTreeSet::from_iter(starts));
+    assert_eq!(there.see(&ids[2]).description, "Agenda");
+}
+
+/// Graph starts a series on the first day that fits its pattern: see `days` in `microsoft_time.py`.
+#[test]
+#[ignore = "needs packages from PyPI: .ci/test has them"]
+fn outlook_has_the_same_dates_as_fasti_or_the_delivery_says_why_not() {
+    tell(Service::Microsoft, |node, there| {
+        let monday = day(0).nth_weekday(1, Weekday::Monday).unwrap();
+        let first = monday.last_of_month().tomorrow().unwrap();
+        let second_monday = first.nth_weekday_of_month(2, Weekday::Monday).unwrap();
+        let rules = [
+            (monday, json!({ "frequency": "weekly", "interval": 2, "byDay": [{ "day": "mo" }] })),
+            (monday, json!({ "frequency": "daily", "byDay": [{ "day": "mo" }, { "day": "fr" }] })),
+            (first, json!({ "frequency": "monthly", "byMonthDay": [1] })),
+            (
+                second_monday,
+                json!({ "frequency": "monthly", "byDay": [{ "day": "mo", "nthOfPeriod": 2 }] }),
+            ),
+        ];
+        for (number, (start, mut rule)) in rules.into_iter().enumerate() {
+            let uid = format!("R{number}");
+            rule["count"] = json!(4);
+            let at = |day: jiff::civil::Date| format!("{day}T09:00:00");
+            let series = json!({
+                "title": uid, "start": at(start.tomorrow().unwrap()), "timeZone": "Etc/UTC",
+                "duration": "PT1H", "recurrenceRules": [rule],
+            });
+            write(node, "PUT", &uid, series);
+            let errors = || node.call(&["system", "deliveries"]).unwrap();
+            becomes(node, || errors().contains("Outlook would show other dates"), true);
+            assert_eq!(there.find(&uid), None);
+            write(node, "PATCH", &uid, json!({ "start": at(start) }));
+            delivers_all(node);
+            assert_eq!(there.see(&there.find(&uid).unwrap()).starts, starts_here(node, &uid));
+        }
+    });
 }

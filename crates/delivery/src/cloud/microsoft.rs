@@ -245,6 +245,9 @@ impl Service for Microsoft {
             _ => None,
         };
         body["recurrence"] = recurrence.ok_or(EventError::NoOutlookPattern)?;
+        if !pattern::includes(&it.recurrence.rules[0], it.start) {
+            return Err(EventError::StartOffRule);
+        }
         Ok(object(body))
     }
 

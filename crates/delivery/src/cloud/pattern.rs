@@ -1,5 +1,6 @@
 //! Outlook's six patterns of recurrence as rules of JSCalendar (RFC 8984, 4.3.3), and back where there is one that means the same.
 
+use fasti_calendar::Rule;
 use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
@@ -71,6 +72,14 @@ pub(super) fn of(rule: &Value, start: DateTime, zone: &str) -> Option<Value> {
             (json!("endDate"), json!(last.max(start.date()).to_string()));
     }
     Some(json!({ "pattern": pattern(rule, start)?, "range": range }))
+}
+
+/// Whether the start fits the rule. Otherwise RFC 8984 still counts it as an occurrence, whereas Outlook omits it and
+/// counts intervals from the first day that fits.
+pub(super) fn includes(rule: &Value, start: DateTime) -> bool {
+    let mut endless = rule.clone();
+    endless.as_object_mut().map(|rule| rule.remove("until"));
+    Rule::from_json(&endless, "").is_ok_and(|rule| rule.exclusions(start).next() == Some(start))
 }
 
 fn pattern(rule: &Value, start: DateTime) -> Option<Value> {

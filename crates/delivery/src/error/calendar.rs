@@ -116,6 +116,10 @@ pub enum EventError {
     #[error("Outlook does not support its recurrence rule; split it into simpler series")]
     NoOutlookPattern,
     #[error(
+        "Outlook would show other dates, because the series starts on a day that its rule does not include; start it on its first regular day"
+    )]
+    StartOffRule,
+    #[error(
         "it repeats in the unknown time zone {0:?}: choose a standard zone in the remote calendar, or set the zone option to one with the same rules"
     )]
     UnknownZone(String),

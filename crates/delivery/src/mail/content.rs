@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::audience::{OVERRIDES, PARTICIPANTS, SERIES, is_excluded, member_of, overrides};
+use crate::envelope;
 
 /// The members that say when an event or an occurrence takes place.
 const TIMES: [&str; 7] =
@@ -25,7 +26,9 @@ pub(super) struct Content(Object);
 impl Content {
     pub(super) fn of(event: &Object) -> Self {
         let is_shown = |name: &str| !name.starts_with("fasti:") && !OMITTED.contains(&name);
-        let mut shown = select(event, |name| name != OVERRIDES && is_shown(name));
+        let mut shown = select(event, |name| name != OVERRIDES);
+        envelope::mark_free(&mut shown);
+        shown.retain(|name, _| is_shown(name));
         let patches =
             select_patches(event, |name| is_shown(name) || name == ADDED || TIMES.contains(&name));
         if !patches.is_empty() {
