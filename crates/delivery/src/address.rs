@@ -1,5 +1,7 @@
 //! Where a broker or a mail server is: its URL in parts.
 
+use std::net::Ipv4Addr;
+
 use percent_encoding::percent_decode_str;
 
 use crate::TargetError;
@@ -60,6 +62,38 @@ impl Address {
             _ => Err(TargetError::url("expected one host")),
         }
     }
+}
+
+/// Refuses a URL whose password has an unencoded `/`, `?` or `#`, so that a part of it would be taken for the host.
+///
+/// A path may have an `@` too, as in `/calendars/ann@example.org/`. That is accepted after an unmistakable host.
+pub(crate) fn check_password(field: &str, url: &str) -> Result<(), TargetError> {
+    let Some((scheme, rest)) = url.split_once("://") else { return Ok(()) };
+    let (authority, tail) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    let host = authority.rsplit('@').next().unwrap_or_default();
+    let is_unmistakable = match scheme {
+        // These have no use for an `@` after the host, and a NATS token has no colon.
+        "nats" | "tls" | "kafka" | "kafka+tls" | "smtp" | "smtps" => false,
+        _ if !authority.contains(':') || host.ends_with(']') => true,
+        _ => match host.rsplit_once(':') {
+            Some((_, port)) => port.parse::<u16>().is_ok(),
+            None => host == "localhost" || host.parse::<Ipv4Addr>().is_ok() || is_domain(host),
+        },
+    };
+    if tail.contains('@') && !is_unmistakable {
+        let problem = "the URL seems to have an unencoded password; write / as %2F, ? as %3F, # as %23, and each @ as %40 \
+                       except the one before the host";
+        return Err(TargetError::new(field, problem));
+    }
+    Ok(())
+}
+
+/// Whether a name ends in a top-level domain, and has no characters that DNS names lack.
+fn is_domain(host: &str) -> bool {
+    let top = host.trim_end_matches('.').rsplit_once('.').map_or("", |(_, top)| top);
+    host.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+        && top.len() > 1
+        && (top.starts_with("xn--") || top.chars().all(|c| c.is_ascii_alphabetic()))
 }
 
 #[cfg(test)]

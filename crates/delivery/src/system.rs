@@ -9,6 +9,7 @@ use fasti_proxy::Proxy;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
+use crate::address::check_password;
 use crate::brokers::{self, Broker};
 use crate::caldav::{self, CalDav};
 use crate::cloud::{Cloud, Google, Microsoft, google, microsoft};
@@ -179,6 +180,11 @@ impl System {
 /// # Errors
 /// [`TargetError`]
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
+    let options: Value = serde_json::from_str(&target.options).unwrap_or_default();
+    check_password("callback_url", &target.url)?;
+    for name in ["replies", "api"] {
+        check_password(name, options[name].as_str().unwrap_or_default())?;
+    }
     offline(target, reach).map(drop)
 }
 

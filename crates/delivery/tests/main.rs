@@ -10,6 +10,7 @@ mod folder;
 mod kafka;
 mod nats;
 mod panics;
+mod passwords;
 mod rabbitmq;
 #[path = "webhooks/main.rs"]
 mod webhooks;
