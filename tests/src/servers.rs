@@ -36,7 +36,7 @@ impl Drop for Running {
 #[derive(Debug)]
 pub struct DavServer {
     _running: Running,
-    _home: TempDir,
+    home: TempDir,
     /// As a target of Fasti: the host, and no path.
     pub target: String,
     /// The calendar, as a person's calendar app has it.
@@ -59,7 +59,12 @@ impl DavServer {
         let (running, path) = Running::start(script.arg(home.path()).arg(port.to_string()))?;
         let dav = Dav::new(&format!("http://127.0.0.1:{port}{path}"), "denver", "secret");
         let target = format!("caldav://denver:secret@127.0.0.1:{port}");
-        Ok(Self { _running: running, _home: home, target, dav })
+        Ok(Self { _running: running, home, target, dav })
+    }
+
+    /// The mail that Cyrus has sent.
+    pub fn sent_mail(&self) -> String {
+        std::fs::read_to_string(self.home.path().join("mail.log")).unwrap_or_default()
     }
 }
 

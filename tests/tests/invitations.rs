@@ -555,3 +555,21 @@ fn a_guest_whose_update_was_rejected_gets_the_cancellation() {
     office.send("DELETE", &Value::Null);
     assert_eq!(office.methods(BOB), ["REQUEST", "CANCEL"]);
 }
+
+#[test]
+fn a_mailed_policy_makes_nobody_busy() {
+    let office = Office::new(&[&format!("to={STAFF}")]);
+    office.node().api().publish("YSP", "2090-04-01", "Sports").unwrap();
+    drain(office.node());
+    assert_eq!(value(&office.last(STAFF), "TRANSP"), "TRANSPARENT");
+}
+
+/// RFC 6638, section 3.2.9.
+#[test]
+fn an_organizer_with_an_unassigned_address_sees_that_no_invitation_was_sent() {
+    let office = Office::new(&[]);
+    office.save(&[meeting("", &[GUEST]).replace(ANN, "ann@home.example")]);
+    let text = office.ann.read("meeting.ics").unwrap().unwrap().1.replace("\n ", "");
+    assert!(line(&text, "ATTENDEE").contains("SCHEDULE-STATUS=3.8"), "{text}");
+    assert_eq!(office.sink.count(), 0);
+}

@@ -529,11 +529,11 @@ impl Outbox {
         now: Now,
     ) -> Vec<Attempt> {
         let mut attempts = Vec::new();
-        let has_mail_due = self.lines.values().any(|line| {
+        let has_calendar_due = self.lines.values().any(|line| {
             line.next_due().is_some_and(|due| due <= now.monotonic)
-                && line.subscription.target.mails_attendees()
+                && line.subscription.target.is_calendar()
         });
-        let mailers = has_mail_due.then(|| self.mailers(log, gossip));
+        let mailers = has_calendar_due.then(|| self.mailers(log, gossip));
         for line in self.lines.values_mut() {
             while let Some(uid) = line.next(now) {
                 if origin::must_keep_copy(log, calendars, &self.pages, &line.subscription, &uid) {
@@ -553,6 +553,8 @@ impl Outbox {
                 if Selector::new(&current, true).cancels_stray_copy(&self.pages, &subscription) {
                     delivery.event = tombstone(&uid);
                 }
+                delivery.is_mailed =
+                    mailers.as_ref().is_some_and(|all| all.covers(&current, &delivery));
                 let mailers = mailers.as_ref().filter(|_| subscription.target.mails_attendees());
                 let queued = (&*subscription, &slot.owed);
                 match mailers.map(|all| all.turn(&current, gossip, now, queued, &delivery)) {

@@ -2,6 +2,8 @@
 //! the list of all etags; an event is written by a PUT with `If-Match`.
 
 mod discovery;
+mod refusal;
+mod schedule_agent;
 
 use std::sync::OnceLock;
 
@@ -17,6 +19,7 @@ use libdav::dav::{
 use libdav::encoding::normalise_percent_encoded;
 use libdav::requests::DavRequest;
 
+use self::refusal::{names_precondition, refusal};
 use crate::copy_mark::CopyMark;
 use crate::error::{CalendarError, DeliveryError, ResponseSummary};
 use crate::http::{self, Answer};
@@ -117,7 +120,13 @@ impl Remote for CalDav {
             let href = write.href.map_or_else(|| self.href(write.uid), str::to_owned);
             // An event has a mark of its own if it came from an exported copy.
             let (text, _) = CopyMark::split(write.text);
-            let there = self.put(&href, write.etag, &text, write.mark).await?;
+            let mut body = write.mark.map_or_else(|| text.clone(), |mark| mark.add_to(&text));
+            let is_invitee = || self.owner_in(&text).is_some_and(|owner| owner.invitee().is_some());
+            if write.is_mailed && self.delivers_invitations() && !is_invitee() {
+                let old = self.fetch_one(&href).await?.map(|old| old.identity).unwrap_or_default();
+                body = schedule_agent::claim(&body, &old.invited_by_server);
+            }
+            let there = self.put(&href, write.etag, &text, &body).await?;
             Ok(Written::There(href, there))
         })
     }
@@ -267,12 +276,13 @@ impl CalDav {
         Ok(Changes { changed, whole: true, ..Changes::default() })
     }
 
+    /// `body` is the text with the additions that [`resource`] removes.
     async fn put(
         &self,
         href: &str,
         etag: Option<&str>,
         text: &str,
-        mark: Option<&CopyMark>,
+        body: &str,
     ) -> Result<Resource, DeliveryError> {
         let ours = |there: Option<Resource>, status| {
             there.filter(|it| is_same(&it.text, text)).ok_or(DeliveryError::Conflict(status))
@@ -284,8 +294,6 @@ impl CalDav {
                 return ours(there, StatusCode::PRECONDITION_FAILED);
             }
         }
-        let marked = mark.map(|mark| mark.add_to(text));
-        let body = marked.as_deref().unwrap_or(text);
         let put = PutResource::new(href);
         let answer = match etag {
             Some(etag) => {
@@ -400,8 +408,9 @@ impl CalDav {
 
 fn resource(etag: String, text: &str) -> Resource {
     let (text, mark) = CopyMark::split(text);
+    let (text, invited) = schedule_agent::split(text);
     let mut resource = Resource::new(etag, text);
-    resource.identity.mark = mark;
+    (resource.identity.mark, resource.identity.invited_by_server) = (mark, invited);
     resource
 }
 
@@ -429,30 +438,5 @@ impl Answer {
         let mut parts = Response::new(()).into_parts().0;
         (parts.status, parts.headers) = (self.status, self.headers.clone());
         parts
-    }
-}
-
-/// Whether an answer names a precondition that failed (RFC 4918, 16).
-fn names_precondition(answer: &Answer, precondition: &str) -> bool {
-    String::from_utf8_lossy(&answer.body).contains(precondition)
-}
-
-/// An error response, with an explanation if its precondition is a common one.
-fn refusal(answer: &Answer) -> DeliveryError {
-    let known = [
-        ("supported-calendar-component", "this calendar does not support this component type"),
-        ("valid-calendar-data", "the server rejected the iCalendar data as invalid"),
-        ("max-resource-size", "it exceeds the server's size limit"),
-        ("quota-not-exceeded", "the server is out of storage"),
-        ("need-privileges", "this account does not have permission"),
-    ];
-    if let Some((_, words)) = known.iter().find(|it| names_precondition(answer, it.0)) {
-        return answer.error_with(*words);
-    }
-    match answer.status {
-        StatusCode::UNAUTHORIZED => {
-            answer.error_with("the user name or password is wrong; include both in the URL")
-        }
-        _ => answer.error(),
     }
 }

@@ -1,7 +1,8 @@
 //! Sends events as calendar invitations by mail (iMIP, RFC 6047), and reads the replies.
 //!
 //! [`audience`] finds the recipients, [`plan`] the messages that are due, and [`invitation`] writes
-//! them. [`replies`] polls a mailbox, and [`rsvp`] applies the replies in it.
+//! them. [`replies`] polls a mailbox, and [`rsvp`] applies the replies in it. [`proposal`] passes on
+//! what only the organizer can answer.
 
 mod audience;
 mod content;
@@ -9,6 +10,7 @@ mod invitation;
 mod login;
 mod outlook;
 mod plan;
+mod proposal;
 mod receipt;
 mod replies;
 mod rsvp;
@@ -275,22 +277,26 @@ impl Mail {
         subject: &str,
         text: String,
     ) -> Result<(), DeliveryError> {
-        let result = self.send_notice(address, subject, text).await;
+        let result = async {
+            let to = match address {
+                Some(address) => vec![address.parse::<Mailbox>().map_err(DeliveryError::request)?],
+                None => self.notices.clone(),
+            };
+            self.send_notice(to, None, subject, text).await
+        };
+        let result = result.await;
         self.unsent_notices.note(address.unwrap_or("the `notices` recipients"), &result);
         result
     }
 
     async fn send_notice(
         &self,
-        address: Option<&str>,
+        to: Vec<Mailbox>,
+        reply_to: Option<Mailbox>,
         subject: &str,
         text: String,
     ) -> Result<(), DeliveryError> {
-        let to = match address {
-            Some(address) => vec![address.parse::<Mailbox>().map_err(DeliveryError::request)?],
-            None => self.notices.clone(),
-        };
-        let message = invitation::notice(&self.from, &to, subject, text)?;
+        let message = invitation::notice(&self.from, &to, reply_to, subject, text)?;
         let mut sent = Submission::default();
         self.send(&message, to, &mut sent).await?;
         if sent.accepted.is_empty() {

@@ -407,7 +407,8 @@ impl Mirror {
         let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
         let is_copy = before.as_ref().is_none_or(|before| before.origin == Some(Origin::Copy));
         let mark = is_copy.then(|| CopyMark::new(uid, attempt.delivery.source.1));
-        let write = Write { uid, text, href, etag, expected, mark: mark.as_ref(), is_taken };
+        let (mark, is_mailed) = (mark.as_ref(), attempt.delivery.is_mailed);
+        let write = Write { uid, text, href, etag, expected, mark, is_mailed, is_taken };
         let written = self.remote.write(write).await;
         if written.as_ref().is_err_and(unconfirmed::is_ambiguous) {
             let write = FailedWrite {

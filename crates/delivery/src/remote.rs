@@ -198,6 +198,8 @@ pub(crate) struct Identity {
     pub(crate) is_ignored: bool,
     /// For an invitation to a single occurrence: the UID of its series.
     pub(crate) series: Option<String>,
+    /// The addresses of the attendees that a CalDAV server invites itself.
+    pub(crate) invited_by_server: BTreeSet<String>,
 }
 
 impl Identity {
@@ -240,6 +242,8 @@ pub(crate) struct Write<'a> {
     pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
     /// Present if the item is Fasti's copy.
     pub(crate) mark: Option<&'a CopyMark>,
+    /// See [`Delivery::is_mailed`](fasti_core::outbox::Delivery::is_mailed).
+    pub(crate) is_mailed: bool,
     /// Whether an href belongs to another of Fasti's events.
     pub(crate) is_taken: &'a (dyn Fn(&str) -> bool + Sync),
 }

@@ -1,5 +1,6 @@
 //! One story with each CalDAV server that offices have.
 
+use fasti_tests::mocks::SmtpSink;
 use fasti_tests::{Cluster, Dav, DavServer, Radicale, fasti, refuses};
 use serde_json::json;
 
@@ -76,4 +77,52 @@ fn radicale_where_a_second_calendar_comes_later() {
     refuses(node.dir(), &["system", "test", "Other"], "has several calendars");
     node.call(&["system", "edit", "Other", "--option", "name=home"]).unwrap();
     assert!(node.call(&["system", "test", "Other"]).unwrap().contains("/anna/home/"));
+}
+
+/// Cyrus mails the attendees of the account's meetings.
+#[test]
+#[ignore = "needs the server: .ci/test has it"]
+fn cyrus_and_a_mail_subscription_send_one_invitation() {
+    let server = DavServer::start("cyrus", tmp()).unwrap();
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    cluster.join("Boston").unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let address = ["--option", "address=denver@example.org"];
+    denver
+        .call(&[&["system", "add", "Calendar", &server.target][..], &OFTEN, &address].concat())
+        .unwrap();
+    let invite = |uid: &str| {
+        let guest = json!({ "sendTo": { "imip": format!("mailto:{uid}@partner.example") }, "roles": { "attendee": true } });
+        let meeting = json!({
+            "title": uid, "start": format!("{}T09:00:00", day(0)), "timeZone": "Etc/UTC", "duration": "PT1H",
+            "replyTo": { "imip": "mailto:denver@example.org" }, "participants": { "guest": guest },
+        });
+        write(denver, "PUT", uid, meeting);
+        delivers_all(denver);
+    };
+    // Without a mail subscription, its invitation is the only one.
+    invite("early");
+    becomes(denver, || server.sent_mail().contains("early@partner.example"), true);
+
+    let sink = SmtpSink::start().unwrap();
+    boston
+        .call(&["system", "add", "Mail", &sink.url(), "--option", "from=mail@example.org"])
+        .unwrap();
+    becomes(denver, || denver.api().text("/v1/status").unwrap().contains("\"Mail\""), true);
+    invite("late");
+    let mails = || sink.invitations_to("late@partner.example").len();
+    becomes(boston, mails, 1);
+    // An edit of the attendee's line in the copy must not turn Fasti's mail off.
+    let text = server.dav.read("late.ics").unwrap().unwrap().1.replace("\n ", "");
+    let text =
+        text.replace("SUMMARY:late", "SUMMARY:Later").replace("ATTENDEE;", "ATTENDEE;X-SEAT=1;");
+    server.dav.write("late.ics", &text).unwrap();
+    becomes(boston, mails, 2);
+    for uid in ["early", "late"] {
+        write(denver, "PATCH", uid, json!({ "start": format!("{}T09:00:00", day(1)) }));
+    }
+    becomes(boston, mails, 3);
+    delivers_all(denver);
+    let sent = server.sent_mail();
+    assert!(!sent.contains("late@partner.example") && !sent.contains("CANCEL"), "{sent}");
 }

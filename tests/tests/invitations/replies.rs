@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::fs;
 
 use fasti_tests::wait_for;
+use mail_parser::MessageParser;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -44,6 +45,20 @@ impl Maildir {
             "From: {attendee}\nContent-Type: text/calendar; method=REPLY\n\n{}",
             calendar(&[reply])
         );
+        self.deliver(folder, number, &message);
+    }
+
+    /// Delivers a proposal to meet on March 12 instead.
+    fn counter(&self, attendee: &str) {
+        let number = self.count.replace(self.count.get() + 1);
+        let proposal =
+            meeting("COMMENT:I am away\\, sorry\n", &[attendee]).replace("0310T", "0312T");
+        let body = calendar(&[format!("METHOD:COUNTER\n{proposal}")]);
+        let head = format!("From: {attendee}\nContent-Type: text/calendar; method=COUNTER");
+        self.deliver("new", number, &format!("{head}\n\n{body}"));
+    }
+
+    fn deliver(&self, folder: &str, number: u32, message: &str) {
         let flags = if folder == "cur" { ":2,S" } else { "" };
         let draft = self.root.path().join("tmp/draft");
         fs::write(&draft, message.replace('\n', "\r\n")).unwrap();
@@ -156,4 +171,34 @@ fn a_guest_is_asked_again_if_a_move_is_undone_before_its_mail() {
     maildir.reply("new", &office.last(GUEST), GUEST, "ACCEPTED");
     maildir.wait_for_unread(0);
     assert_eq!(statuses(&office, GUEST), ["ACCEPTED"]);
+}
+
+/// RFC 5546, section 3.2.7.
+#[test]
+fn a_proposal_and_ordinary_replies_reach_the_organizer() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    let last = |address: &str| {
+        let bytes = office.sink.messages_to(address).pop().unwrap();
+        let message = MessageParser::default().parse(&bytes).unwrap();
+        let reply_to = message.reply_to().and_then(|all| all.first()?.address());
+        (reply_to.unwrap_or_default().to_owned(), message.body_text(0).unwrap().into_owned())
+    };
+    office.save(&[meeting("", &[GUEST])]);
+    assert_eq!(last(GUEST).0, ANN);
+    maildir.counter("stranger@elsewhere.example");
+    maildir.counter(GUEST);
+    maildir.wait_for_unread(1);
+    let (reply_to, text) = last(ANN);
+    assert!(
+        text.contains("March 12, 2036, 16:00") && text.contains("> I am away, sorry"),
+        "{text}"
+    );
+    assert_eq!((reply_to.as_str(), office.sink.count()), (GUEST, 2));
+    assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+
+    // Without an organizer, the guest is told.
+    office.send("PUT", &event(&[GUEST]));
+    maildir.counter(GUEST);
+    maildir.wait_for_unread(1);
+    assert!(last(GUEST).1.contains("cannot pass on your request"));
 }

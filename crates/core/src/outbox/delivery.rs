@@ -481,6 +481,7 @@ impl<'a> Current<'a> {
             kind: kind.to_owned(),
             state: self.state_for(interest),
             awaits_booking: self.awaits_booking,
+            is_mailed: false,
             room_taken: filter
                 .room
                 .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),

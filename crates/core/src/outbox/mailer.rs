@@ -16,7 +16,7 @@ use super::delivery::Current;
 use crate::base::ids::OfficeId;
 use crate::base::time::Now;
 use crate::events::meeting::has_participants;
-use crate::events::origin::{INVITE, UNMAILED};
+use crate::events::origin::{INVITE, UNMAILED, is_invited_elsewhere};
 use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
 use crate::events::privacy::Privacy;
 use crate::model::command::PutObject;
@@ -119,6 +119,13 @@ impl Outbox {
 }
 
 impl Mailers {
+    /// Whether any subscription mails the attendees of a delivered event.
+    pub(super) fn covers(&self, current: &Current<'_>, delivery: &Delivery) -> bool {
+        has_participants(&delivery.event)
+            && !is_invited_elsewhere(&delivery.event)
+            && self.0.iter().any(|candidate| candidate.is_eligible(current))
+    }
+
     /// Decides for a local subscription that mails attendees.
     pub(super) fn turn(
         &self,
@@ -148,11 +155,8 @@ impl Mailers {
         let is_local = |candidate: &Candidate| candidate.office == log.office();
         let is_this =
             |candidate: &Candidate| is_local(candidate) && candidate.name == subscription.name;
-        let eligible = self.0.iter().filter(|candidate| {
-            is_this(candidate)
-                || (!has_details || is_local(candidate))
-                    && candidate.filter.matches(&current.facts(&candidate.filter, true))
-        });
+        let eligible =
+            self.0.iter().filter(|candidate| is_this(candidate) || candidate.is_eligible(current));
         let winner = eligible.min_by_key(|candidate| {
             let is_preferred = creator.contains(&candidate.office)
                 && candidate.created.saturating_add(ANNOUNCE_MILLIS) <= created;
@@ -195,6 +199,13 @@ impl Mailers {
                 && candidate.filter.matches(&current.facts(&candidate.filter, true))
         });
         if has_mailer { Turn::Skip } else { Turn::Unmailed }
+    }
+}
+
+impl Candidate {
+    fn is_eligible(&self, current: &Current<'_>) -> bool {
+        (self.office == current.log.office() || !current.calendars.private().contains(&current.uid))
+            && self.filter.matches(&current.facts(&self.filter, true))
     }
 }
 

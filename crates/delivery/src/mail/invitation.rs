@@ -46,7 +46,8 @@ impl Invitation<'_> {
         // One delivery can take several messages, and servers discard repeated IDs.
         let addresses: Vec<&str> = to.iter().map(|mailbox| mailbox.email.as_ref()).collect();
         let part = hash(json!([scope, addresses]).to_string().as_bytes());
-        let message = addressed(self.from, to, &subject)
+        let organizer = self.plan.audience.organizer.as_ref().and_then(Guest::mailbox);
+        let message = addressed(self.from, to, organizer, &subject)
             .message_id(Some(id(&format!("{}.{method}.{}", envelope::id(delivery), &part[..8]))))
             .references(id(&hash(delivery.uid.as_bytes())));
         let kind = format!("text/calendar; charset=utf-8; method={method}");
@@ -201,20 +202,27 @@ impl Invitation<'_> {
 pub(super) fn notice(
     from: &Mailbox,
     to: &[Mailbox],
+    reply_to: Option<Mailbox>,
     subject: &str,
     text: String,
 ) -> Result<Vec<u8>, DeliveryError> {
-    let message = addressed(from, to, subject).singlepart(SinglePart::plain(text));
+    let message = addressed(from, to, reply_to, subject).singlepart(SinglePart::plain(text));
     Ok(message.map_err(DeliveryError::request)?.formatted())
 }
 
-fn addressed(from: &Mailbox, to: &[Mailbox], subject: &str) -> MessageBuilder {
+fn addressed(
+    from: &Mailbox,
+    to: &[Mailbox],
+    reply_to: Option<Mailbox>,
+    subject: &str,
+) -> MessageBuilder {
     // Nobody's absence is to be answered to a program (RFC 3834).
     let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
     let message = Message::builder()
         .from(from.clone())
         .subject(one_line(subject))
         .raw_header(HeaderValue::new(automatic, "auto-generated".into()));
+    let message = reply_to.into_iter().fold(message, MessageBuilder::reply_to);
     to.iter().fold(message, |message, to| message.to(to.clone()))
 }
 
@@ -239,7 +247,7 @@ fn attendee(guest: &Guest, is_organizer: bool) -> Line {
 }
 
 /// The next occurrence in the event's time zone or, with `lists_dates`, the next several.
-fn when(event: &Object, now: Timestamp, lists_dates: bool) -> Option<String> {
+pub(super) fn when(event: &Object, now: Timestamp, lists_dates: bool) -> Option<String> {
     let series = Series::new(Arc::new(event.clone())).ok()?;
     let count = if lists_dates { DATES_LISTED } else { 1 };
     let next = series.occurrences(now..Timestamp::MAX, &Zone::utc(), count).occurrences;

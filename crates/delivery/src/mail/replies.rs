@@ -25,7 +25,8 @@ use tokio_rustls::TlsConnector;
 
 use super::Mail;
 use super::login::Login;
-use super::rsvp::{Context, Reply};
+use super::proposal;
+use super::rsvp::{Context, Reply, ReplyMethod};
 use crate::address::Address;
 use crate::error::{Cause, DeliveryError, MailError};
 use crate::import::{Refusal, import};
@@ -302,6 +303,24 @@ impl Replies {
         let (Some(agreed), Some(before)) = (agreed, event.map(|view| view.event)) else {
             return Ok(unmatched(Fate::Done));
         };
+        if reply.method != ReplyMethod::Reply {
+            // A read message was passed on before, or a person has seen it.
+            if is_read || !proposal::is_from_guest(&self.mail, &reply, &before, &stored) {
+                return Ok(unmatched(Fate::Other));
+            }
+            let Err(error) = proposal::pass_on(&self.mail, &reply, &before).await else {
+                return Ok(Fate::Done);
+            };
+            let (system, reason) = (&self.subscription.name, error.to_string());
+            tracing::warn!(
+                system,
+                event = uid,
+                reason,
+                "cannot pass on a guest's request; it stays unread"
+            );
+            let is_final = matches!(error, DeliveryError::Mail(MailError::RecipientsRejected(_)));
+            return Ok(if is_final { Fate::Other } else { Fate::Later });
+        }
         // A reply never changes a policy.
         if Policy::of(&before).is_some() {
             return Ok(Fate::Done);

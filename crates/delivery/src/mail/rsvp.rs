@@ -27,12 +27,23 @@ const NEARBY_MAX: usize = 5000;
 const STATUSES: [&str; 5] = ["needs-action", "accepted", "declined", "tentative", "delegated"];
 const STATUS: &str = "participationStatus";
 
-/// A message with `METHOD:REPLY`.
+/// A message from an attendee.
 pub(super) struct Reply {
     pub(super) uid: String,
+    pub(super) method: ReplyMethod,
     /// The lowercase address in the `From` header.
-    sender: String,
-    calendar: Component,
+    pub(super) sender: String,
+    /// The message's own text.
+    pub(super) text: String,
+    pub(super) calendar: Component,
+}
+
+/// The iTIP methods that attendees send (RFC 5546, section 1.4).
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReplyMethod {
+    Reply,
+    Counter,
+    Refresh,
 }
 
 /// What a subscription knows about a reply, besides its content.
@@ -66,12 +77,19 @@ impl Reply {
                 _ => None,
             }
         });
-        let calendar = texts.flat_map(ical::components_of).find(|calendar| {
-            value(calendar, "METHOD").is_some_and(|method| method.eq_ignore_ascii_case("REPLY"))
+        let (method, calendar) = texts.flat_map(ical::components_of).find_map(|calendar| {
+            let method = match value(&calendar, "METHOD")?.to_ascii_uppercase().as_str() {
+                "REPLY" => ReplyMethod::Reply,
+                "COUNTER" => ReplyMethod::Counter,
+                "REFRESH" => ReplyMethod::Refresh,
+                _ => return None,
+            };
+            Some((method, calendar))
         })?;
         let uid = unescape(calendar.components.iter().find_map(|part| value(part, "UID"))?);
         let sender = message.from().and_then(|from| from.first()?.address());
-        Some(Self { uid, sender: key(sender.unwrap_or_default()), calendar })
+        let text = message.body_text(0).unwrap_or_default().into_owned();
+        Some(Self { uid, method, text, sender: key(sender.unwrap_or_default()), calendar })
     }
 
     /// Applies the responses that count, and records them in the receipt. Returns false if the
@@ -121,7 +139,7 @@ impl Reply {
     }
 
     /// A list's members are unknown, so anyone in its domain may respond for their own address.
-    fn is_from_list_member(&self, key: &str, event: &Object, receipt: &Receipt) -> bool {
+    pub(super) fn is_from_list_member(&self, key: &str, event: &Object, receipt: &Receipt) -> bool {
         let domain = |address: &str| address.rsplit_once('@').map(|(_, domain)| domain.to_owned());
         let mut lists = receipt.invited.get(SERIES).into_iter().flat_map(BTreeMap::keys);
         key == self.sender
@@ -255,7 +273,8 @@ pub fn apply_mail_reply(
     receipt.invited.insert(SERIES.into(), invited.collect());
     let mut event = event.clone();
     let context = Context { is_list: false, is_read: false };
-    Reply::parse(message)?.apply(&mut event, &mut receipt, &context);
+    let reply = Reply::parse(message).filter(|reply| reply.method == ReplyMethod::Reply)?;
+    reply.apply(&mut event, &mut receipt, &context);
     Some(event)
 }
 
@@ -285,7 +304,7 @@ fn unix_time(text: &str) -> Option<i64> {
 }
 
 /// A UID is a TEXT value without line breaks (RFC 5545, section 3.3.11).
-fn unescape(text: &str) -> String {
+pub(super) fn unescape(text: &str) -> String {
     let parts = text.split("\\\\").map(|part| part.replace("\\,", ",").replace("\\;", ";"));
     parts.collect::<Vec<_>>().join("\\")
 }

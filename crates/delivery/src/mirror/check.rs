@@ -99,6 +99,7 @@ impl Check<'_> {
             etag,
             expected: None,
             mark: None,
+            is_mailed: false,
             is_taken: &|_| false,
         };
         let Written::There(href, written) = self.remote.write(write).await? else {

@@ -494,3 +494,76 @@ async fn a_replay_repairs_an_unstored_update() {
     node.confirmed(event).await;
     assert!(server.text("a.ics").contains("DESCRIPTION:Agenda"));
 }
+
+/// A missing `TRANSP` means busy (RFC 5545, section 3.8.2.7).
+#[tokio::test]
+async fn a_policy_is_written_as_transparent_over_a_busy_copy() {
+    let server = Server::start(Whims::default()).await;
+    let mut node = Node::new(&server);
+    let mut policy = delivery("a", 1);
+    policy.event.shift_remove("timeZone");
+    let days =
+        json!({ "showWithoutTime": true, "start": "2026-12-01T00:00:00", "duration": "P365D" });
+    policy.event.extend(days.as_object().unwrap().clone());
+    node.confirmed(policy.clone()).await;
+    assert!(!server.text("a.ics").contains("TRANSP"));
+    policy.event.insert("fasti:policy".into(), json!({ "id": "A" }));
+    node.confirmed(policy).await;
+    assert!(server.text("a.ics").contains("\r\nTRANSP:TRANSPARENT\r\n"));
+}
+
+/// RFC 6638, sections 3.2.1.2 and 7.1.
+#[tokio::test]
+async fn the_server_is_told_not_to_invite_new_guests_that_fasti_mails() {
+    let server = Server::start(Whims::default()).await;
+    let mut node = Node::new(&server);
+    let meeting = |version, guests: &[&str], is_mailed| {
+        let mut meeting = Delivery { is_mailed, ..delivery("a", version) };
+        let guest = |name: &&str| {
+            let uri = format!("mailto:{name}@example.org");
+            (name.to_string(), json!({ "sendTo": { "imip": uri }, "roles": { "attendee": true } }))
+        };
+        meeting.event.insert("participants".into(), guests.iter().map(guest).collect());
+        meeting.event.insert("replyTo".into(), json!({ "imip": "mailto:anna@example.org" }));
+        meeting
+    };
+    let left_to_fasti = || {
+        let text = server.text("a.ics").replace("\r\n ", "");
+        let lines = text.lines().filter(|line| line.starts_with("ATTENDEE;SCHEDULE-AGENT=CLIENT;"));
+        Vec::from_iter(lines.map(|line| line.rsplit(':').next().unwrap().to_owned()))
+    };
+    node.confirmed(meeting(1, &["bob"], false)).await;
+    assert!(!server.text("a.ics").contains("SCHEDULE-AGENT"));
+    for version in 2..4 {
+        node.confirmed(meeting(version, &["bob", "cy"], true)).await;
+        assert_eq!(left_to_fasti(), ["cy@example.org"]);
+    }
+    server.edit("a.ics", "SUMMARY:Version 3", "SUMMARY:Theirs");
+    node.reads();
+    let event = json!(node.read().await.event).to_string();
+    assert!(event.contains("Theirs") && !event.contains("SCHEDULE-AGENT"), "{event}");
+}
+
+#[tokio::test]
+async fn a_refusal_keeps_the_servers_reason() {
+    let reason = "Failed iTIP restrictions for ORGANIZER property";
+    let xml = |precondition: &str| {
+        format!(
+            "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<D:error xmlns:D=\"DAV:\" xmlns:C=\"urn:ietf:params:xml:ns:caldav\">\n  \
+             <C:{precondition}/>\n  <D:responsedescription>{reason}</D:responsedescription>\n</D:error>"
+        )
+    };
+    let page = format!(
+        "<!DOCTYPE HTML PUBLIC \"-//W3C//DTD HTML 4.01//EN\" \"http://www.w3.org/TR/html4/strict.dtd\">\
+         <html><head><title>403 Forbidden</title></head><body><h1>Forbidden</h1><p>{reason}<hr></body></html>"
+    );
+    for (body, words) in [
+        (xml("valid-calendar-data"), "as invalid (valid-calendar-data Failed"),
+        (xml("same-organizer-in-all-components"), ": same-organizer-in-all-components Failed"),
+        (page, ": Forbidden Failed"),
+    ] {
+        let server = Server::start(Whims { refuses: Some((403, body)), ..Whims::default() }).await;
+        let problem = Node::new(&server).failure(delivery("a", 1)).await;
+        assert!(problem.contains(reason) && problem.contains(words), "{problem}");
+    }
+}

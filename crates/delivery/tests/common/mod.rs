@@ -247,6 +247,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         kind: "event_update".into(),
         state: DeliveryState::Settled,
         awaits_booking: false,
+        is_mailed: false,
         base: None,
         room_taken: None,
         payload: None,

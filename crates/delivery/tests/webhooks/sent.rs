@@ -29,6 +29,7 @@ pub(crate) fn delivery(version: u64) -> Delivery {
         kind: "policy_start".into(),
         state: DeliveryState::Settled,
         awaits_booking: false,
+        is_mailed: false,
         base: None,
         room_taken: None,
         payload: None,

@@ -26,6 +26,8 @@ pub struct Delivery {
     pub state: DeliveryState,
     /// Whether the owner of a resource that it books has yet to answer: who is told only once waits for that.
     pub awaits_booking: bool,
+    /// For a synced calendar: whether an office mails the event's attendees, so that its server must not.
+    pub is_mailed: bool,
     /// For the calendar of a room: that the event doesn't have it.
     pub room_taken: Option<RoomTaken>,
     /// When it came about here (milliseconds since 1970).

@@ -11,6 +11,7 @@ use crate::base::account::Account;
 use crate::base::error::Object;
 use crate::events::address;
 use crate::events::calendar_object::CalendarObject;
+use crate::events::meeting::Meeting;
 use crate::events::privacy::Privacy;
 use crate::events::schedule::{Schedule, ZONE};
 use crate::events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
@@ -22,6 +23,7 @@ const PENDING: &str = "1.0";
 const SENT: &str = "1.1";
 const DELIVERED: &str = "1.2";
 const UNKNOWN_USER: &str = "3.7";
+const NO_AUTHORITY: &str = "3.8";
 const NO_TRANSPORT: &str = "5.2";
 const NOT_ALLOWED: &str = "5.3";
 
@@ -55,6 +57,13 @@ impl Upload<'_> {
         for component in &mut calendar.components {
             let is_organizer =
                 organizer(component).is_some_and(|address| user.has_address(&address));
+            // Such a meeting counts as an outsider's, but the user may have meant to organize it.
+            let is_unassigned = self.mails_invitations
+                && !is_organizer
+                && self.existing.is_none_or(|event| Meeting::of(event).organizer().is_none())
+                && organizer(component).is_some_and(|address| self.is_outsider(&address))
+                && !attendees(component)
+                    .any(|line| user.has_address(&address::in_uri(&line.value)));
             for line in attendees(component) {
                 let address = address::in_uri(&line.value);
                 if address::is_of_resource(&address) {
@@ -62,6 +71,8 @@ impl Upload<'_> {
                     RESOURCE_PARAMS.iter().for_each(|name| set(line, name, ""));
                 } else if !user.has_address(&address) && is_organizer && is_left_to_server(line) {
                     set(line, STATUS, self.delivery_status(&address, &users, is_public));
+                } else if is_unassigned && self.is_outsider(&address) && is_left_to_server(line) {
+                    set(line, STATUS, NO_AUTHORITY);
                 }
             }
         }
@@ -78,6 +89,10 @@ impl Upload<'_> {
 
     fn address_of(&self, user: &str) -> String {
         address::of_person(user, self.office)
+    }
+
+    fn is_outsider(&self, address: &str) -> bool {
+        !address::is_of_network(address) && !self.directory.knows(address)
     }
 
     fn delivery_status(
