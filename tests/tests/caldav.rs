@@ -134,13 +134,15 @@ fn a_calendar_elsewhere_is_kept_in_step_both_ways() {
         (&there["fasti:policy"]["id"], &there["fasti:calendar"]),
         (&json!("YSP"), &json!("policies"))
     );
-    assert_eq!(there["alerts"].as_object().unwrap().len(), 1);
+    assert_eq!(there["alerts"], Value::Null, "a reminder stays in its calendar");
     world.is_quiet(name);
 
     // An edit here keeps what was added there.
     world.core().api().publish("YSP", "2030-05-01", "Youth sports funding").unwrap();
     world.wait_there("the move", name, |it| it.contains("20300501"));
-    assert!(world.there(name).contains("X-APP-COLOUR:7"), "{}", world.there(name));
+    for line in ["X-APP-COLOUR:7", "TRIGGER:-PT15M"] {
+        assert!(world.there(name).contains(line), "{}", world.there(name));
+    }
     world.is_quiet(name);
 
     // Cancelled here.
@@ -434,13 +436,21 @@ fn an_accepted_rollback_names_the_system_in_history() {
 #[test]
 #[ignore = "needs Radicale from PyPI: .ci/test has it"]
 fn slow_emptying_is_held_across_a_restart() {
-    let mut world = World::with_policies(8);
-    let delete = |world: &World, at: usize| {
-        world.radicale.delete(&format!("policy-P{at}.ics")).unwrap();
+    let mut world = World::new();
+    for at in 0..8 {
+        let event = json!({"title": "Old", "start": "2030-04-01T09:00:00"});
+        world.core().api().send("PUT", &format!("/v1/events/e{at}"), &event).unwrap();
+    }
+    world.subscribe();
+    world.wait_until_delivered();
+    let delete = |world: &World, at: usize| world.radicale.delete(&format!("e{at}.ics")).unwrap();
+    let canceled = |world: &World| {
+        world.cluster.wait_until_equal().unwrap();
+        (0..8).filter(|at| event(world.core(), &format!("e{at}"))["status"] == "cancelled").count()
     };
     for at in 0..4 {
         delete(&world, at);
-        world.wait_for("a cancellation", || world.policies::<4>()[at] == "cancelled");
+        world.wait_for("a cancellation", || canceled(&world) == at + 1);
     }
     world.cluster.nodes[1].stop().unwrap();
     world.cluster.nodes[1].start().unwrap();
@@ -449,13 +459,13 @@ fn slow_emptying_is_held_across_a_restart() {
         world.wait_for_problem(&format!("{} events were deleted", at - 3));
     }
     world.wait_for_problem("4 recent deletions were already applied");
-    assert_eq!(world.policies::<8>()[4..], ["Old"; 4]);
+    assert_eq!(canceled(&world), 4);
     world.resolve("fasti");
     // The decision resets the count.
     delete(&world, 4);
-    world.wait_for("a cancellation", || world.policies::<5>()[4] == "cancelled");
+    world.wait_for("a cancellation", || canceled(&world) == 5);
     world.denver().call(&["undo", "--person", "system:Calendar", "--since", "2020-01-01"]).unwrap();
-    assert_eq!(world.policies::<8>(), ["Old"; 8]);
+    assert_eq!(canceled(&world), 0);
 }
 
 #[test]

@@ -64,6 +64,7 @@ mod repair;
 mod restore;
 mod roles;
 mod secrets;
+mod shared_meeting;
 mod sign_on;
 mod spreadsheets;
 mod stall;

@@ -5,6 +5,7 @@ pub mod attachments;
 pub(crate) mod calendar_object;
 pub mod collection;
 pub(crate) mod document;
+pub(crate) mod edit_note;
 pub mod event;
 pub(crate) mod meeting;
 pub(crate) mod names;

@@ -17,6 +17,7 @@ pub(crate) mod fields;
 mod id;
 pub(crate) mod marks;
 pub(crate) mod meeting;
+pub(crate) mod meeting_edit;
 pub(crate) mod paragraphs;
 pub(crate) mod parts;
 mod payload;

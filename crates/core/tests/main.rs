@@ -29,6 +29,7 @@ mod outbox;
 mod people;
 mod planned_reads;
 mod policy_days;
+mod policy_meetings;
 mod policy_parts;
 mod policy_text;
 mod private;

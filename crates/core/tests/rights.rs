@@ -10,9 +10,9 @@ use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
     DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
-    ErasePerson, FileImport, FileItem, FourEyes, ImportEdit, KeepEdit, MoveObject, NewResource,
-    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold,
-    ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
+    ErasePerson, FileImport, FileItem, FourEyes, ImportCopy, ImportEdit, KeepEdit, MoveObject,
+    NewResource, Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject,
+    ReleaseHold, ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
     RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts,
     SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
 };
@@ -110,6 +110,19 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             calendar: None,
             receipt: Vec::new(),
             owner: Default::default(),
+        }
+        .into(),
+        ImportCopy {
+            edit: ImportEdit {
+                subscription: SubscriptionId(1),
+                uid: uid.clone(),
+                event: None,
+                before: None,
+                calendar: None,
+                receipt: Vec::new(),
+                owner: Default::default(),
+            },
+            observed: Default::default(),
         }
         .into(),
         Restore {

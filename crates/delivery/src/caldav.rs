@@ -84,10 +84,11 @@ impl Remote for CalDav {
             {
                 return Ok(changes);
             }
-            match self.changes_since(None).await? {
-                Some(changes) => Ok(Changes { whole: true, ..changes }),
-                None => self.all().await,
-            }
+            let all = match self.changes_since(None).await? {
+                Some(changes) => changes,
+                None => self.all().await?,
+            };
+            Ok(Changes { whole: true, may_be_restored: token.is_some(), ..all })
         })
     }
 
@@ -273,7 +274,7 @@ impl CalDav {
         let found = self.read(&ListResources::new(self.collection())).await??.resources;
         let found = found.into_iter().filter(|it| !it.resource_type.is_collection);
         let changed = found.filter_map(|it| Some((it.href, it.etag?))).collect();
-        Ok(Changes { changed, whole: true, ..Changes::default() })
+        Ok(Changes { changed, ..Changes::default() })
     }
 
     /// `body` is the text with the additions that [`resource`] removes.

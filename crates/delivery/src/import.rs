@@ -2,8 +2,8 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use fasti_core::CommandError;
-use fasti_core::command::{ImportEdit, Request as _};
+use fasti_core::command::{CopyOutcome, ImportCopy, ImportEdit, Request};
+use fasti_core::{CommandError, Reply};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::Report;
@@ -24,10 +24,25 @@ pub(crate) async fn import(
     reports: &mpsc::UnboundedSender<Report>,
     said: ImportEdit,
 ) -> Result<bool, Refusal> {
+    ask::<ImportEdit>(reports, |answer| Report::Read(said, answer)).await
+}
+
+/// Has the core decide on a change in a synced calendar.
+pub(crate) async fn import_copy(
+    reports: &mpsc::UnboundedSender<Report>,
+    copy: ImportCopy,
+) -> Result<CopyOutcome, Refusal> {
+    ask::<ImportCopy>(reports, |answer| Report::Observed(Box::new(copy), answer)).await
+}
+
+async fn ask<R: Request>(
+    reports: &mpsc::UnboundedSender<Report>,
+    report: impl FnOnce(oneshot::Sender<Reply>) -> Report,
+) -> Result<R::Answer, Refusal> {
     let (answer, reply) = oneshot::channel();
     let away = || Refusal::Temporary(ImportError::NotReady.into());
-    reports.send(Report::Read(said, answer)).map_err(|_| away())?;
-    match ImportEdit::from_reply(reply.await.map_err(|_| away())?) {
+    reports.send(report(answer)).map_err(|_| away())?;
+    match R::from_reply(reply.await.map_err(|_| away())?) {
         Ok(taken) => Ok(taken),
         Err(error @ (CommandError::Invalid { .. } | CommandError::TooLarge { .. })) => {
             Err(Refusal::Permanent(ImportError::Rejected(Box::new(error)).into()))

@@ -7,6 +7,7 @@ mod guard;
 mod identity;
 mod import;
 mod loops;
+mod notes;
 mod originals;
 mod preview;
 mod replay;
@@ -21,6 +22,7 @@ use fasti_calendar::ical;
 use fasti_core::command::CopyOwner;
 use fasti_core::domain::Status;
 use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, Direction, SubscriptionId};
+use fasti_core::scheduling::LocalFields;
 use fasti_core::{Disk, EntryHash};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -29,6 +31,7 @@ use tokio::sync::{Notify, OnceCell, RwLock};
 use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use self::loops::{Loops, Subject};
+use self::notes::Notes;
 use self::unconfirmed::{FailedWrite, Unconfirmed, Unwritten};
 use crate::copy_mark::CopyMark;
 use crate::envelope;
@@ -57,6 +60,9 @@ pub(crate) struct Mirror {
     rereads: Mutex<BTreeSet<String>>,
     /// Meetings whose copies here do not follow a change in Fasti, each with its warning.
     unsent: Mutex<BTreeMap<String, &'static str>>,
+    notes: Mutex<Notes>,
+    /// The hrefs of series that became part of a policy's meeting, until they are deleted.
+    absorbed: Mutex<BTreeSet<String>>,
     loops: Mutex<Loops>,
     unconfirmed: Mutex<Unconfirmed>,
     unwritten: Mutex<Unwritten>,
@@ -101,6 +107,8 @@ struct Receipt {
     /// The start of the ID of the office that marked the item as its copy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     writer: Option<String>,
+    #[serde(default, skip_serializing_if = "LocalFields::is_empty")]
+    local: LocalFields,
     #[serde(flatten)]
     trail: Trail,
 }
@@ -174,6 +182,8 @@ impl Mirror {
             conflict: Notify::new(),
             rereads: Mutex::default(),
             unsent: Mutex::default(),
+            notes: Mutex::default(),
+            absorbed: Mutex::default(),
             loops: Mutex::default(),
             unconfirmed: Mutex::default(),
             unwritten: Mutex::default(),
@@ -230,7 +240,7 @@ impl Mirror {
             {
                 true if is_cancelled => self.check_no_late_write(uid).map(|()| confirmed(None)),
                 true => Ok(skipped(None)),
-                false => self.write(attempt, &written(delivery), None).await,
+                false => self.write(attempt, &written(&self.with_note(delivery)), None).await,
             };
         };
         match self.known().get(&before.href) {
@@ -254,7 +264,7 @@ impl Mirror {
             return Ok(skipped(before.released()));
         }
         let text =
-            if is_gone { cancelled(&before.text) } else { roles::written_over(&before, delivery) };
+            if is_gone { cancelled(&before.text) } else { self.written_over(&before, delivery) };
         let text = fasti_core::attachments::restore_copy(text, &before.text);
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
@@ -436,8 +446,9 @@ impl Mirror {
                 let sent = (there.text != text).then(|| hashed(text));
                 let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
                 let new = self.new_receipt(uid, &href, there);
-                let origin = before.map_or(new.origin, |before| before.origin);
-                Some(Receipt { sent, trail, origin, ..new })
+                let origin = before.as_ref().map_or(new.origin, |before| before.origin);
+                let local = before.map(|before| before.local).unwrap_or_default();
+                Some(Receipt { sent, trail, origin, local, ..new })
             }
             Written::Absent => before.map(Receipt::deleted),
         })
@@ -504,6 +515,7 @@ impl Mirror {
             revision: identity.revision,
             origin: is_copy.then_some(Origin::Copy),
             writer,
+            local: LocalFields::default(),
             trail: Trail::default(),
         }
     }

@@ -139,6 +139,8 @@ pub(crate) struct Changes {
     pub(crate) token: Option<String>,
     /// All that is there is among what changed.
     pub(crate) whole: bool,
+    /// The server rejected a token that it had issued, as it does after a restore from a backup.
+    pub(crate) may_be_restored: bool,
     /// Changed events that the list had in full, by href.
     pub(crate) listed: BTreeMap<String, Resource>,
 }

@@ -1,7 +1,7 @@
 //! What is reported to the core: outcomes of attempts, and edits that were made in other systems.
 
 use fasti_core::Reply;
-use fasti_core::command::{ImportEdit, SaveMailReceipt, SaveRefreshToken};
+use fasti_core::command::{ImportCopy, ImportEdit, SaveMailReceipt, SaveRefreshToken};
 use fasti_core::outbox::Tried;
 use tokio::sync::oneshot;
 
@@ -12,6 +12,8 @@ pub enum Report {
     Tried(Tried),
     /// What a system says of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit); and who waits for the answer.
     Read(ImportEdit, oneshot::Sender<Reply>),
+    /// A change in a synced calendar, and who waits for the outcome.
+    Observed(Box<ImportCopy>, oneshot::Sender<Reply>),
     /// A new OAuth refresh token to store, and who waits until it is durable.
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),
     /// The receipt of an incomplete mail delivery to store, and who waits until it is durable.

@@ -16,17 +16,15 @@ pub(crate) const COPIES: &str = "fasti:copies";
 pub const ORGANIZER_CONNECTED: &str = "fasti:organizerConnected";
 /// The calendars that wrote a meeting's shared fields and are not known to be its organizer's, as a set of hashes.
 /// Every such edit writes its hash again, so it survives a concurrent import of the organizer's copy.
-/// A connector passes its own hash in both versions of an import.
 pub const UNVERIFIED: &str = "fasti:unverified";
 
-/// A connector sets this to [`CopyFacts`] if its item may be only a copy: in an import's earlier version, or else in its only one.
-/// It is never stored.
+/// Passes `Observation::copy` in an `ImportEdit`: in its earlier version, or else in its only one. It is never stored.
 pub const ONLY_A_COPY: &str = "fasti:onlyACopy";
-/// A connector sets this in an import's earlier version to have the event delivered again. It is never stored.
+/// Passes `Observation::needs_delivery` in the same way.
 pub const REDELIVER: &str = "fasti:redeliver";
-/// A connector sets this in both versions of an import if its server may keep responses when a meeting moves.
+/// Passes `Observation::keeps_responses` in the same way.
 pub const KEEPS_RESPONSES: &str = "fasti:keepsResponses";
-/// A connector sets this in both versions of an import to its earlier heads, if the edits since then needed no write.
+/// Passes `Observation::unwritten_since` in the same way.
 pub const UNWRITTEN_SINCE: &str = "fasti:unwrittenSince";
 /// The core sets this in a mail delivery of an event whose attendees no office can mail. It is never stored.
 pub const UNMAILED: &str = "fasti:unmailed";

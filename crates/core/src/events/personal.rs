@@ -9,6 +9,7 @@ use fasti_calendar::ical::KEPT;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::edit_note::EditNote;
 use super::event;
 use super::meeting::Meeting;
 use super::overrides::{self, OVERRIDES};
@@ -47,6 +48,9 @@ impl Aspect {
     /// The aspects that are personal for every user.
     pub(crate) const COMMON: [Self; 4] =
         [Self::Reminders, Self::Availability, Self::Color, Self::Bookkeeping];
+
+    /// The aspects that stay in a synced calendar.
+    const LOCAL: [Self; 2] = [Self::Reminders, Self::Color];
 
     const OF_APPS: [Self; 2] = [Self::Labels, Self::Details];
 
@@ -116,6 +120,53 @@ pub fn keep_personal(event: &mut Object, mut copy: Object) {
     }
 }
 
+/// Replaces an event's reminders and color with the defaults. Returns whether that changed it.
+pub(crate) fn use_defaults(event: &mut Object, defaults: &Object) -> bool {
+    let (mut occurrences, mut is_changed) = (BTreeSet::new(), false);
+    for aspect in Aspect::LOCAL {
+        let (own, default) = (aspect.take(event), aspect.take(&mut defaults.clone()));
+        put(event, &default);
+        occurrences.extend(&occurrences_in(&own) - &occurrences_in(&default));
+        is_changed |= own != default;
+    }
+    occurrences.retain(|id| overrides::all(defaults).all(|(other, _)| other != id));
+    remove_empty_overrides(event, &occurrences);
+    is_changed
+}
+
+/// Records whether a synced calendar has set its own reminders or color for an event.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LocalFields(BTreeSet<Aspect>);
+
+impl LocalFields {
+    /// Whether the copy follows the event's defaults.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Adds the fields that an edit in the calendar changed.
+    pub fn add_changed(&mut self, before: &Object, after: &Object) {
+        let is_changed = |aspect: &Aspect| {
+            // Servers reformat the preserved lines.
+            let [old, new] = [before, after].map(|event| {
+                let mut part = aspect.take(&mut event.clone());
+                part.shift_remove(KEPT);
+                part
+            });
+            old != new
+        };
+        self.0.extend(Aspect::LOCAL.into_iter().filter(is_changed));
+    }
+
+    /// Gives an event these fields of the copy that it is about to replace.
+    pub fn keep(&self, event: &mut Object, mut copy: Object) {
+        for aspect in &self.0 {
+            aspect.take(event);
+            put(event, &aspect.take(&mut copy));
+        }
+    }
+}
+
 /// One user's data about one event or calendar.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -128,6 +179,9 @@ pub(crate) struct Personal {
     pub(crate) deleted_occurrences: BTreeSet<String>,
     /// Values of [`CALENDAR_SETTINGS`]. Null hides the default.
     pub(crate) settings: Object,
+    /// What became of the user's last edit in a calendar app.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) note: Option<EditNote>,
 }
 
 impl Personal {
@@ -149,6 +203,9 @@ impl Personal {
 
     /// Like [`Self::apply`], for the calendar apps of the user with these addresses. `None` if they deleted the event.
     pub(crate) fn apply_for_app(&self, mut event: Object, addresses: &[String]) -> Option<Object> {
+        if let Some(note) = &self.note {
+            note.add_to(&mut event);
+        }
         if self.is_deleted || !self.deleted_occurrences.is_empty() {
             if self.hides(&event, addresses) {
                 return None;

@@ -3,6 +3,7 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
+pub use super::edit_note::{EditNote, remove_edit_notes};
 use super::meeting::Meeting;
 pub use super::origin::{
     CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER, UNMAILED,
@@ -10,7 +11,7 @@ pub use super::origin::{
 };
 use super::participant::Response;
 use super::personal::Aspect;
-pub use super::personal::keep_personal;
+pub use super::personal::{LocalFields, keep_personal};
 pub use super::room_label::remove_room_labels;
 use super::{address, event};
 use crate::base::error::Object;

@@ -9,11 +9,13 @@ use crate::base::error::CommandError;
 use crate::base::ids::{EntryHash, Incarnation, OfficeId};
 use crate::base::person::Tag;
 use crate::base::time::{Now, Rng};
-use crate::events::origin::{ONLY_A_COPY, REDELIVER};
 use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Request};
 use crate::model::read_plan::ReadPlan;
-use crate::model::{AnswerRequests, CopyOwner, ImportEdit, PrivateVisibility, StatusView};
+use crate::model::{
+    AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, PrivateVisibility,
+    StatusView,
+};
 use crate::outbox::{self, Outbox};
 use crate::query::viewer::Context;
 use crate::query::{report, views};
@@ -25,8 +27,8 @@ use crate::state::rules::{self, history};
 use crate::write::handlers::selection::Selection;
 use crate::write::handlers::{
     app_splits, approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import,
-    hand_over, import, levels, members, plan, resources, retention, rewrite, settings, sign_off,
-    split, undo,
+    hand_over, import, levels, meeting_edits, members, plan, resources, retention, rewrite,
+    settings, sign_off, split, undo,
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
@@ -78,7 +80,15 @@ impl Dispatcher<'_> {
                 idempotency::release(self.pages, &release.key);
                 Ok(Answer::Claimed(false))
             }
-            Command::ImportEdit(edit) => edit.reply(|edit| self.import(edit)),
+            Command::ImportEdit(edit) => edit.reply(|mut edit| {
+                let observed = Observation::take_marks(&mut edit);
+                Ok(self.import(edit, &observed, import::Role::Source)? != CopyOutcome::Deferred)
+            }),
+            Command::ImportCopy(request) => request.reply(|ImportCopy { mut edit, observed }| {
+                // An item can have any member, but only the connector's facts count.
+                Observation::take_marks(&mut edit);
+                self.import(edit, &observed, import::Role::Calendar)
+            }),
             Command::SkipCatchUp(_) => {
                 self.end_catch_up();
                 Ok(Answer::Done(()))
@@ -139,11 +149,18 @@ impl Dispatcher<'_> {
                     tx,
                     &put.uid,
                     put.event,
-                    |tx, event| events::write(tx, &put.uid, Change::Replace(event), &put.condition),
+                    |tx, event| {
+                        meeting_edits::write(tx, &put.uid, Change::Replace(event), &put.condition)
+                    },
                 )
             }),
             Command::Patch(request) => self.write(actor, request, |tx, request| {
-                events::write(tx, &request.uid, Change::Patch(request.patch), &request.condition)
+                meeting_edits::write(
+                    tx,
+                    &request.uid,
+                    Change::Patch(request.patch),
+                    &request.condition,
+                )
             }),
             Command::Cancel(request) => self.write(actor, request, |tx, request| {
                 events::write(tx, &request.uid, Change::Cancel, &request.condition)
@@ -151,7 +168,9 @@ impl Dispatcher<'_> {
             Command::Discard(request) => self.write(actor, request, |tx, request| {
                 events::write(tx, &request.uid, Change::Remove, &request.condition)
             }),
-            Command::Save(request) => self.write(actor, request, events::save),
+            Command::Save(request) => {
+                self.write(actor, request, |tx, request| meeting_edits::upload(tx, request, false))
+            }
             Command::Respond(request) => self.write(actor, request, events::respond),
             Command::EditCalendar(request) => self.write(actor, request, |tx, request| {
                 events::edit_calendar(tx, &request.calendar, request.patch)
@@ -564,10 +583,14 @@ impl Dispatcher<'_> {
         Ok(Answer::DryRun(replies))
     }
 
-    /// Returns false if the system must send its copy again later.
-    fn import(&mut self, mut edit: ImportEdit) -> Result<bool, CommandError> {
-        let redelivers =
-            edit.before.as_mut().and_then(|(before, _)| before.shift_remove(REDELIVER)).is_some();
+    /// `role` applies unless the calendar is a room's or an invitee's.
+    fn import(
+        &mut self,
+        mut edit: ImportEdit,
+        observed: &Observation,
+        role: import::Role,
+    ) -> Result<CopyOutcome, CommandError> {
+        let redelivers = observed.needs_delivery;
         let (id, uid) = (edit.subscription, &edit.uid.clone());
         let subscription = self.outbox.subscription(&id.to_string())?;
         let actor = Actor::system(&subscription.name);
@@ -575,14 +598,28 @@ impl Dispatcher<'_> {
             rules::meetings::is_edit_of_stand_in(self.log, self.calendars, &subscription, &edit);
         // While a delivery is in flight, the system's copy may already be outdated.
         if self.recovery.is_catching_up() || !self.outbox.may_take_over(id, uid)? {
-            return Ok(false);
+            return Ok(CopyOutcome::Deferred);
         }
         let (branch_log, room) = (Incarnation(self.rng.next()), self.outbox.room(id));
+        let role = match (edit.owner.invitee(), room) {
+            (Some(_), _) => import::Role::Invitee,
+            (None, Some(_)) => import::Role::Room,
+            (None, None) => role,
+        };
+        let cx = import::Context { observed, role, branch_log };
         let existed = !history::heads(self.log, self.calendars, uid).is_empty();
         let is_source = !is_stand_in
             && match edit.owner {
                 CopyOwner::Organizer => true,
                 _ if edit.owner.is_former() => false,
+                // A restored node finds the copies that it wrote.
+                CopyOwner::Shared
+                    if existed
+                        && edit.before.is_none()
+                        && observed.copy.as_ref().is_some_and(|facts| facts.is_from_fasti) =>
+                {
+                    false
+                }
                 // A meeting's only guest may have become its owner.
                 CopyOwner::Shared => edit.before.as_ref().is_none_or(|(before, _)| {
                     before.contains_key("replyTo")
@@ -596,19 +633,21 @@ impl Dispatcher<'_> {
             import::keep_redactions(tx, &mut edit, !subscription.target.is_calendar())?;
         }
         // The system has only applied one of Fasti's own writes, perhaps of an event that is gone.
-        let is_echo = redelivers
-            && edit.before.clone().is_some_and(|(mut before, _)| {
-                before.shift_remove(ONLY_A_COPY);
-                Some(before) == edit.event
-            });
-        let heads = match room {
-            _ if is_echo => edit.before.iter().flat_map(|(_, heads)| heads).copied().collect(),
-            _ if is_stand_in => import::ignore(tx, &edit, room)?,
-            Some(room) => app_splits::with_import(tx, &edit, |tx| {
-                import::import_from_room(tx, &edit, branch_log, room)
+        let echo = edit.before.as_ref().filter(|(before, _)| Some(before) == edit.event.as_ref());
+        let import::Imported { heads, outcome } = match (echo.filter(|_| redelivers), room) {
+            (Some((_, heads)), _) => heads.clone().into(),
+            _ if is_stand_in => import::ignore(tx, &edit, room, role)?,
+            (None, Some(room)) => app_splits::with_import(tx, &edit, |tx| {
+                import::import_from_room(tx, &edit, cx, room)
             })?,
-            None => app_splits::with_import(tx, &edit, |tx| import::import(tx, &edit, branch_log))?,
+            (None, None) => app_splits::with_import(tx, &edit, |tx| import::import(tx, &edit, cx))?,
         };
+        // An absorbed item needs a receipt only if it cannot be deleted.
+        let is_deleted =
+            matches!(outcome, CopyOutcome::Absorbed(_)) && !subscription.target.is_import_only();
+        if is_deleted || outcome == CopyOutcome::Held {
+            return Ok(outcome);
+        }
         // A confidential or erased event has no edit to replay.
         if redelivers && !existed {
             tx.resend(uid);
@@ -626,7 +665,7 @@ impl Dispatcher<'_> {
             self.outbox.tell_again(self.log, self.calendars, self.gossip, self.now, &edit)?;
         }
         self.outbox.imported(edit, heads);
-        Ok(true)
+        Ok(outcome)
     }
 }
 

@@ -64,6 +64,7 @@ pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
     ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
+pub use crate::model::{CopyOutcome, ImportCopy, Observation};
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
@@ -90,6 +91,8 @@ commands! {
     /// False if it was not, as a state of the event is on its way to the system: what that has may be another thing by
     /// now.
     TakenOver(bool) for ImportEdit;
+    /// What became of the change.
+    CopyOutcome(CopyOutcome) for ImportCopy;
     /// The effect, or after a dry run the predicted one.
     FileImported(FileImported) for FileImport;
     /// The effect, or after a dry run the predicted one.

@@ -221,6 +221,8 @@ impl Outbox {
                 } else if calendars.event(log, &uid).is_none()
                     && history::edits(log, calendars, &uid).is_empty()
                     && !history::was_erased(log, calendars, &uid)
+                    // A policy's former meeting or marker has no history.
+                    && !super::origin::is_synced(&self.pages, id, &uid)
                 {
                     return Err(CommandError::UnknownEvent(uid));
                 } else {

@@ -43,7 +43,7 @@ pub(super) fn delete(pages: &mut Pages, id: SubscriptionId) {
     pages.remove_all(Table::Meta, &row(id, ""));
 }
 
-fn is_synced(pages: &Pages, id: SubscriptionId, uid: &str) -> bool {
+pub(super) fn is_synced(pages: &Pages, id: SubscriptionId, uid: &str) -> bool {
     pages.read(Table::Agreed, &key(id, uid)).is_some()
 }
 

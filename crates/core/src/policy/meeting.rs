@@ -19,6 +19,7 @@ use super::fields::MEETING;
 use crate::base::error::{CommandError, Object, invalid};
 use crate::base::ids::ResourceId;
 use crate::events::overrides::OVERRIDES;
+use crate::events::schedule::Schedule;
 
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(24);
 const SKIPPED_DAYS_MAX: usize = 500;
@@ -57,12 +58,41 @@ impl Meeting {
         for (from, list) in amendments::values(event, &MEETING) {
             let (from, previous) = (from.max(first), all.values().next_back().cloned().flatten());
             let anchored = Self::deserialize(&list[0]).ok().map(|meeting| {
-                let anchor = previous.filter(|(other, _)| other.rule == meeting.rule);
-                (meeting, anchor.map_or(from, |(_, anchor)| anchor))
+                let anchor = meeting.anchor_after(previous.as_ref(), from);
+                (meeting, anchor)
             });
             all.insert(from, anchored);
         }
         all
+    }
+
+    /// The day from which its rule counts, in a period that begins on `from`.
+    pub(super) fn anchor_after(&self, previous: Option<&(Self, Date)>, from: Date) -> Date {
+        previous.filter(|(other, _)| other.rule == self.rule).map_or(from, |(_, anchor)| *anchor)
+    }
+
+    /// The same meeting with an event's time of day, zone and length.
+    pub(super) fn at_time_of(&self, event: &Schedule) -> Option<Self> {
+        let (start, end) = event.local_span().filter(|_| !event.is_all_day())?;
+        Some(Self {
+            time: start.strftime("%H:%M").to_string(),
+            time_zone: event.time_zone()?.to_owned(),
+            duration: end.duration_since(start).to_string(),
+            ..self.clone()
+        })
+    }
+
+    /// The same meeting with another rule from a day on. It keeps its end, or its number of remaining occurrences.
+    pub(super) fn repeating(&self, pattern: &str, anchor: Date, from: Date) -> Option<Self> {
+        let start = anchor.to_datetime(self.start_time()?);
+        let (rule, _) = self.recurrence(start)?;
+        let remaining = rule.count().map(|_| {
+            let all = rule.exclusions(start).take(OCCURRENCES_MAX);
+            format!("COUNT={}", all.filter(|at| at.date() >= from).count())
+        });
+        let until = self.rule.split(';').find(|part| part.to_uppercase().starts_with("UNTIL="));
+        let parts = [pattern].into_iter().chain(remaining.as_deref().or(until));
+        Some(Self { rule: Vec::from_iter(parts).join(";"), ..self.clone() })
     }
 
     /// Validates a new meeting whose room is already resolved. `path` names it in errors.

@@ -27,6 +27,7 @@ pub(crate) const DEADLINES_MAX: usize = 32;
 /// The member of a part that names its policy.
 pub(crate) const PART_OF: &str = "fasti:partOf";
 const MEETING_SUFFIX: &str = "-meeting";
+const DAY_SUFFIX: &str = "-%Y%m%d";
 
 /// Whether a UID is reserved for a policy's meeting or deadline.
 pub(crate) fn is_part(uid: &str) -> bool {
@@ -129,16 +130,26 @@ pub(crate) fn of(
 
 /// The days in `fasti:moved_meetings` that have no meeting.
 pub(super) fn stray_moves(policy: &Object) -> Vec<Date> {
+    let has_meeting = meeting_days(policy);
+    moves(policy).into_keys().filter(|day| !has_meeting(*day)).collect()
+}
+
+/// Tells whether the terms have a regular meeting on a day.
+pub(super) fn meeting_days(policy: &Object) -> impl Fn(Date) -> bool {
     let timeline = Timeline::of(policy);
     let meetings = Meeting::by_period(policy, timeline.first);
-    let is_stray = |day: &Date| {
+    move |day| {
         let meeting = meetings.range(..=day).next_back().and_then(|(_, meeting)| meeting.as_ref());
-        timeline.last.is_some_and(|last| last < *day)
-            || meeting.is_none_or(|(meeting, anchor)| {
-                meeting.schedule(*anchor, (*day, Some(*day)), &BTreeMap::new()).is_none()
+        timeline.last.is_none_or(|last| day <= last)
+            && meeting.is_some_and(|(meeting, anchor)| {
+                meeting.schedule(*anchor, (day, Some(day)), &BTreeMap::new()).is_some()
             })
-    };
-    moves(policy).into_keys().filter(is_stray).collect()
+    }
+}
+
+/// The day on which a meeting's series takes over, unless that is the policy's first day.
+pub(super) fn series_day(uid: &str) -> Option<Date> {
+    Date::strptime(DAY_SUFFIX, uid.split_once(MEETING_SUFFIX)?.1).ok()
 }
 
 /// One series for each run of days in force with the same meeting: its first day, title and event.
@@ -192,7 +203,7 @@ fn markers(policy: &Object, periods: &[Period]) -> Vec<(Date, &'static str, Stri
     periods.iter().enumerate().filter_map(marker).collect()
 }
 
-fn moves(policy: &Object) -> BTreeMap<Date, DateTime> {
+pub(super) fn moves(policy: &Object) -> BTreeMap<Date, DateTime> {
     let all =
         MOVES.value(policy).and_then(Value::as_object).into_iter().flatten().take(2 * MOVES_MAX);
     all.filter_map(|(day, start)| Some((parse_day(day)?, start.as_str()?.parse().ok()?))).collect()
@@ -208,7 +219,7 @@ fn all_day(day: Date) -> Object {
 }
 
 fn day_suffix(day: Date) -> String {
-    day.strftime("-%Y%m%d").to_string()
+    day.strftime(DAY_SUFFIX).to_string()
 }
 
 /// The readable deadlines, by name. Concurrent edits can exceed the limit for one edit.

@@ -15,6 +15,7 @@ pub(crate) mod found;
 pub(crate) mod hand_over;
 pub(crate) mod import;
 pub(crate) mod levels;
+pub(crate) mod meeting_edits;
 mod meeting_rooms;
 pub(crate) mod members;
 pub(crate) mod plan;

@@ -8,6 +8,7 @@ mod attendee;
 mod change;
 mod import;
 mod layers;
+pub(crate) mod meeting;
 mod ownership;
 mod personal;
 mod privacy;
@@ -21,9 +22,10 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::attendee::Reply;
 pub(crate) use self::change::Change;
-pub(crate) use self::import::{Responses, is_bystander};
+pub(crate) use self::import::Responses;
 use self::layers::{Layers, Replicated};
 pub(crate) use self::ownership::STAYS_PRIVATE;
+pub(crate) use self::personal::is_only_rewritten;
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
 pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};
@@ -31,6 +33,7 @@ use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
 use crate::base::person::{PersonRole, User};
+use crate::events::edit_note::remove_edit_notes;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::origin::INVITE;
 use crate::events::overrides::{self, remove_orphans};
@@ -44,7 +47,7 @@ use crate::events::schedule_input;
 use crate::events::status::Status;
 use crate::events::{responses, series_edit};
 use crate::policy::effects::Named;
-use crate::policy::{advice, marks, parts};
+use crate::policy::{advice, marks};
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
@@ -129,9 +132,7 @@ pub(crate) fn interpret(
     | Change::Upload { event, .. } = &mut change
     {
         remove_room_labels(event);
-    }
-    if parts::is_part(uid) && matches!(change, Change::Import { .. }) {
-        return Ok(Interpretation::Outdated(Vec::new()));
+        remove_edit_notes(event);
     }
     let target = match predicted {
         Some(event) => Target::predicted(log, calendars, uid, event)?,

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use jiff::civil::Date;
+
 use crate::base::account::UserId;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
@@ -13,6 +15,7 @@ use crate::base::level::Activate;
 use crate::base::person::{Tag, User};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::parsed::Event;
+use crate::events::personal::Personal;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
 use crate::policy::marks::REVIEW_PATH;
 use crate::query::viewer::Context;
@@ -225,11 +228,8 @@ impl<'a> Transaction<'a> {
             entry
         };
         self.note_people(&uid, &effect, private.as_ref());
-        if let Some((personal, user)) = personal.zip(meetings::user(self.log, &self.actor)) {
-            // No entry names the change, so it reaches neither streams nor subscriptions.
-            let number = self.calendars.changes_mut().store_without_entry(vec![uid.clone()]);
-            self.calendars.people_mut().set_personal(&uid, &user, &personal, number);
-            self.calendars.projection_mut().touch(&uid, number);
+        if let Some(personal) = &personal {
+            self.set_personal(&uid, personal);
         }
         match private {
             Some(PrivateUpdate::Set(overlay)) => self.set_overlay(&uid, &overlay),
@@ -247,6 +247,15 @@ impl<'a> Transaction<'a> {
             self.calendars.projection_mut().note_move(&uid, old.is_some(), new);
         }
         Ok((entry, effect))
+    }
+
+    /// Stores the actor's own data about an event.
+    pub(crate) fn set_personal(&mut self, uid: &str, personal: &Personal) {
+        let Some(user) = meetings::user(self.log, &self.actor) else { return };
+        // No entry names the change, so it reaches neither streams nor subscriptions.
+        let number = self.calendars.changes_mut().store_without_entry(vec![uid.to_owned()]);
+        self.calendars.people_mut().set_personal(uid, &user, personal, number);
+        self.calendars.projection_mut().touch(uid, number);
     }
 
     pub(crate) fn append(&mut self, record: impl Into<Record>) -> Result<EntryHash, CommandError> {
@@ -278,6 +287,12 @@ impl<'a> Transaction<'a> {
         self.calendars.projection_mut().renumber(uid, number);
     }
 
+    /// Lists an upload that was not stored as deleted in apps' next sync.
+    pub(crate) fn list_as_deleted(&mut self, uid: &str, place: &Place) {
+        let number = self.calendars.changes_mut().store_without_entry(vec![uid.to_owned()]);
+        self.calendars.projection_mut().note_departure(uid, place, number);
+    }
+
     /// Gives the continuation of a split series the original's owner, and each user's personal data.
     pub(crate) fn continue_series(&mut self, original: &str, continuation: &str) {
         self.calendars.people_mut().copy_personal(original, continuation);
@@ -302,8 +317,18 @@ impl<'a> Transaction<'a> {
 
     /// The UIDs of the actor's recent uploads of this kind, newest first.
     pub(crate) fn recent_uploads(&self, half: &Half, limit: usize) -> Vec<String> {
-        let user = self.actor.name().unwrap_or_default();
-        self.calendars.recent().find(half, user, self.time, limit)
+        let recent = self.calendars.recent().by(self.actor.name().unwrap_or_default(), self.time);
+        recent.filter(|(_, other)| *other == half).take(limit).map(|(uid, _)| uid.clone()).collect()
+    }
+
+    /// The policy meetings that the actor has recently shortened, each with the first day that it lost.
+    pub(crate) fn recent_cuts(&self, limit: usize) -> Vec<(String, Date)> {
+        let recent = self.calendars.recent().by(self.actor.name().unwrap_or_default(), self.time);
+        let cuts = recent.filter_map(|(uid, half)| match half {
+            Half::MeetingCut(day) => Some((uid.clone(), *day)),
+            _ => None,
+        });
+        cuts.take(limit).collect()
     }
 
     pub(crate) fn imports_mut(&mut self) -> &mut ImportIndex {

@@ -47,6 +47,9 @@ pub(super) struct Trail {
     /// The server has an older version than the receipt, which awaits a decision.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) reverted: bool,
+    /// The item's deletion awaits a decision because of what the item is. That holds no other change.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_held_alone: bool,
     /// Set if a remote deletion canceled the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deletion: Option<Deletion>,

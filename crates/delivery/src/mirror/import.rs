@@ -15,7 +15,7 @@ use fasti_calendar::Object;
 use fasti_core::domain::Status;
 use fasti_core::outbox::{Subscription, all_agreed};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::remove_room_labels;
+use fasti_core::scheduling::{remove_edit_notes, remove_room_labels};
 use tokio::sync::mpsc;
 
 use super::guard::{self, Burst, Deletion};
@@ -48,6 +48,8 @@ enum Removal {
     Hold,
     /// Cancel it. A [`Deletion`] counts toward the guard's limits.
     Cancel(Option<Deletion>),
+    /// An operator accepted the deletion.
+    Accept,
 }
 
 /// The mark on an item, which still applies if an app drops it before the import.
@@ -203,7 +205,9 @@ impl Importer {
             self.pending.entry(href.clone()).or_insert_with(|| Some(String::new()));
         }
         // What is not in a list is asked for as well: it may have been written since.
-        let (pending, mut gone) = (self.pending.keys().cloned().collect::<Vec<_>>(), Vec::new());
+        let (mut pending, mut gone) = (Vec::from_iter(self.pending.keys().cloned()), Vec::new());
+        // A shortened series must reach the core before the new one that continues it.
+        pending.sort_by_cached_key(|href| !mirror.known().contains_key(href));
         self.holding.retain(|href| self.pending.contains_key(href));
         let mut suspects = Suspects::default();
         for hrefs in pending.chunks(FETCHED_MAX) {
@@ -212,7 +216,8 @@ impl Importer {
         }
         let Suspects { reverted, revived } = suspects;
         let is_rollback = guard::is_rollback(reverted.len(), revived.len() + gone.len());
-        let held = self.refresh_held();
+        let mut held = self.refresh_held();
+        held.retain(|receipt| !receipt.trail.is_held_alone);
         if is_rollback || !held.is_empty() {
             self.holding.extend(reverted.iter().chain(gone.iter().map(|(href, _)| href)).cloned());
         }
@@ -227,12 +232,13 @@ impl Importer {
             gone.extend(self.take_changed(hrefs, None).await?);
         }
         let _turn = mirror.turn.write().await;
-        self.take_gone(gone).await
+        self.take_gone(gone).await?;
+        self.delete_absorbed().await
     }
 
     /// Keeps in mind what of a list is news.
     fn note(&mut self, changes: Changes) {
-        let Changes { changed, mut deleted, token, whole, listed } = changes;
+        let Changes { changed, mut deleted, token, whole, may_be_restored, listed } = changes;
         self.listed = listed;
         let known = self.mirror.known();
         let etag_of = |href: &String| known.get(href).and_then(|it| it.etag.as_ref());
@@ -256,6 +262,10 @@ impl Importer {
                 true => self.pending.remove(&href),
                 false => self.pending.insert(href, etag),
             };
+        }
+        if may_be_restored {
+            // Only missing items and earlier versions stay held.
+            self.holding.extend(self.pending.keys().cloned());
         }
         self.token = token;
     }
@@ -309,6 +319,7 @@ impl Importer {
     fn event_in(&self, text: &str) -> Result<Object, DeliveryError> {
         let mut event = self.mirror.remote.event_in(text)?;
         remove_room_labels(&mut event);
+        remove_edit_notes(&mut event);
         if self.subscription.filter.room.is_some() {
             room::read(&mut event, &self.mirror.options.zone());
         }

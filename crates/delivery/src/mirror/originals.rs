@@ -62,7 +62,7 @@ impl Mirror {
             && may_organize()
     }
 
-    /// The hash to pass in [`UNVERIFIED`]. Without one, the organizer's item replaces an unverified version.
+    /// The hash for [`UNVERIFIED`]. Without one, the organizer's item replaces an unverified version.
     pub(super) fn unverified_source(
         &self,
         receipt: &Receipt,

@@ -18,7 +18,7 @@ use crate::remote::event_in;
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
 const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
-pub(super) const MAY_BE_A_COPY: &str = "was made private, deleted or moved in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay NAME --event UID`. A meeting's organizer needs the `address` option";
+pub(super) const MAY_BE_A_COPY: &str = "was changed or deleted in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay NAME --event UID`. A meeting's organizer needs the `address` option";
 
 impl Mirror {
     pub(super) fn may_write(&self, owner: &CopyOwner, event: &Object) -> bool {
@@ -133,34 +133,38 @@ impl Mirror {
         // Nothing restores this copy, so ending its hold would lose a decline.
         receipt.released().filter(|_| Status::has_cancellation(&delivery.event))
     }
-}
 
-/// The text that replaces a copy. A confidential meeting is only private in Fasti once it has a room,
-/// and that must not change the organizer's copy.
-pub(super) fn written_over(receipt: &Receipt, delivery: &Delivery) -> String {
-    if receipt.owner == CopyOwner::Organizer
-        && Privacy::of(&delivery.event) == Privacy::Private
-        && event_in(&receipt.text).is_ok_and(|copy| Privacy::of(&copy) == Privacy::Secret)
-    {
+    pub(super) fn with_note(&self, delivery: &Delivery) -> Delivery {
         let mut delivery = delivery.clone();
-        delivery.event.insert("privacy".into(), Privacy::Secret.as_str().into());
-        return written(&delivery);
+        if let Some(note) = lock(&self.notes).get(&delivery.uid) {
+            note.add_to(&mut delivery.event);
+        }
+        delivery
     }
-    // A guest's reminders are not imported, so only the copy has them.
-    let is_guests = receipt.owner.invitee().is_some()
-        || receipt.owner == CopyOwner::Shared
-            && receipt.origin == Some(Origin::Copy)
-            && delivery.policy.is_none();
-    if is_guests
-        && delivery.event.contains_key("replyTo")
-        && let Ok(copy) = event_in(&receipt.text)
-        && copy.contains_key("replyTo")
-    {
-        let mut delivery = delivery.clone();
-        keep_personal(&mut delivery.event, copy);
-        return written(&delivery);
+
+    /// The text that replaces a copy.
+    pub(super) fn written_over(&self, receipt: &Receipt, delivery: &Delivery) -> String {
+        let mut delivery = self.with_note(delivery);
+        let Ok(copy) = event_in(&receipt.text) else { return written(&delivery) };
+        // A confidential meeting is only private in Fasti once it has a room, and that must not change the organizer's copy.
+        if receipt.owner == CopyOwner::Organizer
+            && Privacy::of(&delivery.event) == Privacy::Private
+            && Privacy::of(&copy) == Privacy::Secret
+        {
+            delivery.event.insert("privacy".into(), Privacy::Secret.as_str().into());
+        }
+        // A guest's copy also keeps its own availability.
+        let is_guests = receipt.owner.invitee().is_some()
+            || receipt.owner == CopyOwner::Shared
+                && receipt.origin == Some(Origin::Copy)
+                && delivery.policy.is_none();
+        if is_guests && delivery.event.contains_key("replyTo") && copy.contains_key("replyTo") {
+            keep_personal(&mut delivery.event, copy);
+        } else {
+            receipt.local.keep(&mut delivery.event, copy);
+        }
+        written(&delivery)
     }
-    written(delivery)
 }
 
 /// Whether this is the version of a private event that hides its details.
@@ -169,7 +173,7 @@ pub(super) fn is_placeholder(event: &Object) -> bool {
 }
 
 /// Whether writing the event would cancel the copy or one of its occurrences.
-pub(super) fn cancels(copy: &Object, event: &Object) -> bool {
+fn cancels(copy: &Object, event: &Object) -> bool {
     let canceled = |event: &Object| -> BTreeSet<String> {
         let overrides = event.get("recurrenceOverrides").and_then(Value::as_object);
         let overrides = overrides.into_iter().flatten().filter(|(_, patch)| {

@@ -6,14 +6,8 @@ use super::oracles::Rule::*;
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[
-    // The edit is reverted, or a second series appears, and nobody is told.
-    (Fault(WritesReadBack, "a policy's meeting in a synced calendar"), 18),
     // An edit of a published policy applies at once, but is called pending if another change is.
     (Fault(WritesReadBack, "a pending change takes effect"), 19),
-    // It fails with 404 if a held item is a meeting or a marker that the policy no longer has.
-    (Fault(WritesReadBack, "rejecting held changes"), 1461),
-    // Items that the backup lacks count as deleted.
-    (Fault(SurprisesAreReported, "a restored calendar server cancels an event"), 12),
     // The note about a pending change stays as it was at the last delivery.
     (Fault(HistoryDoesNotMatter, "the notes in a webhook's events"), 19),
     // A CalDAV copy is canceled with its text, and an erasure of history skips copies that were already canceled or deleted.

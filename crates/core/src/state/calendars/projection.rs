@@ -335,6 +335,12 @@ impl Projection {
         }
     }
 
+    /// Records that a place is empty, for apps that sync.
+    pub(crate) fn note_departure(&mut self, uid: &str, place: &Place, number: u64) {
+        rows::note_departure(&mut self.pages, uid, &place.calendar, &place.name, number);
+        rows::note_last(&mut self.pages, &place.calendar, number);
+    }
+
     pub(crate) fn note_resent(&mut self, uid: &str) {
         self.resent.insert(uid.to_owned());
     }

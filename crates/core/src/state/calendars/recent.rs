@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use jiff::civil::Date;
+
 /// For how long the second half is expected, in milliseconds.
 const WINDOW: i64 = 5 * 60 * 1000;
 const UPLOADS_MAX: usize = 10_000;
@@ -18,6 +20,8 @@ pub(crate) enum Half {
     Shortened,
     /// It is a new series.
     Created,
+    /// A policy's meeting was saved without its occurrences from this day on.
+    MeetingCut(Date),
 }
 
 #[derive(Clone)]
@@ -39,10 +43,9 @@ impl RecentUploads {
         self.0.push_back(Upload { uid: uid.to_owned(), half, user: user.to_owned(), time });
     }
 
-    /// The UIDs of a user's latest uploads of this kind, newest first.
-    pub(crate) fn find(&self, half: &Half, user: &str, time: i64, limit: usize) -> Vec<String> {
-        let recent = self.0.iter().rev().take_while(|upload| time - upload.time <= WINDOW);
-        let found = recent.filter(|upload| upload.half == *half && upload.user == user);
-        found.take(limit).map(|upload| upload.uid.clone()).collect()
+    /// A user's recent uploads with their UIDs, newest first.
+    pub(crate) fn by(&self, user: &str, time: i64) -> impl Iterator<Item = (&String, &Half)> {
+        let recent = self.0.iter().rev().take_while(move |upload| time - upload.time <= WINDOW);
+        recent.filter(move |upload| upload.user == user).map(|upload| (&upload.uid, &upload.half))
     }
 }

@@ -279,7 +279,13 @@ pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
 }
 
 /// The row holds the [`Tag`] of the UID, to hide the departure of a secret event. Release 0.1 left it empty.
-fn note_departure(pages: &mut Pages, uid: &str, calendar: &str, name: &str, number: u64) {
+pub(super) fn note_departure(
+    pages: &mut Pages,
+    uid: &str,
+    calendar: &str,
+    name: &str,
+    number: u64,
+) {
     // Several may go with one change: each has a name of its own.
     let key = [&departure_key(calendar, number)[..], name.as_bytes()].concat();
     pages.put(Table::Departures, &key, Tag::of(uid).0.to_vec());

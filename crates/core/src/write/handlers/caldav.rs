@@ -8,7 +8,7 @@ use fasti_calendar::{Kind, ical};
 use serde_json::Value;
 
 use self::scheduling::Upload;
-use super::{app_splits, events};
+use super::{app_splits, events, meeting_edits};
 use crate::base::actor::Actor;
 use crate::base::error::{CollectionError, CommandError, Condition, Object, Written, invalid};
 use crate::events::calendar_object::CalendarObject;
@@ -101,14 +101,14 @@ fn store(
     let (created, may_be_split) = (existing.is_none(), event.contains_key(RULES));
     let written = super::attachments::retry_without(tx, &uid, event, |tx, event| {
         let (uid, place, condition) = (uid.clone(), place.clone(), condition.clone());
-        events::upload(tx, Save { uid, event, place, condition }, schedule_tag.is_some())
+        meeting_edits::upload(tx, Save { uid, event, place, condition }, schedule_tag.is_some())
     })
     .map_err(|error| with_item_etag(tx, existing, error))?;
     events::log_diagnostics(tx, &written);
-    if occupant.is_none() && written.uid != client_uid {
-        tx.note_upload(&written.uid, Half::CopyOf(client_uid));
+    if occupant.is_none() && uid != client_uid {
+        tx.note_upload(&uid, Half::CopyOf(client_uid));
     } else if may_be_split {
-        app_splits::link_halves(tx, &written.uid, occupant.as_ref().map(|view| &view.event));
+        app_splits::link_halves(tx, &uid, occupant.as_ref().map(|view| &view.event));
     }
     Ok(Written { created, ..written })
 }

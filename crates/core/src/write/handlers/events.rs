@@ -210,7 +210,7 @@ pub(super) fn log_diagnostics(tx: &mut Transaction<'_>, written: &Written) {
 }
 
 /// The ETag that the actor gets with the event.
-fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
+pub(super) fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
     match meetings::user(tx.log(), tx.actor()) {
         Some(user) => tx.calendars().people().personal(uid, &user).etag(&shared),
         None => shared,

@@ -1,16 +1,21 @@
 //! The command that applies an external system's copy of an event.
 
-mod copies;
+mod changes;
+mod home;
 mod redactions;
+mod table;
 
 use fasti_calendar::ical;
 use serde_json::json;
 
-use self::copies::Scope;
+use self::changes::Permitted;
 pub(crate) use self::redactions::keep_redactions;
-use super::{attachments, claims, events};
+pub(crate) use self::table::Role;
+use self::table::{Home, Kind, Verdict, verdict};
+use super::{attachments, claims, events, meeting_edits};
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::{EntryHash, Incarnation, ResourceId};
+use crate::events::edit_note::EditNote;
 use crate::events::origin::{
     EXTERNAL, INVITE, ORGANIZER_CONNECTED, is_external_meeting, is_invited_elsewhere,
 };
@@ -19,45 +24,144 @@ use crate::events::place::says_when;
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::events::{overrides, timing};
-use crate::model::{CopyOwner, ImportEdit};
+use crate::model::{CopyOutcome, CopyOwner, ImportEdit, Observation};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::invitations::Invited;
-use crate::state::rules::{bookings, history, policies};
-use crate::write::interpret::{Change, Interpretation, Responses, is_bystander};
+use crate::state::rules::{bookings, effective, history, policies};
+use crate::write::interpret::{Change, Interpretation, Responses};
 use crate::write::transaction::Transaction;
 
-/// Returns the latest edits of the event that the system knows afterward. `branch_log` is an unused log.
+/// The circumstances of an import.
+#[derive(Clone, Copy)]
+pub(crate) struct Context<'a> {
+    pub(crate) observed: &'a Observation,
+    pub(crate) role: Role,
+    /// An unused log, in case the edit is concurrent.
+    pub(crate) branch_log: Incarnation,
+}
+
+pub(crate) struct Imported {
+    /// The latest edits of the event that the system knows afterward.
+    pub(crate) heads: Vec<EntryHash>,
+    pub(crate) outcome: CopyOutcome,
+}
+
+impl From<Vec<EntryHash>> for Imported {
+    fn from(heads: Vec<EntryHash>) -> Self {
+        Self { heads, outcome: CopyOutcome::Decided(None) }
+    }
+}
+
 pub(crate) fn import(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
-    branch_log: Incarnation,
-) -> Result<Vec<EntryHash>, CommandError> {
+    cx: Context<'_>,
+) -> Result<Imported, CommandError> {
     if edit.owner.is_former() {
-        return moved_away(tx, edit);
+        return moved_away(tx, edit).map(Imported::from);
     }
     mark_earlier_import(tx, edit)?;
-    copies::check_arrived(tx, edit)?;
-    if copies::hides_original(tx, edit) {
-        // Applying the rest of the edit would publish text that was meant to be private.
-        let uid = &edit.uid;
-        tx.alarm(format!("event {uid:?}: ignored an edit that marks a synced copy private; mark the original instead"));
-        if !copies::may_be_original(edit) {
-            tx.resend(uid);
-        }
-        return Ok(history::heads(tx.log(), tx.calendars(), uid));
+    home::check_arrived(tx, edit, cx.observed)?;
+    let (home, mut edit) = (home::of(tx, edit, cx.observed), edit.clone());
+    if verdict(home, cx.role, Kind::Personal) == Verdict::KeepLocal {
+        changes::keep_local(tx, &mut edit);
     }
-    let Some(permitted) = copies::permitted(tx, edit)? else {
-        return Ok(history::heads(tx.log(), tx.calendars(), &edit.uid));
+    let (edit, uid) = (&edit, &edit.uid);
+    if let Some(outcome) = hold(tx, edit, home, cx) {
+        return Ok(Imported { heads: Vec::new(), outcome });
+    }
+    if let Some(outcome) = change_meeting(tx, edit, home, cx)? {
+        return Ok(Imported { heads: Vec::new(), outcome });
+    }
+    let Permitted { edit: permitted, dropped } = changes::permitted(tx, edit, home, cx.role)?;
+    if is_dragged_invitation(tx, edit) {
+        tx.resend(uid);
+    }
+    let heads = match permitted.filter(|_| !parts::is_part(uid)) {
+        Some(permitted) => write(tx, &permitted, home, cx)?,
+        None => history::heads(tx.log(), tx.calendars(), uid),
     };
-    let is_limited = edit.before.is_some()
-        && permitted.event.as_ref().is_some_and(|kept| {
-            Some(kept) != edit.event.as_ref() && looks_different(kept, edit.event.as_ref())
-        });
-    if is_limited && !copies::may_be_original(edit) || is_dragged_invitation(tx, edit) {
-        tx.resend(&edit.uid);
+    let outcome = match dropped {
+        None => CopyOutcome::Decided(None),
+        // A part has no original in any calendar.
+        Some(_)
+            if !parts::is_part(uid)
+                && cx.observed.copy.as_ref().is_some_and(|facts| facts.may_be_original) =>
+        {
+            CopyOutcome::Ignored
+        }
+        Some(reason) => restore(tx, uid, reason, cx.role),
+    };
+    Ok(Imported { heads, outcome })
+}
+
+fn hold(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+    home: Home,
+    cx: Context<'_>,
+) -> Option<CopyOutcome> {
+    let (before, _) = edit.before.as_ref().filter(|_| edit.event.is_none())?;
+    let is_held = verdict(home, cx.role, Kind::Deletion) == Verdict::Hold
+        && !cx.observed.is_confirmed
+        && !Status::has_cancellation(before)
+        && changes::is_visible(tx, edit);
+    is_held.then_some(CopyOutcome::Held)
+}
+
+/// Applies an edit of a policy's meeting, or the new series that continues it.
+fn change_meeting(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    home: Home,
+    cx: Context<'_>,
+) -> Result<Option<CopyOutcome>, CommandError> {
+    let (uid, may_edit) =
+        (&edit.uid, verdict(Home::PolicyMeeting, cx.role, Kind::Time).is_written());
+    let Some(after) = edit.event.as_ref().filter(|_| may_edit) else { return Ok(None) };
+    let result = match (home, &edit.before) {
+        (Home::PolicyMeeting, Some((before, _))) if before != after && tx.event(uid).is_ok() => {
+            meeting_edits::edit(tx, uid, before, after, true).map(Some)
+        }
+        (Home::Here, None) => meeting_edits::continue_with(tx, uid, after),
+        _ => Ok(None),
+    };
+    let outcome = match result {
+        Ok(Some(outcome)) => outcome,
+        Err(CommandError::Invalid { problem, .. }) if home == Home::PolicyMeeting => {
+            return Ok(Some(restore(tx, uid, &problem, cx.role)));
+        }
+        other => return other.map(|_| None),
+    };
+    if let Some(uid) = outcome.outdated_copy() {
+        tx.resend(uid);
     }
+    let note = outcome.note(tx);
+    Ok(Some(if home == Home::Here {
+        CopyOutcome::Absorbed(note)
+    } else {
+        CopyOutcome::Decided(note)
+    }))
+}
+
+/// Has the copy written again. Rooms' and attendees' calendars get no note.
+fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: Role) -> CopyOutcome {
+    tx.resend(uid);
+    let shown = effective::scheduled(tx.log(), tx.calendars(), uid);
+    let note = shown
+        .filter(|_| role == Role::Calendar)
+        .map(|event| EditNote::new(uid, event.object(), format!("was undone: {reason}"), true));
+    CopyOutcome::Decided(note)
+}
+
+fn write(
+    tx: &mut Transaction<'_>,
+    edit: &ImportEdit,
+    home: Home,
+    cx: Context<'_>,
+) -> Result<Vec<EntryHash>, CommandError> {
     let reveals_organizer = edit.owner == CopyOwner::Organizer
         && edit.before.is_none()
         && tx.event(&edit.uid).is_ok_and(|copy| {
@@ -66,10 +170,12 @@ pub(crate) fn import(
                 && is_invited_elsewhere(event)
                 && !is_external_meeting(event)
         })
-        && !copies::is_inviter(tx, &edit.uid);
-    let heads = attachments::retry_copy_without(tx, &permitted, |tx, edit| {
-        apply_copy(tx, edit, branch_log)
-    })?;
+        && !home::is_inviter(tx, &edit.uid);
+    // A calendar that can only respond is no source of the meeting.
+    let mut observed = cx.observed.clone();
+    observed.unverified_source.take_if(|_| home == Home::Organizer);
+    let cx = Context { observed: &observed, ..cx };
+    let heads = attachments::retry_copy_without(tx, edit, |tx, edit| apply_copy(tx, edit, cx))?;
     // The calendar that imported the meeting first stops counting as its organizer.
     if reveals_organizer {
         let mark = Object::from_iter([(ORGANIZER_CONNECTED.into(), json!(true))]);
@@ -112,18 +218,15 @@ fn moved_away(tx: &mut Transaction<'_>, edit: &ImportEdit) -> Result<Vec<EntryHa
 fn apply_copy(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
-    branch_log: Incarnation,
+    Context { observed, branch_log, role }: Context<'_>,
 ) -> Result<Vec<EntryHash>, CommandError> {
-    let uid = &edit.uid;
-    let interpretation =
-        tx.interpret(uid, Change::Import { edit, branch_log }, &Condition::Always)?;
-    let is_protected = parts::is_part(uid)
-        || policies::has_approvals(tx.calendars(), uid)
-        || tx.event(uid).is_ok_and(|copy| is_bystander(copy.event.object(), edit));
-    if is_protected
-        && edit.owner.invitee().is_none()
+    let (uid, change) = (&edit.uid, Change::Import { edit, observed, branch_log });
+    let interpretation = tx.interpret(uid, change, &Condition::Always)?;
+    // The calendar repeated a pending change, and must show the approved version again.
+    if policies::has_approvals(tx.calendars(), uid)
+        && role != Role::Invitee
         && !matches!(interpretation, Interpretation::Edit(_))
-        && is_moved_or_renamed(edit)
+        && changes::is_visible(tx, edit)
     {
         tx.resend(uid);
     }
@@ -157,20 +260,23 @@ pub(crate) fn ignore(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
     room: Option<ResourceId>,
-) -> Result<Vec<EntryHash>, CommandError> {
+    role: Role,
+) -> Result<Imported, CommandError> {
+    let mut imported = Imported::from(history::heads(tx.log(), tx.calendars(), &edit.uid));
     if let Some(room) = room.filter(|_| edit.event.as_ref().is_none_or(Status::has_cancellation)) {
         tx.refresh_bookings();
         claims::release(tx, &edit.uid, &[room])?;
-    } else if is_moved_or_renamed(edit) {
-        tx.resend(&edit.uid);
+    } else if changes::is_visible(tx, edit) {
+        imported.outcome =
+            restore(tx, &edit.uid, "only its owner can change a private event", role);
     }
-    Ok(history::heads(tx.log(), tx.calendars(), &edit.uid))
+    Ok(imported)
 }
 
 /// Marks a meeting as external if this system created it before its copy was known to be an invitee's.
 fn mark_earlier_import(tx: &mut Transaction<'_>, edit: &ImportEdit) -> Result<(), CommandError> {
     let uid = &edit.uid;
-    if edit.owner.invitee().is_none() || !was_created_by_system(tx, uid) {
+    if edit.owner.invitee().is_none() || !home::began_here(tx, uid) {
         return Ok(());
     }
     let edits = history::edits(tx.log(), tx.calendars(), uid);
@@ -197,54 +303,32 @@ fn has_organizer(event: &Object) -> bool {
     event.contains_key("replyTo") || is_invited_elsewhere(event)
 }
 
-/// Whether the event's first edit came from the system that is being imported.
-fn was_created_by_system(tx: &Transaction<'_>, uid: &str) -> bool {
-    history::edits(tx.log(), tx.calendars(), uid).first().is_some_and(|at| {
-        let first = history::signature(tx.log(), *at);
-        tx.log().roster().keys(&tx.log().origin()).contains(&first.office)
-            && first.person.as_deref() == tx.actor().name()
-    })
-}
-
-/// Whether a user's change makes the system show something else. Other differences may be the
-/// server's own, and writing over those would never end.
-fn is_moved_or_renamed(edit: &ImportEdit) -> bool {
-    edit.before.as_ref().is_some_and(|(before, _)| looks_different(before, edit.event.as_ref()))
-}
-
-fn looks_different(before: &Object, after: Option<&Object>) -> bool {
-    after.is_none_or(|after| {
-        let mut changed = ical::changed(before, after).into_iter();
-        changed.any(|name| {
-            matches!(name, "title" | "locations") || name != "status" && says_when(name)
-        }) || Status::has_cancellation(before) != Status::has_cancellation(after)
-    })
-}
-
 /// Like [`import`], for a room's calendar. Adding an event books the room, and removing it releases the room.
 pub(crate) fn import_from_room(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
-    branch_log: Incarnation,
+    cx: Context<'_>,
     room: ResourceId,
-) -> Result<Vec<EntryHash>, CommandError> {
+) -> Result<Imported, CommandError> {
     let uid = &edit.uid;
     if parts::is_part(uid) {
-        return import(tx, edit, branch_log);
+        return import(tx, edit, cx);
     }
     tx.refresh_bookings();
     bookings::register(tx.calendars(), &room)?;
     if edit.owner.is_former() {
         claims::release(tx, uid, &[room])?;
-        return moved_away(tx, edit);
+        return moved_away(tx, edit).map(Imported::from);
     }
     if let Some(address) = edit.owner.invitee() {
-        return import_invitation(tx, edit, branch_log, room, address);
+        return import_invitation(tx, edit, cx, room, address);
     }
     // The copy that Fasti keeps in a room's calendar cannot change an organizer's meeting either.
     let is_guest = edit.owner == CopyOwner::Shared
         && tx.event(uid).is_ok_and(|copy| has_organizer(copy.event.object()))
-        && !was_created_by_system(tx, uid);
+        && !home::began_here(tx, uid);
+    let may_cancel =
+        verdict(home::of(tx, edit, cx.observed), cx.role, Kind::Cancellation).is_written();
     let (log, all_bookings) = (tx.log(), tx.calendars().bookings());
     let was_booked = all_bookings.of_event(uid).any(|resource| resource == room);
     let creator = tx.event(uid).ok().and_then(|copy| copy.creator);
@@ -256,21 +340,21 @@ pub(crate) fn import_from_room(
             all_bookings.of_event(uid).filter(|id| all_bookings.is_booked(id, uid)).collect();
         if is_ours
             && !is_guest
-            && copies::scope(tx, edit) == Scope::All
+            && may_cancel
             && (rooms == [room] || rooms.is_empty() && !was_booked)
         {
-            return import(tx, edit, branch_log);
+            return import(tx, edit, cx);
         }
         claims::release(tx, uid, &[room])?;
-        return Ok(edit.before.as_ref().map(|(_, heads)| heads.clone()).unwrap_or_default());
+        return Ok(edit.before.as_ref().map(|(_, heads)| heads.clone()).unwrap_or_default().into());
     }
-    if is_guest || copies::scope(tx, edit) != Scope::All {
+    if is_guest || !may_cancel {
         release_declined(tx, edit, room)?;
     }
-    let heads = if is_guest {
-        history::heads(tx.log(), tx.calendars(), uid)
+    let imported = if is_guest {
+        history::heads(tx.log(), tx.calendars(), uid).into()
     } else {
-        import(tx, edit, branch_log)?
+        import(tx, edit, cx)?
     };
     // The event moved here from another room's calendar, whose deletion was imported first.
     if is_ours && !was_booked && edit.before.is_none() && tx.event(uid)?.event.is_canceled() {
@@ -282,7 +366,7 @@ pub(crate) fn import_from_room(
     if (is_added || !was_booked) && !tx.calendars().bookings().is_booked(&room, uid) {
         claims::request(tx, room, uid)?;
     }
-    Ok(heads)
+    Ok(imported)
 }
 
 /// Frees the occurrences that were deleted or declined in the room's copy of another calendar's event.
@@ -328,17 +412,17 @@ fn release_occurrences(
 fn import_invitation(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
-    branch_log: Incarnation,
+    cx: Context<'_>,
     room: ResourceId,
     address: &str,
-) -> Result<Vec<EntryHash>, CommandError> {
-    let (uid, heads) = (&edit.uid, import(tx, edit, branch_log)?);
+) -> Result<Imported, CommandError> {
+    let (uid, imported) = (&edit.uid, import(tx, edit, cx)?);
     let before = edit.before.as_ref().map(|(before, _)| before);
     let responses = Responses::of(edit.event.as_ref(), address);
     tx.refresh_bookings();
     if responses.series == Response::Declined {
         claims::release(tx, uid, &[room])?;
-        return Ok(heads);
+        return Ok(imported);
     }
     // Another change to the copy is no new request for a booking that the owner released.
     let is_request = !tx.calendars().bookings().of_event(uid).any(|resource| resource == room)
@@ -357,5 +441,5 @@ fn import_invitation(
         claims::request(tx, room, uid)?;
         release_occurrences(tx, room, uid, |id| responses.declines(id))?;
     }
-    Ok(heads)
+    Ok(imported)
 }

@@ -3,7 +3,7 @@
 use fasti_calendar::{SplitError, ical};
 use serde_json::Value;
 
-use super::claims;
+use super::{claims, meeting_edits};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::ResourceId;
 use crate::booking::Key;
@@ -15,7 +15,7 @@ use crate::events::room_label::remove_room_labels;
 use crate::events::{responses, series_edit};
 use crate::model::EventView;
 use crate::model::command::Split;
-use crate::policy;
+use crate::policy::{self, parts};
 use crate::query::views;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Audience, Content, Versions, present};
@@ -42,6 +42,12 @@ pub(crate) fn split(
     let first_id = recurrence_id.to_string();
     detach(&mut following, &first_id);
     remove_derived(&mut patch);
+    if parts::is_meeting(&uid)
+        && let Some(series) =
+            meeting_edits::split(tx, &uid, recurrence_id, (&following, &patch), dry_run)?
+    {
+        return Ok(series);
+    }
     remove_room_labels(&mut patch);
     let fields = event::flatten(&following)?;
     let mut edits = event::merge_patch(&fields, &patch)?;

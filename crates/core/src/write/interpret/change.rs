@@ -18,7 +18,7 @@ use crate::events::policy_terms::{Policy, PolicyKind};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
-use crate::model::ImportEdit;
+use crate::model::{ImportEdit, Observation};
 use crate::policy::effects::Named;
 use crate::policy::write_back::WriteBack;
 use crate::policy::{PolicyEvent, text};
@@ -70,6 +70,7 @@ pub(crate) enum Change<'a> {
     /// An external system's copy. `branch_log` is an unused log, in case the edit is concurrent.
     Import {
         edit: &'a ImportEdit,
+        observed: &'a Observation,
         branch_log: Incarnation,
     },
     /// Writes one value over all concurrent values of a field, even if it is the winner already.
@@ -127,8 +128,8 @@ pub(super) fn resolve(
     let given = condition;
     let condition = if seen.is_some() { &Condition::Exists } else { given };
     let edits = match change {
-        Change::Import { edit, branch_log } => {
-            return import::compare(log, calendars, target, edit, branch_log);
+        Change::Import { edit, observed, branch_log } => {
+            return import::compare(log, calendars, target, edit, observed, branch_log);
         }
         Change::Respond(reply) => attendee::respond(target, &reply),
         Change::Reclassify => return Ok(Resolved::Reclassify),

@@ -18,8 +18,7 @@ use crate::base::ids::{EntryHash, Incarnation, LogId};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::meeting::Meeting;
 use crate::events::origin::{
-    INVITE, KEEPS_RESPONSES, UNVERIFIED, UNWRITTEN_SINCE, is_external_meeting,
-    is_invited_elsewhere, unverified_sources,
+    INVITE, UNVERIFIED, is_external_meeting, is_invited_elsewhere, unverified_sources,
 };
 use crate::events::parsed::Event;
 use crate::events::participant::Participant;
@@ -30,7 +29,7 @@ use crate::events::series_edit;
 use crate::events::series_move::Move;
 use crate::events::status::Status;
 use crate::events::timing;
-use crate::model::{CopyOwner, ImportEdit};
+use crate::model::{CopyOwner, ImportEdit, Observation};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::erasures::is_erased;
 use crate::replication::replica::{Branch, Replica};
@@ -44,11 +43,13 @@ pub(super) fn compare(
     calendars: &CalendarState,
     target: &Target<'_>,
     import: &ImportEdit,
+    observed: &Observation,
     branch_log: Incarnation,
 ) -> Result<Resolved, CommandError> {
-    let mut resolved = resolve(log, calendars, target, import, branch_log)?;
+    let mut resolved = resolve(log, calendars, target, import, observed, branch_log)?;
     if let Resolved::Current(edits) | Resolved::Concurrent { edits, .. } = &mut resolved
-        && let Some(source) = source_of(import).filter(|_| import.owner == CopyOwner::Shared)
+        && let Some(source) = &observed.unverified_source
+        && import.owner == CopyOwner::Shared
         && edits.iter().any(|(path, leaf)| {
             !is_response(path)
                 && !event::is_kept(path)
@@ -60,17 +61,12 @@ pub(super) fn compare(
     Ok(resolved)
 }
 
-/// The hash that the connector passed in [`UNVERIFIED`].
-fn source_of(import: &ImportEdit) -> Option<&String> {
-    let version = import.before.as_ref().map(|(before, _)| before).or(import.event.as_ref())?;
-    unverified_sources(version).next()
-}
-
 fn resolve(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     import: &ImportEdit,
+    observed: &Observation,
     branch_log: Incarnation,
 ) -> Result<Resolved, CommandError> {
     let (uid, graph) = (target.uid(), log.graph());
@@ -86,20 +82,14 @@ fn resolve(
     }
     // A guest who becomes the owner may be the only participant left.
     let is_owner = import.owner == CopyOwner::Organizer || organizer::lost_all_participants(import);
-    let has_returned = current.event.policy().is_none()
-        && import.before.as_ref().is_some_and(|(before, _)| {
-            is_external_meeting(before) && !before.contains_key("replyTo")
-        });
+    let has_returned = observed.became_organizer && current.event.policy().is_none();
     let overrules = import.owner == CopyOwner::Organizer
-        && source_of(import).is_none()
+        && observed.unverified_source.is_none()
         && unverified_sources(current.event.object()).next().is_some();
     if is_owner && (has_returned || overrules || is_external_meeting(current.event.object())) {
         let (current, copy) = (current.event.object(), import.event.as_ref());
         return organizer::replace_external(calendars, target, current, copy)
             .map(Resolved::Current);
-    }
-    if is_bystander(current.event.object(), import) {
-        return Ok(Resolved::Outdated(history::heads(log, calendars, uid)));
     }
     let effective = target.effective(log, calendars);
     let shown = &effective.as_ref().unwrap_or(current).event;
@@ -138,8 +128,8 @@ fn resolve(
     if !seen.is_empty() && is_erased(graph, calendars, &calendars.documents().about(uid), &seen) {
         return Ok(Resolved::Outdated(seen_hashes));
     }
-    if let Some(heads) = drop_late_write(log, calendars, target, import, &mut wanted) {
-        return Ok(Resolved::Outdated(heads));
+    if drop_late_write(log, calendars, target, &observed.unwritten_since, &mut wanted) {
+        return Ok(Resolved::Outdated(observed.unwritten_since.clone()));
     }
     privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
     let heads = history::heads(log, calendars, uid);
@@ -160,8 +150,6 @@ fn resolve(
             }
         }
     }
-    let keeps_responses =
-        import.event.as_ref().is_some_and(|copy| copy.contains_key(KEEPS_RESPONSES));
     // Private details have no history, and so no concurrent values.
     let is_private = has_private_part(calendars, uid, target.fields(), &wanted);
     if let Some((copy, _)) = import.before.as_ref().filter(|_| is_private)
@@ -178,14 +166,14 @@ fn resolve(
     let Some(base) = base.filter(|_| combined.is_none()) else {
         let wanted = combined.unwrap_or(wanted);
         let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
-        if keeps_responses {
+        if observed.keeps_responses {
             follow_series(target.fields(), &mut edits);
             reset(target.fields(), &mut edits, None, false);
         }
         return Ok(Resolved::Current(edits));
     };
     let mut edits = event::carried_over(&base, &wanted);
-    if keeps_responses {
+    if observed.keeps_responses {
         follow_series(&base, &mut edits);
     }
     // Only the system's own version shows which occurrences it added.
@@ -245,23 +233,21 @@ fn answers_earlier_time(
 }
 
 /// Drops the changes that repeat edits that were just undone, because a write of those took effect late.
-/// If nothing else changed, returns the heads from before those edits.
+/// `heads` are from before those edits. Returns whether nothing else changed.
 fn drop_late_write(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
-    import: &ImportEdit,
+    heads: &[EntryHash],
     wanted: &mut FieldEdits,
-) -> Option<Vec<EntryHash>> {
-    let heads = import.before.as_ref()?.0.get(UNWRITTEN_SINCE)?;
-    let (heads, graph) =
-        (serde_json::from_value::<Vec<EntryHash>>(heads.clone()).ok()?, log.graph());
+) -> bool {
+    let graph = log.graph();
     let written: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
     let mut changes = wanted.clone();
     changes
         .retain(|path, leaf| !event::is_kept(path) && target.fields().get(path) != leaf.as_ref());
     if written.is_empty() || changes.keys().all(|path| is_response(path)) {
-        return None;
+        return false;
     }
     let unwritten = history::edits(log, calendars, target.uid())
         .into_iter()
@@ -272,16 +258,7 @@ fn drop_late_write(
             wanted.remove(&path);
         }
     }
-    changes.is_empty().then_some(heads)
-}
-
-/// Whether this is Fasti's plain copy of a meeting that another calendar organizes. Deleting or
-/// editing such a copy must not cancel or change the real meeting.
-pub(crate) fn is_bystander(current: &Object, import: &ImportEdit) -> bool {
-    let mut versions = import.event.iter().chain(import.before.iter().map(|(before, _)| before));
-    import.owner == CopyOwner::Shared
-        && is_invited_elsewhere(current)
-        && !versions.any(|copy| copy.contains_key("participants"))
+    changes.is_empty()
 }
 
 fn create(
@@ -298,7 +275,6 @@ fn create(
         event = event.and_then(|copy| invitee::external_meeting(copy, address));
     }
     let Some(mut event) = event else { return Ok(Resolved::Absent) };
-    event.retain(|name, _| name != KEEPS_RESPONSES && name != UNWRITTEN_SINCE);
     if event.contains_key("participants") {
         event.insert(INVITE.into(), json!(false));
     }

@@ -103,7 +103,7 @@ pub(super) fn split_settings(
 /// Whether an app only wrote the shared fields in its own way, so that saving them would be no edit.
 ///
 /// That matters if the user changed something personal, and for a policy or an approved event, which is *official*.
-pub(super) fn is_only_rewritten(
+pub(crate) fn is_only_rewritten(
     shown: &Object,
     saved: &Object,
     has_personal_news: bool,

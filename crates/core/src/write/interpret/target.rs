@@ -207,7 +207,7 @@ pub(crate) fn check_not_part(calendars: &CalendarState, uid: &str) -> Result<(),
             invalid("uid", format!("UIDs that begin with {:?} are reserved", parts::UID_PREFIX))
         }
         source => CommandError::NotAllowed(format!(
-            "this meeting or deadline is set by policy {:?}; edit the policy to change it, or to move one meeting",
+            "this meeting or deadline is set by policy {:?}; edit the policy to change it",
             policy::candidate_id(&source).unwrap_or(&source)
         )),
     })

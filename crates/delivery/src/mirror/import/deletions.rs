@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use fasti_core::command::{CopyOutcome, Observation};
 use fasti_core::outbox::all_agreed;
-use fasti_core::scheduling::REDELIVER;
-use serde_json::json;
 use tokio::time::Instant;
 
 use super::{Importer, Removal};
@@ -54,12 +53,13 @@ impl Importer {
             } else if called_off.contains(&href) {
                 Removal::Cancel(None)
             } else if self.holding.contains(&href) {
-                self.held.insert(uid.clone());
                 Removal::Hold
             } else {
                 Removal::Cancel(Some(Deletion { at, size: live }))
             };
             let outcome = self.remove(&href, &uid, removal).await;
+            // The core may also hold it. Without a hold, the next check drops it again.
+            self.held.insert(uid);
             self.settle(href, outcome)?;
         }
         self.is_waiting =
@@ -79,24 +79,33 @@ impl Importer {
         let Some((receipt, heads)) = agreed else { return Ok(false) };
         let before = self.last_version(&receipt).map_err(Refusal::Permanent)?;
         let receipt = Receipt { href: href.to_owned(), ..receipt };
-        if self.mirror.has_moved(&receipt).await.map_err(Refusal::Temporary)? {
-            return self.import(uid, None, Some((before, heads)), receipt.moved()).await;
-        }
-        if lock(&self.mirror.unconfirmed).of(uid).any(|write| write.is_deletion) {
-            let mut written = before.clone();
-            written.insert(REDELIVER.into(), json!(true));
-            return self.import(uid, Some(before), Some((written, heads)), receipt.deleted()).await;
-        }
+        let (mut held, mut observed) =
+            (Receipt { etag: None, ..receipt.clone() }, Observation::default());
+        observed.is_confirmed = matches!(removal, Removal::Accept);
+        let has_moved = self.mirror.has_moved(&receipt).await.map_err(Refusal::Temporary)?;
+        let is_late_write = lock(&self.mirror.unconfirmed).of(uid).any(|write| write.is_deletion);
         let (event, receipt) = match removal {
+            _ if has_moved => (None, receipt.moved()),
+            _ if is_late_write => {
+                observed.needs_delivery = true;
+                (Some(before.clone()), receipt.deleted())
+            }
             _ if receipt.is_canceled() => (None, receipt.deleted()),
-            Removal::Hold => (Some(before.clone()), Receipt { etag: None, ..receipt }),
+            Removal::Hold => (Some(before.clone()), held.clone()),
+            Removal::Accept => (None, receipt.deleted()),
             Removal::Cancel(deletion) => {
                 let mut receipt = receipt.deleted();
                 receipt.trail.deletion = deletion;
                 (None, receipt)
             }
         };
-        self.import(uid, event, Some((before, heads)), receipt).await
+        let last = Some((before.clone(), heads));
+        let mut outcome = self.import(uid, event, last.clone(), receipt, observed).await?;
+        if outcome == CopyOutcome::Held {
+            held.trail.is_held_alone = true;
+            outcome = self.import(uid, Some(before), last, held, Observation::default()).await?;
+        }
+        Ok(outcome != CopyOutcome::Deferred)
     }
 
     pub(super) fn load_deletions(&mut self) -> Result<(), DeliveryError> {

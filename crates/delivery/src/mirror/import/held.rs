@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fasti_core::command::CopyOwner;
+use fasti_core::command::{CopyOutcome, CopyOwner, Observation};
 use fasti_core::query::Reader;
 
 use super::{Importer, Removal, uid_of};
@@ -65,7 +65,9 @@ impl Importer {
         }
         let event = self.last_version(&receipt).map_err(Refusal::Permanent)?;
         let Some(receipt) = receipt.released() else { return Ok(true) };
-        self.import(uid, Some(event.clone()), Some((event, heads)), receipt).await
+        let last = Some((event.clone(), heads));
+        let outcome = self.import(uid, Some(event), last, receipt, Observation::default()).await?;
+        Ok(outcome != CopyOutcome::Deferred)
     }
 
     /// Imports the server's current state of a held event.
@@ -83,7 +85,7 @@ impl Importer {
         }
         // Another event may have taken its href.
         let other = self.mirror.known().get(&href).filter(|known| known.uid != uid).cloned();
-        let removed = self.remove(&href, uid, Removal::Cancel(None)).await;
+        let removed = self.remove(&href, uid, Removal::Accept).await;
         self.mirror.known().extend(other.map(|known| (href, known)));
         removed
     }
@@ -119,13 +121,23 @@ impl Importer {
         let held = self.refresh_held();
         if !held.is_empty() {
             let gone = held.iter().filter(|receipt| receipt.etag.is_none()).count();
+            let alone = held
+                .iter()
+                .filter(|receipt| receipt.etag.is_none() && receipt.trail.is_held_alone)
+                .count();
             let counts = [
-                (gone, "were deleted from the remote calendar within a short time"),
-                (held.len() - gone, "were reverted to an older version in the remote calendar"),
+                (alone, "policies were deleted from the remote calendar"),
+                (
+                    gone - alone,
+                    "events were deleted from the remote calendar within a short time or by a restore",
+                ),
+                (
+                    held.len() - gone,
+                    "events were reverted to an older version in the remote calendar",
+                ),
             ];
             let counts = counts.iter().filter(|(count, _)| *count > 0);
-            let counts: Vec<_> =
-                counts.map(|(count, what)| format!("{count} events {what}")).collect();
+            let counts: Vec<_> = counts.map(|(count, what)| format!("{count} {what}")).collect();
             let examples: Vec<_> = self.held.iter().take(EXAMPLES_MAX).cloned().collect();
             let name = &self.subscription.name;
             let mut warning = format!(
@@ -143,7 +155,8 @@ impl Importer {
         }
         let Some((href, (_, reason))) = self.refused.first_key_value() else {
             let unsent = lock(&self.mirror.unsent);
-            return unsent.first_key_value().map(|(uid, reason)| format!("{uid} {reason}"));
+            let unsent = unsent.first_key_value().map(|(uid, reason)| format!("{uid} {reason}"));
+            return unsent.or_else(|| lock(&self.mirror.notes).warning());
         };
         let more = match self.refused.len() - 1 {
             0 => String::new(),

@@ -72,9 +72,11 @@ impl Importer {
                 Err(reason) => self.settle(href, Err(Refusal::Permanent(reason)))?,
             }
         }
-        let hrefs: Vec<String> = read.values().map(|it| it.0.clone()).collect();
+        let mut read = Vec::from_iter(read.into_values());
+        read.sort_by_key(|(href, ..)| hrefs.iter().position(|other| other == href));
+        let hrefs: Vec<String> = read.iter().map(|it| it.0.clone()).collect();
         let taken: Vec<_> = read
-            .into_values()
+            .into_iter()
             .map(|(href, found, event, claim)| self.take(href, found, event, claim))
             .collect();
         for (href, outcome) in hrefs.into_iter().zip(join_all(taken).await) {
@@ -154,6 +156,20 @@ impl Importer {
             }
         }
         Ok(Some((found, event, claim)))
+    }
+
+    /// A series that cannot be deleted now is tried again in the next poll.
+    pub(super) async fn delete_absorbed(&self) -> Result<(), DeliveryError> {
+        let hrefs = Vec::from_iter(lock(&self.mirror.absorbed).iter().cloned());
+        for href in hrefs {
+            let found = self.mirror.remote.fetch(std::slice::from_ref(&href)).await?.pop();
+            if !matches!(found, Some((_, Ok(None)))) {
+                self.delete_duplicate(&href).await?;
+            }
+            self.mirror.known().remove(&href);
+            lock(&self.mirror.absorbed).remove(&href);
+        }
+        Ok(())
     }
 
     pub(super) async fn delete_duplicate(&self, href: &str) -> Result<(), DeliveryError> {

@@ -2,90 +2,35 @@
 
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
-use fasti_core::command::{CopyOwner, ImportEdit};
-use fasti_core::domain::{Privacy, Status};
+use fasti_core::command::{CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation};
+use fasti_core::domain::Status;
+use fasti_core::outbox::Direction;
 use fasti_core::query::Reader;
-use fasti_core::scheduling::{
-    CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
-};
-use serde_json::json;
+use fasti_core::scheduling::{CopyFacts, INVITE};
 
 use super::Importer;
 use crate::error::DeliveryError;
-use crate::import::{Refusal, import};
+use crate::import::{Refusal, import_copy};
 use crate::mirror::loops::Subject;
 use crate::mirror::{Receipt, lock, roles};
 
 impl Importer {
+    /// `observed` has the facts that only the caller knows.
     pub(super) async fn import(
         &self,
         uid: &str,
-        mut event: Option<Object>,
-        mut before: Option<(Object, Vec<EntryHash>)>,
+        event: Option<Object>,
+        before: Option<(Object, Vec<EntryHash>)>,
         mut receipt: Receipt,
-    ) -> Result<bool, Refusal> {
+        mut observed: Observation,
+    ) -> Result<CopyOutcome, Refusal> {
         lock(&self.mirror.loops).note_import(&Subject::of(uid, event.as_ref(), before.is_some()));
-        let here = || {
-            let found = Reader::office(&*self.mirror.disk).event(uid);
-            found
-                .map(|found| found.map(|here| here.event))
-                .map_err(|error| Refusal::Temporary(error.into()))
-        };
-        let current = here()?;
-        let source = self.mirror.unverified_source(&receipt, uid, current.as_ref());
-        for version in event.iter_mut().chain(before.iter_mut().map(|(before, _)| before)) {
-            version.retain(|name, _| name != ONLY_A_COPY && name != UNVERIFIED);
-            version
-                .extend(source.as_ref().map(|hash| (UNVERIFIED.to_owned(), json!({ hash: true }))));
+        let versions = (before.as_ref().map(|(before, _)| before), event.as_ref());
+        self.observe(uid, versions, &receipt, &mut observed).map_err(Refusal::Temporary)?;
+        if let (before, Some(event)) = versions {
+            receipt.local.add_changed(before.unwrap_or(&Object::new()), event);
         }
-        if let (None, Some(event)) = (&before, &mut event) {
-            let facts = self.first_facts(&receipt, uid, event, current.as_ref());
-            let facts = facts.map_err(Refusal::Temporary)?;
-            event.extend(facts.map(|facts| (ONLY_A_COPY.to_owned(), json!(facts))));
-        }
-        // Fasti's version, if this import should change it but may lack the right to.
-        let mut unchanged = None;
-        if let Some((before, _)) = &mut before
-            && let Some(here) = current
-        {
-            let is_moved_from =
-                |other: &Object| event.as_ref().is_some_and(|event| roles::is_moved(other, event));
-            let is_moved = is_moved_from(before) && is_moved_from(&ical::as_read(&here));
-            let facts = self.mirror.copy_facts(self.subscription.id, &receipt, uid, &here);
-            let facts = facts.map_err(Refusal::Temporary)?;
-            let may_be_original = facts.as_ref().is_some_and(|facts| facts.may_be_original);
-            before.extend(facts.map(|facts| (ONLY_A_COPY.to_owned(), json!(facts))));
-            let is_reworded = event.as_ref().is_some_and(|event| {
-                ["title", "description"].iter().any(|name| before.get(*name) != event.get(*name))
-            });
-            if (is_moved || is_reworded)
-                && receipt.owner.invitee().is_some()
-                && self.mirror.may_write(&receipt.owner, &here)
-            {
-                before.insert(REDELIVER.into(), json!(true));
-            }
-            let is_deleted = event
-                .as_ref()
-                .is_none_or(|event| roles::cancels(before, event) && roles::cancels(&here, event))
-                && !Status::has_cancellation(&here);
-            let has_new_rules = event.as_ref().is_some_and(|event| {
-                let rules = event.get("recurrenceRules");
-                rules != before.get("recurrenceRules") && rules != here.get("recurrenceRules")
-            });
-            let keeps_responses =
-                self.mirror.remote.takes_invitations() && here.contains_key(INVITE);
-            let unwritten = lock(&self.mirror.unwritten).since(uid);
-            for version in event.iter_mut().chain([before]) {
-                version.extend(keeps_responses.then(|| (KEEPS_RESPONSES.to_owned(), json!(true))));
-                version.extend(
-                    unwritten.as_ref().map(|heads| (UNWRITTEN_SINCE.to_owned(), json!(heads))),
-                );
-            }
-            let is_hidden = Privacy::of(&here) == Privacy::Public
-                && event.as_ref().is_some_and(|event| Privacy::of(event) != Privacy::Public);
-            unchanged = (may_be_original && (is_moved || is_deleted || has_new_rules || is_hidden))
-                .then_some(here);
-        }
+        let is_edit = versions.0 != versions.1;
         let (subscription, calendar) = (self.subscription.id, self.mirror.options.calendar.clone());
         let owner = match receipt.owner.clone() {
             // A room's calendar needs the event again if it books the room again.
@@ -99,8 +44,7 @@ impl Importer {
             }
             owner => owner,
         };
-        let is_gone = event.is_none() && owner == CopyOwner::Organizer;
-        let said = ImportEdit {
+        let edit = ImportEdit {
             owner,
             subscription,
             uid: uid.to_owned(),
@@ -109,20 +53,65 @@ impl Importer {
             calendar,
             receipt: receipt.encode(),
         };
-        let is_taken = import(&self.reports, said).await?;
-        if is_taken {
-            self.mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
-            self.mirror.note_change(uid, receipt.etag.is_some());
-            lock(&self.mirror.unsent).remove(uid);
-            // Deleting a copy that gained guests removes only the guests.
-            if let Some(old) = unchanged
-                && here()?
-                    .is_some_and(|new| new == old || is_gone && !Status::has_cancellation(&new))
-            {
-                lock(&self.mirror.unsent).insert(uid.to_owned(), roles::MAY_BE_A_COPY);
-            }
+        let outcome = import_copy(&self.reports, ImportCopy { edit, observed }).await?;
+        if matches!(outcome, CopyOutcome::Deferred | CopyOutcome::Held) {
+            return Ok(outcome);
         }
-        Ok(is_taken)
+        let mirror = &self.mirror;
+        mirror.set_known(&receipt.href, uid, receipt.etag.as_deref());
+        mirror.note_change(uid, receipt.etag.is_some());
+        lock(&mirror.unsent).remove(uid);
+        if is_edit {
+            lock(&mirror.notes).remove(uid);
+        }
+        match &outcome {
+            CopyOutcome::Ignored => {
+                lock(&mirror.unsent).insert(uid.to_owned(), roles::MAY_BE_A_COPY);
+            }
+            _ if mirror.options.direction != Direction::Both => {}
+            CopyOutcome::Decided(Some(note)) => lock(&mirror.notes).add(note.clone()),
+            CopyOutcome::Absorbed(note) => {
+                lock(&mirror.absorbed).insert(receipt.href);
+                note.iter().for_each(|note| lock(&mirror.notes).add(note.clone()));
+            }
+            _ => {}
+        }
+        Ok(outcome)
+    }
+
+    fn observe(
+        &self,
+        uid: &str,
+        versions: (Option<&Object>, Option<&Object>),
+        receipt: &Receipt,
+        observed: &mut Observation,
+    ) -> Result<(), DeliveryError> {
+        let mirror = &self.mirror;
+        let here = Reader::office(&*mirror.disk).event(uid)?.map(|here| here.event);
+        observed.unverified_source = mirror.unverified_source(receipt, uid, here.as_ref());
+        match (versions, &here) {
+            ((None, Some(item)), here) => {
+                observed.copy = self.first_facts(receipt, uid, item, here.as_ref())?;
+            }
+            ((Some(before), item), Some(here)) => {
+                observed.copy = mirror.copy_facts(self.subscription.id, receipt, uid, here)?;
+                observed.keeps_responses =
+                    mirror.remote.takes_invitations() && here.contains_key(INVITE);
+                observed.unwritten_since = lock(&mirror.unwritten).since(uid).unwrap_or_default();
+                let is_edited = |item: &Object| {
+                    roles::is_moved(before, item) && roles::is_moved(&ical::as_read(here), item)
+                        || ["title", "description"]
+                            .iter()
+                            .any(|name| before.get(*name) != item.get(*name))
+                };
+                // Only the connector knows whether it may write an invitation.
+                observed.needs_delivery |= receipt.owner.invitee().is_some()
+                    && mirror.may_write(&receipt.owner, here)
+                    && item.is_some_and(is_edited);
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     /// The facts about an item that has no version in common with Fasti's event.

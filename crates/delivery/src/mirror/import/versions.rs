@@ -1,12 +1,11 @@
 //! Chooses the earlier version that an item is compared with, so that only users' edits are imported.
 
 use fasti_calendar::{Object, ical};
-use fasti_core::command::{CopyOwner, Version};
+use fasti_core::command::{CopyOutcome, CopyOwner, Observation, Version};
 use fasti_core::domain::{Privacy, is_external_meeting};
 use fasti_core::outbox::Direction;
 use fasti_core::query::Reader;
-use fasti_core::scheduling::{REDELIVER, remove_room_labels};
-use serde_json::json;
+use fasti_core::scheduling::remove_room_labels;
 
 use super::{Importer, Removal, uid_of};
 use crate::error::{DeliveryError, ImportError};
@@ -89,13 +88,16 @@ impl Importer {
                 receipt = Receipt { href: receipt.href, etag: receipt.etag, ..last.clone() };
                 receipt.trail.reverted = true;
             }
-            Some((last, _)) => receipt.trail = last.next_trail(),
+            Some((last, _)) => {
+                (receipt.trail, receipt.local) = (last.next_trail(), last.local.clone());
+            }
             None => {}
         }
         let became_organizer = receipt.owner == CopyOwner::Organizer
             && agreed
                 .as_ref()
                 .is_some_and(|(last, _)| last.owner.is_former() || last.owner.invitee().is_some());
+        let mut observed = Observation::default();
         let mut before = agreed.and_then(|(it, heads)| Some((self.last_version(&it).ok()?, heads)));
         // Another office that shares the calendar has written its placeholder over this office's details.
         let echo = echo.or_else(|| {
@@ -114,11 +116,11 @@ impl Importer {
             if let Some((last, _)) = before.filter(|_| !mirror.remote.takes_invitations()) {
                 written.extend(last.into_iter().filter(|(name, _)| name == "participants"));
             }
-            written.insert(REDELIVER.into(), json!(true));
+            observed.needs_delivery = true;
             before = Some((written, heads));
         } else if let Some((before, _)) = before.as_mut().filter(|_| became_organizer) {
             // Another calendar has organized the meeting since that version, so this copy replaces it as a whole.
-            before.insert("fasti:external".into(), json!(true));
+            observed.became_organizer = true;
             before.shift_remove("replyTo");
         } else if !is_held
             && receipt.owner.invitee().is_none()
@@ -137,7 +139,8 @@ impl Importer {
                 event = ical::as_read(&here.event);
             }
         }
-        let is_taken = self.import(&uid, Some(event), before, receipt).await?;
+        let outcome = self.import(&uid, Some(event), before, receipt, observed).await?;
+        let is_taken = outcome != CopyOutcome::Deferred;
         if let (true, Some(old)) = (is_taken, moved_from) {
             mirror.known().remove(&old);
         }

@@ -141,9 +141,11 @@ impl Run {
         items(&self.world.get(office.operator(), "/v1/conflicts")["conflicts"]).len()
     }
 
+    /// An edit that was undone also needs a note in its copy, so that warning excuses nothing.
     fn lists_a_problem(&mut self, place: Place) -> bool {
         let Place::Synced(office) = place else { return false };
-        self.world.get(office.operator(), &format!("/v1/subscriptions/{SYNCED}"))["problem"]
-            .is_string()
+        let subscription =
+            self.world.get(office.operator(), &format!("/v1/subscriptions/{SYNCED}"));
+        subscription["problem"].as_str().is_some_and(|problem| !problem.starts_with("an edit of"))
     }
 }

@@ -1,0 +1,74 @@
+//! The note that tells a calendar's user what became of an edit. Only that calendar shows it, and inputs remove it.
+
+use fasti_calendar::ical::KEPT;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::event;
+use super::overrides::{self, OVERRIDES};
+use super::time_fields::{RULES, START};
+use crate::base::error::Object;
+
+const OPENING: &str = "[Fasti] An edit in this calendar ";
+
+/// A line for the description of a copy that does not show an edit as it was saved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct EditNote {
+    /// The event that gets the note.
+    pub uid: String,
+    /// Completes the sentence "An edit in this calendar …".
+    pub text: String,
+    /// Whether the edit was dropped, in whole or in part.
+    pub is_undone: bool,
+    /// The note disappears with this version of the event.
+    version: String,
+}
+
+impl EditNote {
+    /// `event` is the version that calendars show after the edit.
+    pub(crate) fn new(uid: &str, event: &Object, text: String, is_undone: bool) -> Self {
+        Self { uid: uid.to_owned(), text, is_undone, version: version(event) }
+    }
+
+    /// Puts the note before the description, unless the event has changed since.
+    pub fn add_to(&self, event: &mut Object) {
+        if version(event) == self.version {
+            let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
+            let text = format!("{OPENING}{}.\n\n{own}", self.text.replace(char::is_control, " "));
+            event.insert("description".into(), json!(text.trim_end()));
+        }
+    }
+}
+
+/// Removes notes from the descriptions of an event and its occurrences.
+pub fn remove_edit_notes(event: &mut Object) {
+    if remove_from(event) && event["description"] == "" {
+        event.shift_remove("description");
+    }
+    let patches = event.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten();
+    for patch in patches.filter_map(|(_, patch)| patch.as_object_mut()) {
+        remove_from(patch);
+    }
+    if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
+        lines.retain(|key, pair| {
+            !(key.ends_with("#DESCRIPTION") && pair.to_string().contains(OPENING))
+        });
+    }
+}
+
+/// Returns whether the description had a note.
+fn remove_from(event: &mut Object) -> bool {
+    let Some(Value::String(text)) = event.get_mut("description") else { return false };
+    let Some((head, rest)) = text.split_once(OPENING) else { return false };
+    let tail = rest.split_once('\n').map_or("", |(_, tail)| tail.trim_start_matches(['\r', '\n']));
+    *text = format!("{head}{tail}");
+    true
+}
+
+/// `updated` alone misses a change within the same second.
+fn version(event: &Object) -> String {
+    let starts = Vec::from_iter(overrides::all(event).filter_map(|(_, patch)| patch.get(START)));
+    let members = json!([event.get("updated"), event.get(START), event.get(RULES), starts]);
+    event::etag(&Object::from_iter([(String::new(), members)]))
+}

@@ -1,0 +1,159 @@
+//! Sorts the changes in a synced item by kind, and removes those that the table does not let through.
+
+use fasti_calendar::ical;
+use serde_json::Value;
+
+use super::home;
+use super::table::{Home, Kind, Role, Verdict, verdict};
+use crate::base::error::{CommandError, Object};
+use crate::events::parsed::Event;
+use crate::events::personal::use_defaults;
+use crate::events::place::says_when;
+use crate::events::privacy::Privacy;
+use crate::events::responses::is_response;
+use crate::events::status::Status;
+use crate::events::{event, overrides, time_fields, timing};
+use crate::model::{CopyOwner, ImportEdit};
+use crate::state::rules::effective;
+use crate::write::interpret::is_only_rewritten;
+use crate::write::transaction::Transaction;
+
+/// The part of an edit that counts.
+pub(super) struct Permitted {
+    /// `None` if nothing is written.
+    pub(super) edit: Option<ImportEdit>,
+    /// The reason for dropping a change that users can see.
+    pub(super) dropped: Option<&'static str>,
+}
+
+/// Gives both versions the event's default reminders and color, so that the calendar's own are no edit.
+pub(super) fn keep_local(tx: &Transaction<'_>, edit: &mut ImportEdit) {
+    let current = tx.event(&edit.uid).ok().map(|copy| copy.event);
+    let is_official = current.as_ref().is_some_and(|event| event.policy().is_some());
+    let defaults = current.map(Event::into_object).unwrap_or_default();
+    let Some(after) = &mut edit.event else { return };
+    let Some((before, _)) = &mut edit.before else {
+        use_defaults(after, &defaults);
+        return;
+    };
+    let has_news = use_defaults(&mut after.clone(), before);
+    use_defaults(before, &defaults);
+    use_defaults(after, &defaults);
+    if has_news && is_only_rewritten(before, after, has_news, is_official) {
+        after.clone_from(before);
+    }
+}
+
+pub(super) fn permitted(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+    home: Home,
+    role: Role,
+) -> Result<Permitted, CommandError> {
+    let reason = |kind| match verdict(home, role, kind) {
+        Verdict::Restore(reason) => Some(reason),
+        _ => None,
+    };
+    let keeps_details = reason(Kind::Details).is_none();
+    // Applying the rest of the edit would publish text that was meant to be private.
+    if let Some(reason) = reason(Kind::Concealment).filter(|_| keeps_details && conceals(tx, edit))
+    {
+        return Ok(Permitted { edit: None, dropped: Some(reason) });
+    }
+    let Some(reason) = reason(Kind::Cancellation) else {
+        return Ok(Permitted { edit: Some(edit.clone()), dropped: None });
+    };
+    let after = edit.event.as_ref().filter(|after| !Status::has_cancellation(after));
+    let kept = match (&edit.before, after) {
+        (Some((before, _)), Some(after)) if keeps_details => without_removals(before, after)?,
+        (Some((before, _)), Some(after)) if verdict(home, role, Kind::Response).is_written() => {
+            filtered(before, after, |path, is_set| is_set && is_response(path))?
+        }
+        (Some((before, _)), _) => {
+            let mut kept = before.clone();
+            // The organizer cancels their invitations, and the event itself stays.
+            if edit.owner == CopyOwner::Organizer && keeps_details {
+                kept.retain(|name, _| name != "participants" && name != "replyTo");
+            }
+            kept
+        }
+        (None, Some(after)) if keeps_details => {
+            without_removals(&ical::as_read(tx.event(&edit.uid)?.event.object()), after)?
+        }
+        (None, _) => return Ok(Permitted { edit: None, dropped: None }),
+    };
+    let dropped = (edit.before.is_some() && is_lost(tx, &kept, edit)).then_some(reason);
+    Ok(Permitted { edit: Some(ImportEdit { event: Some(kept), ..edit.clone() }), dropped })
+}
+
+/// Whether a user's edit makes the item show something other than this office's calendars do.
+pub(super) fn is_visible(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
+    edit.before.as_ref().is_some_and(|(before, _)| is_lost(tx, before, edit))
+}
+
+/// Whether the item has a visible change that neither `kept` nor the event has. Other differences may be the server's own,
+/// and writing over those would never end.
+fn is_lost(tx: &Transaction<'_>, kept: &Object, edit: &ImportEdit) -> bool {
+    let current = effective::scheduled(tx.log(), tx.calendars(), &edit.uid).map(Event::into_object);
+    let is_canceled = current.as_ref().is_none_or(Status::has_cancellation);
+    let Some(after) = &edit.event else { return !is_canceled };
+    let words = |event: &Object| {
+        let text = event.get("description").and_then(Value::as_str).unwrap_or_default();
+        text.split_whitespace().collect::<String>()
+    };
+    let is_shown = |name: &str| match name {
+        "title" | "locations" => true,
+        "description" => words(kept) != words(after),
+        _ => name != "status" && says_when(name),
+    };
+    let is_new = |name: &str| current.as_ref().is_none_or(|own| own.get(name) != after.get(name));
+    ical::changed(kept, after).into_iter().any(|name| is_shown(name) && is_new(name))
+        || ![Status::has_cancellation(kept), is_canceled].contains(&Status::has_cancellation(after))
+}
+
+/// Whether the item is private, in whole or in part, while its event is public and began elsewhere.
+fn conceals(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
+    let fields = edit.event.as_ref().and_then(|copy| event::flatten(copy).ok()).unwrap_or_default();
+    Privacy::of_fields(&fields).max(Privacy::of_occurrences(&fields)) != Privacy::Public
+        && !tx.calendars().private().contains(&edit.uid)
+        && tx.event(&edit.uid).is_ok_and(|copy| copy.event.privacy() == Privacy::Public)
+        && !home::began_here(tx, &edit.uid)
+}
+
+/// The edited version with all occurrences of the earlier one.
+fn without_removals(before: &Object, after: &Object) -> Result<Object, CommandError> {
+    let dropped = &overrides::dropped(after) - &overrides::dropped(before);
+    let keeps_schedule = timing::is_shortened(before, after) || loses_added_dates(before, after);
+    if dropped.is_empty() && !keeps_schedule {
+        return Ok(after.clone());
+    }
+    filtered(before, after, |path, _| match overrides::recurrence_id(path) {
+        Some(id) => !keeps_schedule && !dropped.contains(&id.to_owned()),
+        None => !(event::is_kept(path) || keeps_schedule && time_fields::is_of_series(path)),
+    })
+}
+
+/// The earlier version with some of the changes. `counts` gets each changed path, and whether it has a value now.
+fn filtered(
+    before: &Object,
+    after: &Object,
+    counts: impl Fn(&str, bool) -> bool,
+) -> Result<Object, CommandError> {
+    let old = event::flatten(before)?;
+    let mut edits = event::replace(&old, &event::flatten(after)?);
+    edits.retain(|path, leaf| counts(path, leaf.is_some()));
+    Ok(if edits.is_empty() {
+        before.clone()
+    } else {
+        event::unflatten(&event::edited(old, &edits))
+    })
+}
+
+/// Whether an occurrence that was added by date (`RDATE`) is gone, while the rules are unchanged.
+fn loses_added_dates(before: &Object, after: &Object) -> bool {
+    let added = |event: &Object| {
+        let live = overrides::all(event).filter(|(_, patch)| !overrides::is_excluded(patch));
+        overrides::not_in_rules(event, live.map(|(id, _)| id.as_str())).len()
+    };
+    added(after) < added(before) && timing::has_same_occurrences(before, after)
+}

@@ -1,0 +1,96 @@
+//! The table that decides what a change in a synced calendar does.
+
+/// Where an event belongs, as seen from the item that changed. [`super::home`] finds it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Home {
+    /// This item, or a program that created the event in Fasti.
+    Here,
+    /// A user created it in Fasti.
+    User,
+    OtherCalendar,
+    /// This item or one in another of this office's calendars. Its history does not tell.
+    Uncertain,
+    /// Another organizer's meeting, or another office's private event.
+    Organizer,
+    Policy,
+    ApprovedPolicy,
+    PolicyMeeting,
+    /// A policy's deadline, or the marker of an amendment or a stay.
+    PolicyDate,
+}
+
+/// What the calendar is to the event.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    /// The calendar of an office, a team or the organizer.
+    Calendar,
+    Room,
+    /// An attendee's or a room's invitation.
+    Invitee,
+    /// A feed or a mailbox, which cannot keep or hold anything.
+    Source,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// A reminder or a color.
+    Personal,
+    Response,
+    Time,
+    /// Any field without a kind of its own.
+    Details,
+    /// Marks a public event private.
+    Concealment,
+    /// Deletes occurrences, ends a series earlier, or marks the event canceled.
+    Cancellation,
+    /// Deletes the item.
+    Deletion,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// It becomes this office's edit, which awaits approval if the network requires that.
+    Apply,
+    /// It becomes a pending change.
+    Propose,
+    KeepLocal,
+    /// It is dropped, and the copy is written again with a note that gives this reason.
+    Restore(&'static str),
+    Hold,
+}
+
+impl Verdict {
+    pub(super) fn is_written(self) -> bool {
+        matches!(self, Self::Apply | Self::Propose)
+    }
+}
+
+pub(super) fn verdict(home: Home, role: Role, kind: Kind) -> Verdict {
+    use Home::*;
+    use Kind::*;
+    use Verdict::*;
+    match (home, role, kind) {
+        (_, Role::Calendar | Role::Room, Personal) => KeepLocal,
+
+        // `meeting_edits` restores the times that the terms cannot hold.
+        (PolicyMeeting, Role::Calendar, Time) => Apply,
+        (PolicyMeeting, ..) => Restore("a policy sets this meeting; edit the policy to change it"),
+        (PolicyDate, ..) => Restore("a policy sets this date; edit the policy to change it"),
+
+        // `interpret` reduces an invitee's edit to their response.
+        (_, Role::Invitee, _) => Apply,
+
+        (Policy, Role::Calendar, Deletion) => Hold,
+        (ApprovedPolicy, ..) => Propose,
+
+        (Organizer, _, Response) => Apply,
+        (Organizer, ..) => Restore("only the event's organizer can change it"),
+        (User | OtherCalendar, _, Concealment) => {
+            Restore("this is a copy; mark the original private instead")
+        }
+        (OtherCalendar | Uncertain, _, Cancellation | Deletion) => {
+            Restore("this is a copy; delete or end the original instead")
+        }
+        (Here | User | OtherCalendar | Uncertain | Policy, ..) => Apply,
+    }
+}

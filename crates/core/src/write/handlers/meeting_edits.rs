@@ -1,0 +1,319 @@
+//! Turns edits of a policy's meeting into publications, for calendar apps, the API and synced calendars.
+//!
+//! Calendars save "this and following" as a shorter series and a new event, in either order. The new event counts as the
+//! meeting only if both come from one editor within minutes. By itself, it may be a user's own duplicate.
+
+use jiff::civil::{Date, DateTime};
+use serde_json::json;
+
+use super::events;
+use crate::base::error::{CommandError, Condition, Object, Written};
+use crate::base::person::PersonRole;
+use crate::events::edit_note::EditNote;
+use crate::events::personal::{Personal, use_defaults};
+use crate::events::schedule::Schedule;
+use crate::events::time_fields::RULES;
+use crate::model::EventView;
+use crate::model::command::Save;
+use crate::policy::meeting_edit::{Dropped, MeetingEdit, MeetingSeries};
+use crate::policy::{self, PolicyEvent, PolicyKind, TIMELINES, parts};
+use crate::state::calendars::recent::Half;
+use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::present::{Audience, present};
+use crate::state::rules::{effective, history, meetings};
+use crate::write::interpret::Change;
+use crate::write::interpret::meeting::{MeetingInput, as_in_calendars, patched, without_additions};
+use crate::write::transaction::Transaction;
+
+/// How many of an editor's recent series are tried as the other half of a split.
+const HALVES_MAX: usize = 100;
+
+/// What became of an edit.
+pub(super) struct Outcome {
+    /// The UID of the edited series.
+    uid: String,
+    /// The UID of its policy.
+    policy: String,
+    edit: MeetingEdit,
+    /// The publication, if the edit changed the terms.
+    written: Option<Written>,
+}
+
+/// Like [`events::write`], for a request that may name a policy's meeting.
+pub(crate) fn write(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: Change<'_>,
+    condition: &Condition,
+) -> Result<Written, CommandError> {
+    try_write(tx, uid, &change, condition)?
+        .map_or_else(|| events::write(tx, uid, change, condition), Ok)
+}
+
+/// Like [`events::upload`], for an app's copy of a policy's meeting or a new series that continues it.
+pub(crate) fn upload(
+    tx: &mut Transaction<'_>,
+    request: Save,
+    merges_responses: bool,
+) -> Result<Written, CommandError> {
+    let Save { uid, event, place, condition } = &request;
+    if parts::is_meeting(uid) {
+        let change =
+            Change::Upload { event: event.clone(), place: place.clone(), merges_responses };
+        if let Some(written) = try_write(tx, uid, &change, condition)? {
+            return Ok(written);
+        }
+    } else if condition.holds(None)
+        && let Some(outcome) = continue_with(tx, uid, event)?
+    {
+        outcome.tell_app(tx);
+        tx.list_as_deleted(uid, place);
+        return Ok(Written { created: true, ..outcome.into_written(tx) });
+    }
+    events::upload(tx, request, merges_responses)
+}
+
+/// `None` if the change is no edit of a meeting's shared fields.
+fn try_write(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: &Change<'_>,
+    condition: &Condition,
+) -> Result<Option<Written>, CommandError> {
+    let input = MeetingInput::of(tx.log(), tx.calendars(), tx.actor(), uid, change, condition)?;
+    let Some(MeetingInput { before, after, personal }) = input else { return Ok(None) };
+    let is_from_app = matches!(change, Change::Upload { .. });
+    let outcome = edit(tx, uid, &before, &after, is_from_app)?;
+    // An app that is refused the first half of a split may not send the second.
+    let awaits_half = is_from_app && outcome.edit.cut.is_some();
+    if outcome.written.is_none() && !outcome.edit.dropped.is_empty() && !awaits_half {
+        return Err(outcome.refusal());
+    }
+    if let Some(personal) = personal {
+        tx.set_personal(uid, &personal);
+    }
+    if is_from_app {
+        outcome.tell_app(tx);
+    }
+    Ok(Some(outcome.into_written(tx)))
+}
+
+/// Changes the meeting from one occurrence on. Returns the series before and after it, or twice the unchanged one if the
+/// change is pending. The response has no warnings, so all of the patch must apply.
+pub(super) fn split(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    recurrence_id: DateTime,
+    (following, patch): (&Object, &Object),
+    dry_run: bool,
+) -> Result<Option<[EventView; 2]>, CommandError> {
+    tx.actor().require(PersonRole::Editor, "edit events")?;
+    let series = load(tx, uid)?;
+    let following = patched(following, &without_additions(patch))?;
+    let edit = series.continuation(recurrence_id.date(), &series.event, &following);
+    let mut outcome =
+        Outcome::new(tx, uid, edit.unwrap_or_else(|| MeetingEdit::dropped(Dropped::Past)));
+    if !outcome.edit.dropped.is_empty() {
+        return Err(outcome.refusal());
+    }
+    if dry_run {
+        return Ok(None);
+    }
+    outcome.publish(tx)?;
+    let approval = effective::of(tx.log(), tx.calendars(), &tx.event(&outcome.policy)?).approval;
+    let view = |series: Option<WorkingCopy>| {
+        let shown = series.and_then(|copy| present(copy.into_versions(), Audience::Office));
+        let view = shown.ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?.into_view();
+        Ok::<_, CommandError>(EventView { approval, ..view })
+    };
+    let [own, next] = outcome.series(tx);
+    Ok(Some([view(own.clone().or(next.clone()))?, view(next.or(own))?]))
+}
+
+/// Writes what the terms can hold of an edit. With `may_be_half`, a shortened series can be part of a split.
+pub(super) fn edit(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    before: &Object,
+    after: &Object,
+    may_be_half: bool,
+) -> Result<Outcome, CommandError> {
+    let mut outcome = Outcome::new(tx, uid, load(tx, uid)?.edit(before, after));
+    outcome.publish(tx)?;
+    let Some(cut) = outcome.edit.cut.filter(|_| may_be_half) else { return Ok(outcome) };
+    for other in tx.recent_uploads(&Half::Created, HALVES_MAX) {
+        let following = tx.event(&other).ok().filter(|copy| !copy.event.is_canceled());
+        if let Some(following) = following
+            && let Some(outcome) = join(tx, uid, cut, following.event.object())?
+        {
+            events::write(tx, &other, Change::Remove, &Condition::Always)?;
+            return Ok(outcome);
+        }
+    }
+    tx.note_upload(uid, Half::MeetingCut(cut));
+    Ok(outcome)
+}
+
+/// Applies a new series as the continuation of a meeting that the actor has just shortened, if it is one.
+pub(super) fn continue_with(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    event: &Object,
+) -> Result<Option<Outcome>, CommandError> {
+    if !event.contains_key(RULES) {
+        return Ok(None);
+    }
+    for (series, cut) in tx.recent_cuts(HALVES_MAX) {
+        if tx.event(uid).is_err()
+            && let Some(outcome) = join(tx, &series, cut, event)?
+        {
+            return Ok(Some(outcome));
+        }
+    }
+    Ok(None)
+}
+
+fn join(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    cut: Date,
+    following: &Object,
+) -> Result<Option<Outcome>, CommandError> {
+    let (Ok(copy), Ok(series)) = (tx.event(uid), load(tx, uid)) else { return Ok(None) };
+    let (before, mut following) =
+        (as_in_calendars(tx.log(), tx.calendars(), &copy), without_additions(following));
+    let text = |event: &Object| Some(event.get("description")?.as_str()?.to_owned());
+    // Apps copy the old series, and only some of them link the two.
+    let is_related = following.get("relatedTo").is_some_and(|all| all.get(uid).is_some())
+        || text(&following).zip(text(&before)).is_some_and(|(new, old)| new.contains(&old))
+        || following.get("title") == before.get("title");
+    following.retain(|name, _| !name.starts_with("fasti:"));
+    use_defaults(&mut following, &before);
+    let edit = is_related.then(|| series.continuation(cut, &before, &following)).flatten();
+    let Some(mut outcome) = edit.map(|edit| Outcome::new(tx, uid, edit)) else { return Ok(None) };
+    outcome.publish(tx)?;
+    Ok(Some(outcome))
+}
+
+fn load(tx: &Transaction<'_>, uid: &str) -> Result<MeetingSeries, CommandError> {
+    let event = tx.event(uid)?.event.into_object();
+    let record = tx.policy(&effective::source(tx.calendars(), uid));
+    let (shown, working) = (record.shown().into_owned(), record.working().event.object().clone());
+    Ok(MeetingSeries { uid: uid.to_owned(), event, shown, working, today: record.today })
+}
+
+impl Outcome {
+    fn new(tx: &Transaction<'_>, uid: &str, mut edit: MeetingEdit) -> Self {
+        if tx.log().levels().active() < TIMELINES.level && !edit.payload().is_empty() {
+            edit = MeetingEdit::dropped(Dropped::Level);
+        }
+        let policy = effective::source(tx.calendars(), uid);
+        Self { uid: uid.to_owned(), policy, edit, written: None }
+    }
+
+    /// The UID of the edited series, if its copy may now differ from it.
+    pub(super) fn outdated_copy(&self) -> Option<&str> {
+        (self.written.is_some() || !self.edit.dropped.is_empty()).then_some(self.uid.as_str())
+    }
+
+    /// The note for the editor's calendar, unless that shows the edit as it was saved.
+    pub(super) fn note(&self, tx: &Transaction<'_>) -> Option<EditNote> {
+        let applied = match (&self.written, &self.edit.amendment) {
+            (Some(written), _) if written.pending => {
+                Some("was submitted for approval, and takes effect if it is approved".to_owned())
+            }
+            (Some(_), Some((from, _))) if self.edit.reaches_back => {
+                Some(format!("applies from {from}; earlier meetings keep their time"))
+            }
+            _ => None,
+        };
+        let text = match (applied, self.reasons()) {
+            (Some(applied), Some(reasons)) => {
+                format!("{applied}. Part of it was undone: {reasons}")
+            }
+            (None, Some(reasons)) if self.written.is_some() => {
+                format!("was partly undone: {reasons}")
+            }
+            (None, Some(reasons)) => format!("was undone: {reasons}"),
+            (applied, None) => applied?,
+        };
+        let series = self.series(tx).into_iter().flatten().next()?;
+        Some(EditNote::new(&series.uid, series.event.object(), text, !self.edit.dropped.is_empty()))
+    }
+
+    fn publish(&mut self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
+        let mut payload = self.edit.payload();
+        if !payload.is_empty() {
+            payload.insert("policy_id".into(), json!(self.id()));
+            let mut publication = PolicyEvent::new(PolicyKind::Update, payload)?;
+            // The editor has seen the terms, so replacing an amendment's meeting is no surprise.
+            publication.condition = Condition::Matches(vec![tx.event(&self.policy)?.etag]);
+            self.written = Some(events::publish(tx, &publication)?);
+        }
+        Ok(())
+    }
+
+    fn id(&self) -> &str {
+        policy::candidate_id(&self.policy).unwrap_or(&self.policy)
+    }
+
+    fn reasons(&self) -> Option<String> {
+        let all = Vec::from_iter(self.edit.dropped.iter().map(ToString::to_string));
+        (!all.is_empty()).then(|| {
+            format!("this meeting is set by policy {:?}, and {}", self.id(), all.join("; "))
+        })
+    }
+
+    fn refusal(&self) -> CommandError {
+        CommandError::NotAllowed(self.reasons().unwrap_or_default())
+    }
+
+    /// The edited series and the one that the amendment begins, as this transaction leaves them.
+    fn series(&self, tx: &Transaction<'_>) -> [Option<WorkingCopy>; 2] {
+        let Ok(policy) = tx.event(&self.policy) else { return [None, None] };
+        let all = effective::of(tx.log(), tx.calendars(), &policy).parts;
+        let is_next = |part: &&WorkingCopy| {
+            let start = Schedule::of(part.event.object()).local_span();
+            let days = self.edit.amendment.as_ref().zip(start);
+            parts::is_meeting(&part.uid)
+                && days.is_some_and(|((from, _), (start, _))| start.date() >= *from)
+        };
+        let is_pending = self.written.as_ref().is_some_and(|written| written.pending);
+        let next = all.iter().find(is_next).filter(|_| !is_pending);
+        [all.iter().find(|part| part.uid == self.uid).cloned(), next.cloned()]
+    }
+
+    /// An app has changed its own copy, and must fetch the true one.
+    fn tell_app(&self, tx: &mut Transaction<'_>) {
+        let note = self.note(tx);
+        let uid = note.as_ref().map_or(&self.uid, |note| &note.uid).clone();
+        if let Some(user) = meetings::user(tx.log(), tx.actor()) {
+            let stored = tx.calendars().people().personal(&uid, &user);
+            if stored.note != note {
+                tx.set_personal(&uid, &Personal { note, ..stored });
+            }
+        }
+        if let Some(uid) = self.outdated_copy() {
+            tx.list_again(uid);
+        }
+    }
+
+    fn into_written(self, tx: &Transaction<'_>) -> Written {
+        let series = self.series(tx).into_iter().flatten().next();
+        let (uid, etag) =
+            series.map_or((self.uid.clone(), String::new()), |one| (one.uid, one.etag));
+        let entry = history::last_entry(tx.log(), tx.calendars(), &self.policy);
+        let mut written = Written::new(&uid, entry, events::own_etag(tx, &uid, etag), false);
+        written
+            .warnings
+            .extend(self.reasons().map(|why| format!("a change was not applied: {why}")));
+        if let Some((from, _)) = self.edit.amendment.filter(|_| self.edit.reaches_back) {
+            written.warnings.push(format!("meetings before {from} keep their time"));
+        }
+        if let Some(publication) = self.written {
+            written.warnings.extend(publication.warnings);
+            written.pending = publication.pending;
+        }
+        written
+    }
+}
