@@ -16,7 +16,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from datetime import date
+from datetime import date, datetime
 from typing import Any
 
 from flask import Flask, abort, request
@@ -35,6 +35,7 @@ RECORD = """
 SELECT id AS policy_id, start_date, end_date, base AS "fasti:base"
 FROM policies JOIN deliveries USING (id) WHERE id = ?
 """
+EDITED = "edited"  # In a queued record, the time of the edit.
 RETRY_SECONDS = 1
 UNCHANGED = "Nothing changed. An edit that awaits approval must be discarded in Fasti."
 
@@ -87,7 +88,8 @@ def edit(policy_id: str) -> dict[str, Any]:
         if record == before:
             return {"before": before, "after": record, "warning": UNCHANGED}
         database.execute(SAVE, record)
-        database.execute("INSERT INTO outbox (record) VALUES (?)", [json.dumps(record)])
+        queued = json.dumps(record | {EDITED: datetime.now().astimezone().isoformat()})
+        database.execute("INSERT INTO outbox (record) VALUES (?)", [queued])
     edited.set()
     return {"before": before, "after": record}
 
@@ -109,8 +111,11 @@ def write_back(engine: SyncEngine) -> None:
         if row is None:
             edited.wait()
             continue
+        record = json.loads(row["record"])
+        # With its time, an edit that waited here does not overwrite a newer one.
+        when = datetime.fromisoformat(record.pop(EDITED)) if EDITED in record else None
         try:
-            engine.publish_event("policy_update", json.loads(row["record"]))
+            engine.publish_event("policy_update", record, time=when)
         except SyncEngineError as error:
             app.logger.error("Could not publish %s: %s", row["record"], error)
             # After a refusal, Fasti delivers its version again.

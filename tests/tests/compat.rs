@@ -56,6 +56,32 @@ fn resume_deliveries(archive: &Path) {
     }
 }
 
+/// The fixture has a delivery after its system's write-back of `cap`, and a backup in which Fasti has changed every other field.
+#[test]
+fn an_issued_base_keeps_working() {
+    let home = tempfile::tempdir().unwrap();
+    let path = |name: &str| home.path().join(name);
+    upgrade::tar("-xozf", &upgrade::releases().join("bases/9dd289c2.tar.gz"), home.path(), &[]);
+    says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
+    let mut node = Node::new(&fasti(), "Denver", &path("restored"));
+    node.start().unwrap();
+    let mut record: Value =
+        serde_json::from_slice(&fs::read(path("delivery.json")).unwrap()).unwrap();
+    record["payload"]["fasti:amendments"] = record["amendments"].clone();
+    let before = node.api().event("policy-A").unwrap();
+    let echo = node.api().send("POST", "/v1/publish", &record).unwrap();
+    assert_eq!([&echo["outcomes"], &echo["warnings"]], [&Value::Null; 2]);
+    assert_eq!(node.api().event("policy-A").unwrap(), before);
+
+    (record["payload"]["title"], record["payload"]["rate"]) = ("Trips".into(), 5.into());
+    let edit = node.api().send("POST", "/v1/publish", &record).unwrap();
+    let expected =
+        r#"[{"field":"rate","outcome":"conflict"},{"field":"title","outcome":"applied"}]"#;
+    assert_eq!(edit["outcomes"].to_string(), expected);
+    let terms = node.api().event("policy-A").unwrap().unwrap()["fasti:policy"].take();
+    assert_eq!([&terms["payload"]["rate"], &terms["amendments"]["2022-01-01"]["rate"]], [1, 5]);
+}
+
 #[test]
 fn policies_evidence_holds_and_the_journal_open() {
     for release in Release::all().filter(|release| !release.is_first()) {

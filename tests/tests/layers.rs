@@ -13,7 +13,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "calendar",
         &[
-            "object encoding",
+            "object encoding three_way",
             "patch recurrence",
             "zone",
             "duration normalize",

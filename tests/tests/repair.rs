@@ -189,6 +189,12 @@ fn a_single_office_rebuilds_from_its_own_log() {
     office.node().call(&["policy", "propose", "Core1"]).unwrap();
     office.node().call(&["policy", "approve", "Core1"]).unwrap();
     office.node().call(&["event", "erase", "private2", "--yes"]).unwrap();
+    let publish_at = |office: &mut Office, time: &str| {
+        let payload = json!({ "policy_id": "Core2", "budget": 1 });
+        let body = json!({ "type": "policy_update", "payload": payload, "time": time });
+        office.node().api().send("POST", "/v1/publish", &body).unwrap()["outcomes"][0].take()
+    };
+    assert_eq!(publish_at(&mut office, "2020-01-02T00:00:00Z")["outcome"], "applied");
     let (before, policy) =
         (office.events(), office.node().api().get("/v1/policies/Core1").unwrap());
     office.node().stop().unwrap();
@@ -200,6 +206,7 @@ fn a_single_office_rebuilds_from_its_own_log() {
     assert!(!fs::read_to_string(kept.join("report.txt")).unwrap().contains("events.jsonl"));
     assert_eq!(office.events(), before);
     assert_eq!(office.node().api().get("/v1/policies/Core1").unwrap(), policy);
+    assert_eq!(publish_at(&mut office, "2020-01-01T00:00:00Z")["outcome"], "not_applied");
     office.write(3);
 }
 

@@ -170,6 +170,24 @@ fn journals_are_kept_and_found_and_take_no_time() {
 }
 
 #[test]
+fn a_save_that_edits_only_a_label_is_refused() {
+    let office = Office::new();
+    common::json(&office.node, "PUT /v1/level", r#"{"level":3,"force":true}"#);
+    let payload =
+        r#"{"policy_id":"A","title":"Travel","start_date":"2090-04-01","fasti:review":"proposal"}"#;
+    let body = format!(r#"{{"type":"policy_start","payload":{payload}}}"#);
+    assert_eq!(common::json(&office.node, "POST /v1/publish", &body).status, 201);
+    let dav = office.calendar("policies");
+    let read = || dav.read("policy-A.ics").unwrap().unwrap().1;
+    let save =
+        |title: &str| put(&dav, "policy-A.ics", &read().replace("[Proposed] Travel", title), &[]);
+    assert_eq!(save("[Proposed] Travel").status, 204);
+    assert_eq!(save("Travel").status, 403);
+    assert_eq!(save("Trips").status, 204);
+    assert!(read().contains("SUMMARY:[Proposed] Trips"));
+}
+
+#[test]
 fn conditions_guard_against_lost_updates() {
     let office = Office::new();
     let dav = &office.dav;

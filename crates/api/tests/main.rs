@@ -17,6 +17,7 @@ mod guard;
 mod holds;
 mod import;
 mod long_lists;
+mod outcomes;
 mod overview;
 mod paging;
 mod people;

@@ -27,6 +27,8 @@ mod patch;
 pub mod reader;
 mod recurrence;
 mod split;
+#[doc(hidden)]
+pub mod three_way;
 mod zone;
 
 pub use agenda::{Agenda, AgendaItem, Page, Span};

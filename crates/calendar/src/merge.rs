@@ -18,6 +18,7 @@ use self::parts::{OVERRIDES, Parts, SCHEDULE};
 use crate::ical::{self, KEPT};
 use crate::object::{Kind, Object};
 use crate::occurrences::lost::lost;
+use crate::three_way::{self, Outcome};
 
 /// A UID that is shorter and has no domain is probably a row number.
 const UNIQUE_UID_BYTES_MIN: usize = 16;
@@ -246,7 +247,8 @@ fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> Merged {
     for name in std::iter::once(SCHEDULE).chain(names.into_iter().filter(|name| *name != SCHEDULE))
     {
         let (our, their) = (ours.get(name), theirs.get(name));
-        if our == their {
+        let outcome = three_way::merge(our, their, |value| baseline.has(name, value));
+        if outcome == Outcome::Same {
             baseline.record(name, their);
             continue;
         }
@@ -273,12 +275,11 @@ fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> Merged {
                 own > message.sequence || own == message.sequence && their.is_some()
             }
             None if !is_known => wins_conflicts,
-            None if baseline.has(name, their) => false,
-            None if baseline.has(name, our) => true,
-            None => {
-                replaced.extend(wins_conflicts.then_some(name));
-                wins_conflicts
+            None if outcome == Outcome::Conflict && wins_conflicts => {
+                replaced.push(name);
+                true
             }
+            None => outcome == Outcome::Applied,
         };
         if take {
             taken.insert(name);

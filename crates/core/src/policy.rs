@@ -18,11 +18,14 @@ mod id;
 pub(crate) mod marks;
 pub(crate) mod meeting;
 pub(crate) mod meeting_edit;
+pub(crate) mod outcomes;
 pub(crate) mod paragraphs;
 pub(crate) mod parts;
+pub(crate) mod paths;
 mod payload;
 pub(crate) mod readable;
 pub(crate) mod selection;
+pub(crate) mod sender_time;
 mod succession;
 pub(crate) mod text;
 pub(crate) mod timeline;
@@ -44,6 +47,7 @@ pub use self::effects::{EffectKind, Effects, PolicyEffect, differences};
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
 pub(crate) use self::id::{candidate_id, id_in, id_of, is_policy, uid};
+pub use self::outcomes::{FieldOutcome, OutcomeKind};
 pub use self::paragraphs::ChangedParagraph;
 #[doc(hidden)]
 pub use self::parts::family as part_family;
@@ -52,6 +56,7 @@ pub(crate) use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::{Feature, Level};
+use crate::events::event::Flat;
 use crate::events::place::NAME;
 use crate::events::policy_terms::Policy;
 pub use crate::events::policy_terms::PolicyKind;
@@ -72,6 +77,10 @@ pub(crate) const BASE: &str = "fasti:base";
 /// The end date that databases use for "no end".
 pub(crate) const NO_END: &str = "9999-12-31";
 
+/// The members that a plain publication can have beside its payload, including a delivery's metadata.
+const ENVELOPE: [&str; 10] =
+    ["type", "base", "time", "id", "source", "uid", "version", "state", "conflict", "approval"];
+
 /// A publication about a policy.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PolicyEvent {
@@ -88,7 +97,7 @@ pub struct PolicyEvent {
     /// Whatever else the publisher says; kept as it is. With `fasti:base`, this is the whole payload, which the node parses after
     /// comparing it with that base.
     pub data: Object,
-    /// The payload's `fasti:` fields, under their member names in `fasti:policy`.
+    /// The payload's `fasti:` fields, under their member names in `fasti:policy`. `sent` holds the sender's time.
     pub terms: Box<Object>,
     /// Whether the publisher said that the policy has no end, which removes an earlier end date.
     pub open_ended: bool,
@@ -141,15 +150,30 @@ impl PolicyEvent {
         {
             return Err(invalid("base", "differs from the payload's fasti:base; send only one"));
         }
-        if payload.get(BASE).is_some_and(Value::is_string) {
-            write_back::Copies::carry(envelope, &mut payload);
+        let has_base = payload.get(BASE).is_some_and(Value::is_string);
+        if has_base {
+            write_back::Copies::carry(&mut envelope, &mut payload);
         }
-        Self::new(kind, payload).map_err(|error| match error {
+        let mut publication = Self::new(kind, payload).map_err(|error| match error {
             CommandError::Invalid { path, problem } => {
                 invalid(&format!("{payload_key}/{path}"), problem)
             }
             other => other,
-        })
+        })?;
+        let source = envelope.get("source").and_then(Value::as_str);
+        let is_delivery = source.is_some_and(|source| source.starts_with("/fasti/"));
+        sender_time::Sent::attach(&envelope, is_delivery, &mut publication);
+        let is_ignored = |(name, value): &(&String, &Value)| match name.as_str() {
+            "event" | "amendments" if is_delivery => false,
+            // No CloudEvent attribute is an object.
+            _ if is_cloud_event => value.is_object(),
+            name => !value.is_null() && !ENVELOPE.contains(&name),
+        };
+        let reason = format!("ignored; a policy's fields belong in {payload_key:?}");
+        let ignored = envelope.iter().filter(is_ignored);
+        let ignored = ignored.map(|(name, _)| OutcomeKind::NotApplied.of(name, Some(&reason)));
+        publication.warnings.extend(outcomes::warnings(&Vec::from_iter(ignored)));
+        Ok(publication)
     }
 
     /// From the fields of a payload.
@@ -250,6 +274,32 @@ impl PolicyEvent {
         })
     }
 
+    /// The payload that it was parsed from, without the ID and the nulls that have no effect.
+    pub(crate) fn fields(&self) -> Object {
+        let end = self.end.map(|day| day.to_string()).or(self.open_ended.then(String::new));
+        let start = self.start.map(|day| day.to_string());
+        let basic =
+            [(fields::START, start), (fields::END, end), (fields::TITLE, self.title.clone())];
+        let basic = basic.into_iter().filter_map(|(term, text)| Some((term.name, json!(text?))));
+        let terms = fields::optional().filter_map(|term| {
+            Some((term.name, term.in_payload(self.terms.get(term.member)?).clone()))
+        });
+        let known = basic.chain(terms).map(|(name, value)| (name.to_owned(), value));
+        known.chain(self.data.clone()).collect()
+    }
+
+    /// A publication of other fields of the same policy. They need not include the day that its type requires.
+    pub(crate) fn with_fields(
+        &self,
+        kind: PolicyKind,
+        fields: &Flat,
+    ) -> Result<Self, CommandError> {
+        let mut payload = paths::nest(fields);
+        payload.insert(fields::ID.name.into(), json!(self.policy));
+        let condition = self.condition.clone();
+        Ok(Self { kind, condition, ..Self::new(PolicyKind::Update, payload)? })
+    }
+
     /// The base of a write-back.
     pub(crate) fn base(&self) -> Option<&str> {
         self.data.get(BASE)?.as_str()
@@ -291,7 +341,7 @@ impl PolicyEvent {
         let known = present.and_then(Policy::of);
         let start = self.start.or_else(|| known.as_ref()?.start());
         let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));
-        let mut policy = Object::clone(&self.terms);
+        let mut policy = sender_time::terms_only(&self.terms);
         policy.insert("id".into(), json!(self.policy));
         policy.insert("type".into(), json!(self.kind.as_str()));
         if let Some(start) = self.start {

@@ -22,7 +22,7 @@ from .policies import (
     SignOff,
     VersionReport,
 )
-from .results import DeliveryStatus, Publication, Subscription, SystemStatus
+from .results import DeliveryStatus, Outcome, Publication, Subscription, SystemStatus
 from .timeline import Duty, OfficeDuties, Period, SignOffRequest, Terms
 
 __all__ = [
@@ -36,6 +36,7 @@ __all__ = [
     "NodeUnavailableError",
     "OfficeDuties",
     "OfficeEvidence",
+    "Outcome",
     "PendingChange",
     "Period",
     "Policy",

@@ -6,7 +6,7 @@ import uuid
 import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
-from datetime import date
+from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Any, Literal, TypedDict, Unpack
 from urllib.parse import quote, urlencode
@@ -16,7 +16,7 @@ from .documents import Document
 from .effects import effects_in
 from .errors import DeliveryTimeoutError, PublishWarning, RequestError, SyncEngineError
 from .policies import Meeting, Policy, PolicyReport, SignOff
-from .results import DeliveryStatus, Publication, Subscription, SystemStatus
+from .results import DeliveryStatus, Outcome, Publication, Subscription, SystemStatus
 from .timeline import Terms
 from .transport import Transport, parse_object
 
@@ -24,8 +24,9 @@ POLL_SECONDS = 0.2
 
 
 class WriteOptions(TypedDict, total=False):
-    """The arguments of `publish_event` for retries, concurrency and dry runs."""
+    """The arguments of `publish_event` for ordering, retries and dry runs."""
 
+    time: datetime | None
     idempotency_key: str | None
     if_match: str | None
     dry_run: bool
@@ -134,6 +135,7 @@ class SyncEngine:
         implement_by: date | None = None,
         documents: Sequence[Document] | None = None,
         base: str | None = None,
+        time: datetime | None = None,
         idempotency_key: str | None = None,
         if_match: str | None = None,
         dry_run: bool = False,
@@ -149,6 +151,10 @@ class SyncEngine:
 
         With a delivery's `base`, here or as "fasti:base" in the payload, only the fields
         that differ from that delivery are written.
+
+        `time` says when the change was made, in the local zone if it is naive. A change
+        that is older than another one to the same field gets a warning instead of
+        overwriting it. The result's `outcomes` say what happened to each field.
 
         Retries within the call are applied once. To retry across calls or processes,
         pass your own `idempotency_key`. With `if_match`, the call fails with status 412
@@ -168,6 +174,8 @@ class SyncEngine:
         }
         given = {name: value for name, value in terms.items() if value is not None}
         body = {"type": event_type, "payload": {**payload, **given}, "base": base}
+        if time is not None:
+            body["time"] = time.astimezone(UTC).isoformat()
         path = _write_path("/v1/publish", dry_run)
         written = self._transport.request("POST", path, body, headers)
         messages = tuple(written.get("warnings", ()))
@@ -183,6 +191,10 @@ class SyncEngine:
             effects_in(written),
             written.get("omitted_effects", 0),
             dry_run,
+            tuple(
+                Outcome(item["field"], item["outcome"], item.get("reason"))
+                for item in written.get("outcomes", ())
+            ),
         )
 
     def upload(self, file: str | Path | bytes, name: str | None = None) -> Document:

@@ -17,6 +17,16 @@ class Subscription:
 
 
 @dataclass(frozen=True)
+class Outcome:
+    """The result of a change to one field."""
+
+    field: str
+    """Its path in the payload, such as "limits/meals"."""
+    outcome: Literal["applied", "pending", "conflict", "not_applied"]
+    reason: str | None = None
+
+
+@dataclass(frozen=True)
 class Publication:
     """A publication that the node has stored durably."""
 
@@ -33,6 +43,8 @@ class Publication:
     omitted_effects: int = field(default=0, compare=False)
     dry_run: bool = False
     """Whether nothing was stored. Then `etag` is the current one, or empty."""
+    outcomes: tuple[Outcome, ...] = field(default=(), compare=False)
+    """Only a write-back or a publication with a time has them, unless it was replayed."""
 
 
 @dataclass(frozen=True)

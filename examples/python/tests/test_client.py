@@ -81,6 +81,19 @@ class ClientTest(NodeTest):
         self.assertEqual(terms["start"], "2024-05-01")
         self.assertEqual(terms["payload"], {"budget": 2})
 
+    def test_an_older_publication_does_not_overwrite_a_newer_one(self):
+        engine, now = SyncEngine(), datetime.now(UTC)
+        engine.publish_event("policy_start", start("LATE") | {"budget": 2}, time=now)
+        # A naive time is local.
+        earlier = datetime.now() - timedelta(minutes=5)
+        late = {"policy_id": "LATE", "budget": 1, "note": "a"}
+        with self.assertWarnsRegex(PublishWarning, "later time"):
+            result = engine.publish_event("policy_update", late, time=earlier)
+        outcomes = {item.field: item.outcome for item in result.outcomes}
+        self.assertEqual(outcomes, {"budget": "not_applied", "note": "applied"})
+        terms = engine.policy("LATE").content["fasti:policy"]
+        self.assertEqual(terms["payload"], {"budget": 2, "note": "a"})
+
     def test_an_existing_callback_gets_the_payload_untouched_and_once(self):
         app, payloads = Flask("office"), queue.Queue()
 

@@ -36,9 +36,9 @@ import flask, logging, office, random, sys, time
 logging.getLogger("werkzeug").disabled = True
 publish = office.SyncEngine.publish_event
 
-def publish_late(*arguments):
+def publish_late(*arguments, **options):
     time.sleep(random.choice([0, 0, 0, 0.05, 0.3]))
-    publish(*arguments)
+    publish(*arguments, **options)
     time.sleep(random.uniform(0, 0.03))
 
 @flask.request_finished.connect
@@ -61,6 +61,8 @@ class Edit:
     field: str
     replaced: str
     value: str
+    made: float
+    """Shortly before the edit, in milliseconds."""
 
 
 def call(method: str, url: str, body: object = None, token: str = "") -> Any:
@@ -135,6 +137,7 @@ class TwoWayTest(unittest.TestCase):
         field = self.random.choice(FIELDS)
         while True:
             value = self.random.choice(sorted(self.unused_days))
+            made = time.time() * 1000
             try:
                 url = f"{office.url}/policies/{policy_id}"
                 before = call("PATCH", url, {field: value})["before"]
@@ -144,7 +147,7 @@ class TwoWayTest(unittest.TestCase):
                 field = self.random.choice(FIELDS)
                 continue
             self.unused_days.remove(value)
-            return Edit(office.key, policy_id, field, before[field], value)
+            return Edit(office.key, policy_id, field, before[field], value, made)
 
     def edit_with_faults(self) -> list[Edit]:
         steps = [name for name, count in EDITS.items() for _ in range(count)]
@@ -191,24 +194,31 @@ class TwoWayTest(unittest.TestCase):
         self, edits: list[Edit], final: tuple[str, str], listed: str, history: list[Any]
     ) -> None:
         self.assertLessEqual(*final)
-        # Each edit was written once, and no echo or retry was.
-        self.assertEqual(len(history), 1 + len(edits))
+
+        def entry(edit: Edit) -> Any:
+            own = [one for one in history if one["office"] == edit.office]
+            found = [one for one in own if edit.value in json.dumps(one["fields"])]
+            return min(found, key=lambda one: one["time"], default=None)
 
         def written(edit: Edit) -> int:
-            """Each system publishes its edits in order."""
-            own = [other for other in edits if other.office == edit.office]
-            times = [one["time"] for one in history if one["office"] == edit.office]
-            return int(sorted(times)[own.index(edit) - len(own)])
+            return int(entry(edit)["time"])
 
+        lost = [edit for edit in edits if not entry(edit)]
+        edits = [edit for edit in edits if entry(edit)]
+        # No edit was written twice, and no echo or retry was written.
+        self.assertEqual(len(history), 1 + len({entry(edit)["entry"] for edit in edits}))
+        for edit in lost:
+            newer = [other for other in edits if written(other) > edit.made]
+            self.assertTrue(any(other.office != edit.office for other in newer), edit)
         newest = max(map(written, edits))
         for edit in edits:
             is_applied = final[FIELDS.index(edit.field)] == edit.value
             # A later edit of either day can settle a schedule conflict, and then writes both days.
             is_overwritten = any(other.replaced == edit.value for other in edits) or (
-                len(edits) > 2 and written(edit) < newest
+                len(edits + lost) > 2 and written(edit) < newest
             )
             self.assertTrue(is_applied or is_overwritten or edit.value in listed, edit)
-        if len(edits) == 2:
+        if len(edits + lost) == 2:
             last = {edit.value for edit in edits if written(edit) == newest}
             self.assertTrue(last & set(final), "the newer edit must win")
 

@@ -1,4 +1,5 @@
-//! Refuses a write that asks for a dry run in a place where its route does not read that flag.
+//! Refuses a write that asks for a dry run in a place where its route does not read that flag, and warns of any other
+//! member that it does not read.
 //!
 //! The places come from the handler's signature, so the rule covers every new route.
 
@@ -11,15 +12,15 @@ use axum::http::{HeaderMap, Uri};
 use axum::middleware::Next;
 use axum::response::Response;
 use percent_encoding::percent_decode_str;
-use schemars::Schema;
+use schemars::{Schema, SchemaGenerator};
 use serde::Deserializer as _;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::http::body;
 use crate::http::operation::{Operation, Schemas};
 use crate::http::problem::Problem;
+use crate::http::{body, ignored};
 
 const FLAGS: [&str; 2] = ["dry_run", "preview"];
 
@@ -37,7 +38,7 @@ impl Rule {
 
     /// For a handler without a description, which reads its own body and has no dry run.
     pub(crate) fn undescribed() -> Arc<Self> {
-        let places = Places { query: Vec::new(), body: Vec::new(), reads_body: true };
+        let places = Places { query: true.into(), body: true.into(), has_warnings: false };
         Arc::new(Self { describers: Vec::new(), places: places.into() })
     }
 
@@ -60,29 +61,39 @@ pub(crate) async fn guard(
         return Ok(next.run(request).await);
     }
     let (places, (parts, mut content)) = (rule.places(), request.into_parts());
-    places.refuse(in_form(parts.uri.query().unwrap_or_default(), &places.query), "query")?;
+    let query = parts.uri.query().unwrap_or_default();
+    places.refuse(in_form(query, &places.query), "query")?;
     places.refuse(in_headers(&parts.headers), "headers")?;
-    if !places.reads_body && !content.is_end_stream() {
+    let mut unread = Vec::from_iter(pairs(query).map(|(name, _)| name));
+    unread.retain(|name| ignored::is_lenient(&places.query) && !reads(&places.query, name));
+    let in_body = Arc::new(OnceLock::new());
+    if places.body.is_null() && !content.is_end_stream() {
         let bytes = body::read(content, body::EVENT_BYTES_MAX).await?;
-        places.check_json(&bytes)?;
-        places.refuse(in_form(&String::from_utf8_lossy(&bytes), &[]), "body")?;
+        places.check_json(&bytes, &in_body)?;
+        places.refuse(in_form(&String::from_utf8_lossy(&bytes), &Value::Null), "body")?;
         content = bytes.into();
     }
     // Other bodies are checked when the handler reads them, within its own size limit.
-    let check: body::Check = Box::new(move |bytes| rule.places().check_json(bytes));
-    Ok(body::CHECK.scope(check, next.run(Request::from_parts(parts, content))).await)
+    let (shared, found) = (Arc::clone(&rule), Arc::clone(&in_body));
+    let check: body::Check = Box::new(move |bytes| shared.places().check_json(bytes, &found));
+    let response = body::CHECK.scope(check, next.run(Request::from_parts(parts, content))).await;
+    unread.extend(in_body.get().into_iter().flatten().cloned());
+    // A flag that gets here is off, which every route honors.
+    unread.retain(|name| !asks(name, "true"));
+    Ok(ignored::warn(response, &unread, places.has_warnings).await)
 }
 
 /// Whether a query asks for a dry run. On a route that reads `dry_run`, [`guard`] has refused every other spelling.
 pub(crate) fn is_in_query(uri: &Uri) -> bool {
-    in_form(uri.query().unwrap_or_default(), &[]).is_some()
+    in_form(uri.query().unwrap_or_default(), &Value::Null).is_some()
 }
 
-/// The flags that a route reads.
+/// The schemas of what a route reads. Null if it reads nothing there.
 struct Places {
-    query: Vec<&'static str>,
-    body: Vec<&'static str>,
-    reads_body: bool,
+    query: Value,
+    body: Value,
+    /// Whether its response has the member `warnings`.
+    has_warnings: bool,
 }
 
 impl Places {
@@ -90,20 +101,30 @@ impl Places {
         let mut schemas = Schemas::new();
         let mut operation = Operation::new(&mut schemas);
         describers.iter().for_each(|describe| describe(&mut operation));
-        let Operation { query, body, .. } = operation;
-        let flags = |schema: Option<Schema>| -> Vec<&'static str> {
-            let schema = schema.map(Value::from).unwrap_or_default();
-            let name = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next());
-            let named = name.and_then(|name| schemas.requests.definitions().get(name));
-            let properties = &named.unwrap_or(&schema)["properties"];
-            FLAGS.into_iter().filter(|flag| properties.get(*flag).is_some()).collect()
+        let Operation { query, body, successes, .. } = operation;
+        let resolve = |schema: Schema, generator: &SchemaGenerator| {
+            let name = schema.get("$ref").and_then(|path| path.as_str()?.rsplit('/').next());
+            name.and_then(|name| generator.definitions().get(name).cloned())
+                .unwrap_or(schema.into())
         };
-        let reads_body = body.is_some();
-        let body = body.and_then(|body| body.content.into_iter().find_map(|(_, schema)| schema));
-        Self { query: flags(query), body: flags(body), reads_body }
+        let body = body.map(|body| body.content.into_iter().find_map(|(_, schema)| schema));
+        let [query, body] =
+            [query, body.map(|schema| schema.unwrap_or(true.into()))].map(|schema| {
+                schema.map(|schema| resolve(schema, &schemas.requests)).unwrap_or_default()
+            });
+        let has_warnings = successes
+            .into_iter()
+            .filter_map(|success| success.content)
+            .any(|(_, schema)| reads(&resolve(schema, &schemas.responses), "warnings"));
+        Self { query, body, has_warnings }
     }
 
-    fn check_json(&self, bytes: &[u8]) -> Result<(), Problem> {
+    /// Also finds the members that the route ignores.
+    fn check_json(&self, bytes: &[u8], unread: &OnceLock<Vec<String>>) -> Result<(), Problem> {
+        if ignored::is_lenient(&self.body) {
+            let members = ignored::members(bytes).into_iter();
+            unread.get_or_init(|| members.filter(|name| !reads(&self.body, name)).collect());
+        }
         // The handler reports a malformed body.
         let found = serde_json::Deserializer::from_slice(bytes).deserialize_any(InJson(&self.body));
         self.refuse(found.unwrap_or_default(), "body")
@@ -111,7 +132,8 @@ impl Places {
 
     fn refuse(&self, found: Option<String>, place: &str) -> Result<(), Problem> {
         let Some(name) = found else { return Ok(()) };
-        let hint = match (self.query.first(), self.body.first()) {
+        let flag = |schema| FLAGS.into_iter().find(|flag| reads(schema, flag));
+        let hint = match (flag(&self.query), flag(&self.body)) {
             (Some(flag), _) => format!("send ?{flag}=true in the query instead"),
             (_, Some(flag)) => format!("send \"{flag}\": true in the body instead"),
             _ => "this route has no dry run".to_owned(),
@@ -132,12 +154,19 @@ fn asks(name: &str, value: &str) -> bool {
         && !is_any(&["false", "0", "null"])
 }
 
-fn in_form(form: &str, supported: &[&str]) -> Option<String> {
-    form.split('&').find_map(|pair| {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        let name = percent_decode_str(name).decode_utf8_lossy();
-        (asks(&name, value) && !supported.contains(&&*name)).then(|| name.to_string())
-    })
+fn in_form(form: &str, schema: &Value) -> Option<String> {
+    pairs(form)
+        .find(|(name, value)| asks(name, value) && !reads(schema, name))
+        .map(|(name, _)| name)
+}
+
+fn pairs(form: &str) -> impl Iterator<Item = (String, &str)> {
+    let pairs = form.split_terminator('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    pairs.map(|(name, value)| (percent_decode_str(name).decode_utf8_lossy().into(), value))
+}
+
+fn reads(schema: &Value, name: &str) -> bool {
+    schema["properties"].get(name).is_some()
 }
 
 fn in_headers(headers: &HeaderMap) -> Option<String> {
@@ -148,8 +177,8 @@ fn in_headers(headers: &HeaderMap) -> Option<String> {
     })
 }
 
-/// Finds a flag other than these in an object or in the items of a batch. Deeper members are content.
-struct InJson<'a>(&'a [&'static str]);
+/// Finds a flag that this schema lacks in an object or in the items of a batch. Deeper members are content.
+struct InJson<'a>(&'a Value);
 
 impl<'de> Visitor<'de> for InJson<'_> {
     type Value = Option<String>;
@@ -164,7 +193,7 @@ impl<'de> Visitor<'de> for InJson<'_> {
             // A CloudEvent's data or extensions can have a text with this name.
             let is_content =
                 name == "preview" && !["true", "1"].contains(&value.get().trim_matches('"'));
-            if asks(&name, value.get()) && !is_content && !self.0.contains(&name.as_str()) {
+            if asks(&name, value.get()) && !is_content && !reads(self.0, &name) {
                 found = Some(name);
             }
         }
@@ -176,7 +205,7 @@ impl<'de> Visitor<'de> for InJson<'_> {
         while let Some(item) = items.next_element::<&RawValue>()? {
             if found.is_none() && item.get().starts_with('{') {
                 let mut item = serde_json::Deserializer::from_str(item.get());
-                found = item.deserialize_map(InJson(&[])).unwrap_or_default();
+                found = item.deserialize_map(InJson(&Value::Null)).unwrap_or_default();
             }
         }
         Ok(found)

@@ -5,7 +5,7 @@ use axum::http::request::Parts;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{DryRun, Outcome, Request, WithEffects, Written};
-use fasti_core::policy::Effects;
+use fasti_core::policy::{Effects, FieldOutcome};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -37,6 +37,9 @@ pub(crate) struct WriteOutcome {
     written: Written,
     #[serde(flatten)]
     effects: Effects,
+    /// The result for each field of a write-back, or of a publication with a time. Absent for other writes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    outcomes: Vec<FieldOutcome>,
     /// Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     dry_run: bool,
@@ -79,7 +82,8 @@ impl Mode {
     }
 
     pub(crate) fn outcome(self, outcome: Outcome<Written>) -> WriteOutcome {
-        WriteOutcome { written: outcome.answer, effects: outcome.effects, dry_run: self.dry_run }
+        let Outcome { answer: written, effects, outcomes, .. } = outcome;
+        WriteOutcome { written, effects, outcomes, dry_run: self.dry_run }
     }
 
     pub(crate) fn result(self, outcome: Outcome<Written>) -> Result<WriteResult, Problem> {

@@ -36,7 +36,7 @@ pub(crate) struct UndoResult {
     events: Vec<UndoOutcome>,
     #[serde(flatten)]
     effects: Effects,
-    /// The surprising effects. Absent if there are none.
+    /// The surprising effects, and the kinds of changes that cannot be undone. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Kind;
+use fasti_calendar::three_way::normalized;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Number, Value};
@@ -62,6 +63,11 @@ impl Leaf {
         }
     }
 
+    /// Whether both values have the same meaning.
+    pub(crate) fn means(&self, other: &Self) -> bool {
+        normalized(&self.to_json()) == normalized(&other.to_json())
+    }
+
     pub(crate) fn as_str(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
@@ -89,7 +95,7 @@ pub type Flat = BTreeMap<String, Leaf>;
 /// What to write: fields with their new values, or `None` for those that go.
 pub type FieldEdits = BTreeMap<String, Option<Leaf>>;
 
-fn join(prefix: &str, key: &str) -> String {
+pub(crate) fn join(prefix: &str, key: &str) -> String {
     let mut path = String::with_capacity(prefix.len() + 1 + key.len());
     if !prefix.is_empty() {
         path.push_str(prefix);
@@ -156,7 +162,14 @@ fn leaf(path: &str, value: Value) -> Result<Leaf, CommandError> {
 /// [`CommandError::Invalid`] for what no event can hold.
 pub fn flatten(object: &Object) -> Result<Flat, CommandError> {
     let mut flat = Flat::new();
-    flatten_into(&mut flat, "", object, 0)?;
+    flatten_into(&mut flat, "", object, 0, is_patch)?;
+    Ok(flat)
+}
+
+/// Like [`flatten`], but keeps every null.
+pub(crate) fn flatten_patch(patch: &Object) -> Result<Flat, CommandError> {
+    let mut flat = Flat::new();
+    flatten_into(&mut flat, "", patch, 0, |_| true)?;
     Ok(flat)
 }
 
@@ -224,13 +237,14 @@ fn flatten_into(
     prefix: &str,
     object: &Object,
     depth: usize,
+    keeps_null: fn(&str) -> bool,
 ) -> Result<(), CommandError> {
     for (key, value) in object {
         let path = checked_path(prefix, key, depth)?;
         match value {
-            Value::Null if !is_patch(&path) => {}
+            Value::Null if !keeps_null(&path) => {}
             Value::Object(inner) if !inner.is_empty() => {
-                flatten_into(flat, &path, inner, depth + 1)?;
+                flatten_into(flat, &path, inner, depth + 1, keeps_null)?;
             }
             other => {
                 check_depth(&path, other, depth)?;

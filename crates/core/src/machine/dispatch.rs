@@ -544,12 +544,12 @@ impl Dispatcher<'_> {
         self.notes.watch = Some(Watch::default());
         let reply = self.execute(actor, command);
         let mut warnings = self.compare_policies();
-        let effects = self.notes.watch.take().unwrap_or_default().effects;
+        let Watch { effects, outcomes, .. } = self.notes.watch.take().unwrap_or_default();
         let mut answer = reply?;
         if let Answer::Written(written) = &mut answer {
             written.warnings.append(&mut warnings);
         }
-        Ok(Answer::WithEffects(Box::new(Outcome::new(answer, effects, warnings))))
+        Ok(Answer::WithEffects(Box::new(Outcome { answer, effects, outcomes, warnings })))
     }
 
     fn compare_policies(&mut self) -> Vec<String> {

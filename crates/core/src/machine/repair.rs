@@ -33,6 +33,7 @@ const LOCAL_ROWS: &[&[u8]] = &[
     b"personal/",
     b"receipts/acks/",
     b"refresh-token/",
+    b"sent/",
     b"version",
 ];
 

@@ -209,6 +209,14 @@ fn base() -> Schema {
     })
 }
 
+/// It has no format, because an unreadable time only gets a warning.
+fn time() -> Schema {
+    json_schema!({
+        "description": "When the sender made the change, in RFC 3339. It does not overwrite what a later publication of the same source has set.",
+        "type": ["string", "null"],
+    })
+}
+
 fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
@@ -217,6 +225,7 @@ fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
             "type": generator.subschema_for::<PolicyKind>(),
             "payload": generator.subschema_for::<Payload>(),
             "base": base(),
+            "time": time(),
         },
     })
 }
@@ -233,6 +242,7 @@ fn cloud_envelope(generator: &mut SchemaGenerator) -> Schema {
             "type": generator.subschema_for::<PolicyKind>(),
             "data": generator.subschema_for::<Payload>(),
             "base": base(),
+            "time": time(),
         },
     })
 }

@@ -30,7 +30,7 @@ const ROWS: &[u8] = b"base/";
 pub(super) struct Token {
     row: [u8; 16],
     pub(super) subscription: SubscriptionId,
-    version: u64,
+    pub(super) version: u64,
 }
 
 /// The row that a delivery's token refers to.

@@ -7,7 +7,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::base::time::{Instant, SECOND};
 use crate::events::event;
-use crate::policy::{PolicyEvent, PolicyKind};
+use crate::policy::{PolicyEvent, PolicyKind, sender_time};
 
 /// How long a publication is remembered.
 pub(super) const WINDOW: u64 = 3600 * SECOND;
@@ -29,6 +29,7 @@ impl Loops {
         }
         let PolicyEvent { kind, start, end, title, data, terms, .. } = publication;
         let days = [start, end].map(|day| day.map(|day| day.to_string()));
+        let terms = sender_time::terms_only(terms);
         let content = json!([*kind == PolicyKind::Cancel, days, title, data, terms]);
         let digest = Sha256::digest(event::canonical(&content)).into();
         let recent = self.0.entry(publication.uid()).or_default();

@@ -13,7 +13,7 @@ use crate::query::viewer::Context;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{history, meetings};
-use crate::write::handlers::{events, write_back};
+use crate::write::handlers::{timed, write_back};
 use crate::write::transaction::Transaction;
 
 const LOOP: &str = "probable sync loop: this policy keeps being published with values that it recently had. A system that publishes what it receives must return the delivery's base; see the subscription option two_way";
@@ -31,7 +31,7 @@ impl Outbox {
             return self.write_back(tx, now, request, Token::parse(base, &request.uid())?);
         }
         let first_new = tx.log().graph().len();
-        let mut written = events::publish(tx, request)?;
+        let mut written = timed::publish(tx, request)?;
         let is_change = !written.created
             && tx.log().graph().len() > first_new
             && !history::only_sets_type(tx.log(), first_new);
@@ -88,14 +88,12 @@ impl Outbox {
                 && self.pages.read(Table::Confirmed, &key(token.subscription, &uid)).is_none();
         let loaded = token.load(tx.log(), tx.calendars(), &self.pages, &uid);
         let mut result = loaded.and_then(|(salt, bases)| {
-            let [delivered, before] = &bases;
-            let mut ignored =
-                before.warnings(salt, delivered, request, tx.event(&uid)?.event.object());
-            let (mut written, held) = write_back::write_back(tx, request, salt, bases.each_ref())?;
+            let (before, origin) = (&bases[1], (salt, token.version));
+            let (mut written, held, is_unexpected) =
+                write_back::write_back(tx, request, origin, bases.each_ref())?;
             held.iter().for_each(|held| token.store_held(&mut self.pages, held));
-            if let Some(copies) = token.copies(&self.pages) {
-                ignored.extend(copies.edited(salt, request));
-            }
+            let copies = token.copies(&self.pages);
+            let mut ignored = copies.map(|copies| copies.edited(salt, request)).unwrap_or_default();
             differs = held.zip(self.lines.get(&token.subscription)).is_some_and(|(held, line)| {
                 let current = Current::of(tx.log(), tx.calendars(), &uid, DeliveryState::Settled);
                 let subscribed = current.delivered(line.subscription.as_ref().into(), "");
@@ -105,7 +103,7 @@ impl Outbox {
                 }
                 !held.matches(&subscribed)
             });
-            differs |= !ignored.is_empty();
+            differs |= is_unexpected || !ignored.is_empty();
             written.warnings.extend(ignored);
             Ok(written)
         });

@@ -9,7 +9,7 @@ use super::amendments::{self, ORIGINAL, locate};
 use super::dating::Dated;
 use super::display::label;
 use super::duties::Request;
-use super::fields::{DUE, Kind, MEETING, MOVES, SUSPENDED, Term};
+use super::fields::{DUE, END, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
 use super::timeline::Timeline;
 use super::{PolicyEvent, carry, parts};
 use crate::base::error::Object;
@@ -107,7 +107,21 @@ pub(crate) fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<
         )),
         _ => None,
     };
-    dated.amendments.into_iter().filter_map(warning).collect()
+    let is_set =
+        |term: &&Term| term.value(before).is_some_and(|value| *value != publication.policy);
+    let kept = nulls(publication).filter(is_set).map(|term| match term.kind {
+        Kind::LastDay => {
+            format!("{:?}: null keeps the last day; to remove it, send \"\"", term.name)
+        }
+        _ => format!("{:?}: cannot be cleared", term.name),
+    });
+    dated.amendments.into_iter().filter_map(warning).chain(kept).collect()
+}
+
+/// The fields that a publication sets to null, although null does not clear them.
+pub(crate) fn nulls(publication: &PolicyEvent) -> impl Iterator<Item = &'static Term> {
+    let is_null = |term: &&Term| publication.verbatim.get(term.name) == Some(&Value::Bool(true));
+    [&START, &END, &TITLE].into_iter().filter(is_null)
 }
 
 /// Names the first due date and the first amendment that the first day passes in moving from `old` to `new`.

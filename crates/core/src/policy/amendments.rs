@@ -162,7 +162,7 @@ fn name_of(path: &str) -> Option<&str> {
 }
 
 /// Whether a merge patch decides the value at a path.
-pub(super) fn sets(patch: &Object, path: &str) -> bool {
+pub(crate) fn sets(patch: &Object, path: &str) -> bool {
     let mut inner = patch;
     for key in event::keys(path) {
         match inner.get(&key) {

@@ -19,6 +19,7 @@ pub(crate) mod projection;
 pub(crate) mod receipt_index;
 pub(crate) mod recent;
 pub(crate) mod rows;
+pub(crate) mod sent;
 pub(crate) mod working_copy;
 
 use std::collections::BTreeSet;
@@ -42,6 +43,7 @@ use self::private::PrivateDetails;
 use self::projection::Projection;
 use self::receipt_index::ReceiptIndex;
 use self::recent::RecentUploads;
+use self::sent::SentIndex;
 use self::working_copy::{WorkingCopy, add_derived, utc};
 use crate::base::disk::{Disk, DiskError, Pages, Write};
 use crate::base::ids::{NetworkId, OfficeId};
@@ -82,6 +84,7 @@ pub(crate) struct CalendarState {
     acknowledgments: Acknowledgments,
     people: PeopleIndex,
     imports: ImportIndex,
+    sent: SentIndex,
     directory: Directory,
     recent: RecentUploads,
     settings: Settings,
@@ -128,6 +131,7 @@ impl CalendarState {
             acknowledgments: Acknowledgments::new(pages()),
             people: PeopleIndex::open(pages()),
             imports: ImportIndex::open(pages()),
+            sent: SentIndex { pages: pages() },
             directory: Directory::default(),
             recent: RecentUploads::default(),
             settings: Settings::default(),
@@ -151,6 +155,7 @@ impl CalendarState {
         acknowledgments, acknowledgments_mut: Acknowledgments;
         people, people_mut: PeopleIndex;
         imports, imports_mut: ImportIndex;
+        sent, sent_mut: SentIndex;
         directory, directory_mut: Directory;
         recent, recent_mut: RecentUploads;
         dated, dated_mut: DatedIndex;
@@ -171,7 +176,7 @@ impl CalendarState {
     }
 
     /// The components' write buffers, whose keys never overlap.
-    pub(crate) fn pages(&self) -> [&Pages; 14] {
+    pub(crate) fn pages(&self) -> [&Pages; 15] {
         [
             self.documents.pages(),
             self.document_index.pages(),
@@ -186,6 +191,7 @@ impl CalendarState {
             self.acknowledgments.pages(),
             self.people.pages(),
             self.imports.pages(),
+            &self.sent.pages,
             self.dated.pages(),
         ]
     }
@@ -206,6 +212,7 @@ impl CalendarState {
             self.acknowledgments.pages_mut(),
             self.people.pages_mut(),
             self.imports.pages_mut(),
+            &mut self.sent.pages,
             self.dated.pages_mut(),
         ];
         let mut writes = Vec::new();

@@ -9,7 +9,7 @@ use jiff::civil::Date;
 
 use crate::base::account::UserId;
 use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Condition, Object};
+use crate::base::error::{CommandError, Condition, Object, Written};
 use crate::base::ids::EntryHash;
 use crate::base::level::Activate;
 use crate::base::person::{Tag, User};
@@ -18,6 +18,7 @@ use crate::events::parsed::Event;
 use crate::events::personal::Personal;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
 use crate::policy::marks::REVIEW_PATH;
+use crate::policy::outcomes::{self, FieldOutcome, OutcomeKind};
 use crate::query::viewer::Context;
 use crate::replication::bodies::receipts::SignOff;
 use crate::replication::bodies::resource::Reservation;
@@ -32,6 +33,7 @@ use crate::state::calendars::imports::ImportIndex;
 use crate::state::calendars::private::Overlay;
 use crate::state::calendars::projection::Address;
 use crate::state::calendars::recent::Half;
+use crate::state::calendars::sent::SentIndex;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::retention::Keep;
 use crate::state::retention::cleanup::Cleanup;
@@ -333,6 +335,28 @@ impl<'a> Transaction<'a> {
 
     pub(crate) fn imports_mut(&mut self) -> &mut ImportIndex {
         self.calendars.imports_mut()
+    }
+
+    pub(crate) fn sent_mut(&mut self) -> &mut SentIndex {
+        self.calendars.sent_mut()
+    }
+
+    /// Adds the outcomes of a write to the command's answer, and their reasons to its warnings.
+    pub(crate) fn report(&mut self, mut outcomes: Vec<FieldOutcome>, written: &mut Written) {
+        written.warnings.extend(outcomes::warnings(&outcomes));
+        for field in outcomes.iter_mut().filter(|field| field.outcome == OutcomeKind::Applied) {
+            field.outcome = if written.pending { OutcomeKind::Pending } else { field.outcome };
+        }
+        if let Some(watch) = &mut self.notes.watch {
+            watch.outcomes = outcomes;
+        }
+    }
+
+    /// Adds a warning to a command that reports its effects.
+    pub(crate) fn warn(&mut self, warning: String) {
+        if let Some(watch) = &mut self.notes.watch {
+            watch.warnings.push(warning);
+        }
     }
 
     /// Gives a private event or calendar to a user.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::events::parsed::Event;
 use crate::policy::effects::{Effects, Named};
-use crate::policy::{self};
+use crate::policy::{self, FieldOutcome};
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
@@ -25,6 +25,9 @@ pub(crate) struct Watch {
     touched: BTreeMap<String, Touched>,
     /// Those of the policies that [`Self::compare`] has compared.
     pub(crate) effects: Effects,
+    pub(crate) outcomes: Vec<FieldOutcome>,
+    /// The handler's own, if its answer has no place for them.
+    pub(crate) warnings: Vec<String>,
 }
 
 struct Touched {
@@ -111,7 +114,7 @@ impl Watch {
         // An erasure only queues its events.
         self.touched.keys().for_each(|uid| derive::merge_now(log, calendars, uid));
         let (mut touched, mut warnings) =
-            (Vec::from_iter(std::mem::take(&mut self.touched)), Vec::new());
+            (Vec::from_iter(std::mem::take(&mut self.touched)), std::mem::take(&mut self.warnings));
         touched.sort_by_key(|(_, touched)| touched.is_predecessor);
         for (uid, Touched { before, after, named, .. }) in touched {
             let (after, named) = (snapshot(log, calendars, &uid, after), named.unwrap_or_default());

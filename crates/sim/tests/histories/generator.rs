@@ -49,7 +49,8 @@ const ACTIVITIES: [(u64, Activity); 19] = [
 ];
 
 /// Activities that only extended histories have.
-const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[(3, Generator::decide_separately)];
+const EXTENDED_ACTIVITIES: &[(u64, Activity)] =
+    &[(3, Generator::decide_separately), (5, Generator::send_with_time)];
 
 /// Seeds whose last six digits are below this number keep their histories when inputs are added, so that the seeds in
 /// `known.rs` still reproduce their faults. The other seeds give extended histories, which have every input.
@@ -245,6 +246,30 @@ impl Generator {
             fields.insert("fasti:from".into(), json!(self.amendment_day().to_string()));
         }
         self.steps.push(Step::WriteBack { office, policy, age, fields });
+    }
+
+    /// A write-back with a time, or two publications of one sender that a queue may have swapped.
+    fn send_with_time(&mut self) {
+        const AGES: [i64; 5] = [-86_400, 0, 5, 3600, 365 * 86_400];
+        let mut steps = Vec::new();
+        if self.rng.chance(0.4) {
+            self.write_back();
+            steps.extend(self.steps.pop());
+        } else {
+            let (by, policy) = (self.editor(), self.policy());
+            for _ in 0..2 {
+                let (kind, fields) = match self.rng.below(5) {
+                    0 => ("policy_cancel", Fields::new()),
+                    1 => ("policy_start", self.fields(&["start_date", "limit"])),
+                    _ => ("policy_update", self.changes(&["title", "limit", "end_date"])),
+                };
+                steps.push(Step::Publish { by, policy, kind, fields });
+            }
+        }
+        for step in steps {
+            let age = self.pick(&AGES);
+            self.steps.push(Step::Timed(age, Box::new(step)));
+        }
     }
 
     fn import(&mut self) {

@@ -4,6 +4,7 @@
 pub(crate) mod agreement;
 pub(crate) mod effects;
 pub(crate) mod erasure;
+pub(crate) mod outcomes;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
 pub(crate) mod subscribers;

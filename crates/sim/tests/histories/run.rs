@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::calendar_server::CalendarServer;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
 use super::oracles::erasure::{TermsInForce, Texts};
+use super::oracles::outcomes::SentTimes;
 use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
 use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, policy_uid};
 use super::views::Snapshot;
@@ -37,6 +38,8 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         starts: Vec::new(),
         undoable: None,
         texts: Texts::default(),
+        time: None,
+        sent_times: SentTimes::default(),
         registers: BTreeMap::new(),
         node_backups: BTreeMap::new(),
         calendar_backups: BTreeMap::new(),
@@ -80,6 +83,9 @@ struct Run {
     /// The last publication that changed a policy: its step, its author, and the state before it.
     undoable: Option<(usize, Actor, Snapshot)>,
     texts: Texts,
+    /// The sender's time for the current step.
+    time: Option<Timestamp>,
+    sent_times: SentTimes,
     /// The edition of its register that each office imported last.
     registers: BTreeMap<Office, Vec<Row>>,
     node_backups: BTreeMap<Office, Storage>,
@@ -91,8 +97,17 @@ impl Run {
         self.findings.steps += 1;
         self.responses.push(None);
         self.starts.push(self.world.now());
+        self.time = None;
+        self.perform(step);
+    }
+
+    fn perform(&mut self, step: &Step) {
         let admin = Office::Core.operator();
         match step {
+            Step::Timed(age, step) => {
+                self.time = Some(self.world.now() - SignedDuration::from_secs(*age));
+                return self.perform(step);
+            }
             Step::Webhook(office, version, format) => {
                 return self.world.add_webhook(*office, *version, *format);
             }
@@ -261,6 +276,9 @@ impl Run {
         if !response.is_success() {
             return;
         }
+        if !only_history {
+            Office::ALL.into_iter().for_each(|office| self.sent_times.forget(office));
+        }
         // The admin can erase only the text that it has.
         let is_private = PRIVATE_EVENTS.iter().any(|(private, ..)| *private == uid);
         if self.is_undisturbed() && !(is_private && only_history) {
@@ -295,6 +313,7 @@ impl Run {
     /// Reconnects first. The scenarios cover restores that lose entries.
     fn restore_node(&mut self, office: Office) {
         let Some(backup) = self.node_backups.remove(&office) else { return };
+        self.sent_times.forget(office);
         self.world.reconnect();
         self.settle();
         self.world.restart(office, Arc::new(backup));

@@ -67,6 +67,8 @@ pub(crate) enum Step {
         age: usize,
         fields: Fields,
     },
+    /// A publication or write-back that says that it was made this many seconds ago.
+    Timed(i64, Box<Step>),
     /// The office's clerk imports the current edition of one register.
     Import {
         by: Actor,
@@ -213,6 +215,7 @@ impl Step {
     pub(crate) fn fields_mut(&mut self) -> Option<&mut Fields> {
         match self {
             Self::Publish { fields, .. } | Self::WriteBack { fields, .. } => Some(fields),
+            Self::Timed(_, step) => step.fields_mut(),
             _ => None,
         }
     }
@@ -262,6 +265,7 @@ impl fmt::Display for Step {
                 "{office}'s system writes back {policy}, as of {age} deliveries ago: {}",
                 json!(fields)
             ),
+            Self::Timed(age, step) => write!(f, "With a time {age} seconds ago, {step}"),
             Self::Import { by, rows } => write!(f, "{by} imports the register: {rows:?}"),
             Self::Decide { by, policy, action, body } => {
                 write!(f, "{by} requests {action} for {policy}: {body}")

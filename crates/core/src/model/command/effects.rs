@@ -2,6 +2,7 @@
 
 use super::compat::{Answer, Command, Reply, Request};
 use crate::base::error::CommandError;
+use crate::policy::FieldOutcome;
 use crate::policy::effects::Effects;
 
 /// A write whose answer also has its effects on policies.
@@ -16,6 +17,8 @@ pub struct Outcome<T> {
     pub answer: T,
     /// Empty for the retry of a request with an idempotency key, which changes nothing.
     pub effects: Effects,
+    /// The result for each field of a write-back, or of a publication with a time. Empty for a retry.
+    pub outcomes: Vec<FieldOutcome>,
     /// The surprising effects. A [`Written`](super::Written) has them among its own warnings instead.
     pub warnings: Vec<String>,
 }
@@ -26,12 +29,6 @@ pub struct Outcome<T> {
 #[derive(Clone, Debug)]
 pub struct DryRun<R>(pub Vec<R>);
 
-impl<T> Outcome<T> {
-    pub(crate) fn new(answer: T, effects: Effects, warnings: Vec<String>) -> Self {
-        Self { answer, effects, warnings }
-    }
-}
-
 impl<R: Request> From<WithEffects<R>> for Command {
     fn from(WithEffects(request): WithEffects<R>) -> Self {
         Self::pack(super::Command::WithEffects(Box::new(request.into().unpack())))
@@ -41,15 +38,25 @@ impl<R: Request> From<WithEffects<R>> for Command {
 impl<R: Request> Request for WithEffects<R> {
     type Answer = Outcome<R::Answer>;
 
-    fn answer(Outcome { answer, effects, warnings }: Self::Answer) -> Answer {
+    fn answer(Outcome { answer, effects, outcomes, warnings }: Self::Answer) -> Answer {
         let answer = R::answer(answer).unpack();
-        Answer::pack(super::Answer::WithEffects(Box::new(Outcome { answer, effects, warnings })))
+        Answer::pack(super::Answer::WithEffects(Box::new(Outcome {
+            answer,
+            effects,
+            outcomes,
+            warnings,
+        })))
     }
 
     fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
         let super::Answer::WithEffects(outcome) = reply?.unpack() else { return Err(unexpected()) };
-        let Outcome { answer, effects, warnings } = *outcome;
-        Ok(Outcome { answer: R::from_reply(Ok(Answer::pack(answer)))?, effects, warnings })
+        let Outcome { answer, effects, outcomes, warnings } = *outcome;
+        Ok(Outcome {
+            answer: R::from_reply(Ok(Answer::pack(answer)))?,
+            effects,
+            outcomes,
+            warnings,
+        })
     }
 }
 

@@ -24,10 +24,11 @@ impl Copies {
     }
 
     /// Moves the copies from a request's envelope into its payload, for [`Self::edited`].
-    pub(crate) fn carry(mut envelope: Object, payload: &mut Object) {
-        envelope.retain(|name, _| NAMES.contains(&name.as_str()));
-        if !envelope.is_empty() {
-            payload.insert(ENVELOPE.into(), envelope.into());
+    pub(crate) fn carry(envelope: &mut Object, payload: &mut Object) {
+        let copies =
+            Object::from_iter(NAMES.iter().filter_map(|name| envelope.remove_entry(*name)));
+        if !copies.is_empty() {
+            payload.insert(ENVELOPE.into(), copies.into());
         }
     }
 

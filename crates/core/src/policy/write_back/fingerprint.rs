@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use fasti_calendar::three_way::{normalized, respelled};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::base::error::Object;
 use crate::events::event;
-use crate::policy::NO_END;
-use crate::policy::fields::{END, MEETING};
 
 pub(super) type Digest = [u8; 8];
 
@@ -24,13 +22,13 @@ impl Salt {
     }
 
     pub(super) fn digest_value(self, value: &Value) -> Digest {
-        self.digest(event::canonical(&with_integers(value)))
+        self.digest(event::canonical(&respelled(value, str::to_owned)))
     }
 }
 
-/// An object's members by the digests of their names. A null member is absent.
+/// An object's members by the digests of their names. An empty object is absent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Fingerprint(BTreeMap<Digest, Member>);
+pub(crate) struct Fingerprint(BTreeMap<Digest, Member>);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Member {
@@ -39,101 +37,80 @@ enum Member {
 }
 
 impl Fingerprint {
-    pub(super) fn of(salt: Salt, fields: &Object) -> Self {
-        let mut fingerprint = Self::default();
-        fingerprint.apply(salt, fields);
-        fingerprint
-    }
+    pub(super) const EMPTY: &Self = &Self(BTreeMap::new());
 
-    pub(super) fn has(&self, salt: Salt, name: &str) -> bool {
-        self.0.contains_key(&salt.digest(name))
-    }
-
-    /// Whether `value` is an object that omits a key of the member `name`, at any depth.
-    pub(super) fn omits_key(&self, salt: Salt, name: &str, value: &Value) -> bool {
-        let (Some(Member::Object(known)), Value::Object(given)) =
-            (self.0.get(&salt.digest(name)), value)
-        else {
-            return false;
+    /// Whether a path has this value, as a system may return it. The empty path is the whole object.
+    pub(super) fn has(&self, salt: Salt, path: &str, value: Option<&Value>) -> bool {
+        let Some(value) = value else { return self.get(salt, path).is_none() };
+        // Databases lack booleans, and forms lack nulls. Earlier releases kept CRLF in their digests.
+        let stand_in = match value.as_f64() {
+            Some(number @ (0.0 | 1.0)) => json!(number == 1.0),
+            _ if value == "" => json!({}),
+            _ => value.clone(),
         };
-        known.is_partly_omitted(salt, given)
-    }
-
-    /// Whether `given` omits a key, at any depth.
-    pub(super) fn is_partly_omitted(&self, salt: Salt, given: &Object) -> bool {
-        given.keys().filter(|key| self.has(salt, key)).count() < self.0.len()
-            || given.iter().any(|(key, inner)| self.omits_key(salt, key, inner))
-    }
-
-    /// Applies a merge patch for a payload.
-    pub(super) fn apply(&mut self, salt: Salt, patch: &Object) {
-        let comparable = |(name, value): (&String, &Value)| match value {
-            _ if name == END.name && (value == "" || value == NO_END) => {
-                (name.clone(), Value::Null)
-            }
-            // A meeting is replaced as a whole, like an array.
-            Value::Object(_) if name == MEETING.name => (name.clone(), json!([value])),
-            _ => (name.clone(), value.clone()),
-        };
-        self.merge(salt, &patch.iter().map(comparable).collect());
-    }
-
-    /// The part of a merge patch that changes a value.
-    pub(super) fn changes(&self, salt: Salt, patch: &Object) -> Object {
-        let mut after = self.clone();
-        after.apply(salt, patch);
-        self.differences(salt, &after, patch)
-    }
-
-    /// The part of a merge patch at whose paths two fingerprints differ.
-    pub(super) fn differences(&self, salt: Salt, other: &Self, patch: &Object) -> Object {
-        let empty = Member::Object(Self::default());
-        let differing = |(name, value): (&String, &Value)| {
-            let key = salt.digest(name);
-            let value = match ([self, other].map(|side| side.0.get(&key).unwrap_or(&empty)), value)
-            {
-                ([one, other], _) if one == other => return None,
-                ([Member::Object(one), Member::Object(other)], Value::Object(inner)) => {
-                    Some(one.differences(salt, other, inner))
-                        .filter(|part| !part.is_empty())?
-                        .into()
-                }
-                _ => value.clone(),
-            };
-            Some((name.clone(), value))
-        };
-        patch.iter().filter_map(differing).collect()
-    }
-
-    fn merge(&mut self, salt: Salt, patch: &Object) {
-        for (name, value) in patch {
-            let key = salt.digest(name);
-            let member = match (self.0.remove(&key), value) {
-                (_, Value::Null) => None,
-                (old, Value::Object(patch)) => {
-                    let mut inner =
-                        if let Some(Member::Object(inner)) = old { inner } else { Self::default() };
-                    inner.merge(salt, patch);
-                    (!inner.0.is_empty()).then_some(Member::Object(inner))
-                }
-                _ => Some(Member::Value(salt.digest_value(value))),
-            };
-            self.0.extend(member.map(|member| (key, member)));
+        let held = self.get(salt, path);
+        match &held {
+            // An empty patch of an object changes nothing.
+            Some(Member::Object(_)) if *value == json!({}) => true,
+            _ => [normalized(value), stand_in].iter().any(|value| Member::of(salt, value) == held),
         }
+    }
+
+    /// Sets or removes the value at a path, which must not be empty.
+    pub(super) fn set(&mut self, salt: Salt, path: &str, value: Option<&Value>) {
+        let key = salt.digest(event::keys(path).next().unwrap_or_default());
+        let member = match (self.0.remove(&key), path.split_once('/')) {
+            (_, None) => value.and_then(|value| Member::of(salt, &normalized(value))),
+            (old, Some((_, rest))) => {
+                let mut inner =
+                    if let Some(Member::Object(inner)) = old { inner } else { Self::default() };
+                inner.set(salt, rest, value);
+                inner.into_member()
+            }
+        };
+        self.0.extend(member.map(|member| (key, member)));
+    }
+
+    /// Whether `given` is an object that omits a key of the one at a path, at any depth.
+    pub(super) fn is_partly_omitted(&self, salt: Salt, path: &str, given: &Value) -> bool {
+        self.get(salt, path).is_some_and(|member| member.is_partly_omitted(salt, given))
+    }
+
+    fn get(&self, salt: Salt, path: &str) -> Option<Member> {
+        if path.is_empty() {
+            return self.clone().into_member();
+        }
+        let member = self.0.get(&salt.digest(event::keys(path).next()?))?;
+        match (member, path.split_once('/')) {
+            (_, None) => Some(member.clone()),
+            (Member::Object(inner), Some((_, rest))) => inner.get(salt, rest),
+            (Member::Value(_), Some(_)) => None,
+        }
+    }
+
+    fn into_member(self) -> Option<Member> {
+        (!self.0.is_empty()).then_some(Member::Object(self))
     }
 }
 
-/// Databases and JSON libraries turn 12000 into 12000.0, and back.
-fn with_integers(value: &Value) -> Value {
-    match value {
-        Value::Number(number) => {
-            let integer = number.to_string().strip_suffix(".0").and_then(|text| text.parse().ok());
-            integer.map_or_else(|| value.clone(), |integer: i64| integer.into())
+impl Member {
+    fn of(salt: Salt, value: &Value) -> Option<Self> {
+        match value {
+            Value::Object(members) => {
+                let member = |(name, value)| Some((salt.digest(name), Self::of(salt, value)?));
+                Fingerprint(members.iter().filter_map(member).collect()).into_member()
+            }
+            // Null is a value in an amendment, where it removes a term.
+            Value::Null => Some(Self::Value(salt.digest_value(&json!([{ "fasti:null": true }])))),
+            _ => Some(Self::Value(salt.digest_value(value))),
         }
-        Value::Array(items) => items.iter().map(with_integers).collect(),
-        Value::Object(members) => {
-            members.iter().map(|(name, value)| (name.clone(), with_integers(value))).collect()
-        }
-        _ => value.clone(),
+    }
+
+    fn is_partly_omitted(&self, salt: Salt, given: &Value) -> bool {
+        let (Self::Object(known), Value::Object(given)) = (self, given) else { return false };
+        let pairs =
+            given.iter().filter_map(|(key, value)| Some((known.0.get(&salt.digest(key))?, value)));
+        pairs.clone().count() < known.0.len()
+            || pairs.into_iter().any(|(member, value)| member.is_partly_omitted(salt, value))
     }
 }

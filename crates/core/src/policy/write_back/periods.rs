@@ -1,12 +1,17 @@
 //! The amendments that supplied a write-back's changed fields in its base.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
+use super::base::Base;
+use super::fingerprint::Salt;
 use crate::base::error::Object;
+use crate::events::event::Flat;
 use crate::events::policy_terms::Policy;
 use crate::policy::fields::AMENDMENTS;
+use crate::policy::paths;
 
-#[derive(Default)]
 pub(crate) struct Periods(Vec<AmendedField>);
 
 struct AmendedField {
@@ -17,8 +22,16 @@ struct AmendedField {
 }
 
 impl Periods {
-    pub(super) fn add(&mut self, day: &str, name: &str, is_latest: bool) {
-        self.0.push(AmendedField { day: day.into(), name: name.into(), is_latest });
+    pub(super) fn of(salt: Salt, held: &Base, changes: &Flat) -> Self {
+        let mut fields = Vec::new();
+        for name in BTreeSet::from_iter(changes.keys().map(|path| paths::name(path))) {
+            let days = held.periods_of(salt, &name);
+            for day in days.iter().filter(|day| !held.has_removed(day)) {
+                let is_latest = days.last() == Some(day);
+                fields.push(AmendedField { day: day.clone(), name: name.clone(), is_latest });
+            }
+        }
+        Self(fields)
     }
 
     /// A version of the policy with only these amendments.

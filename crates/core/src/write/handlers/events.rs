@@ -9,7 +9,9 @@ use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
 use crate::policy::fields::SUSPENDED;
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
+use crate::replication::log::graph::Index;
 use crate::state::rules::adoption::Basis;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, holds, meeting_rooms, meetings, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
 use crate::write::transaction::Transaction;
@@ -40,7 +42,8 @@ pub(super) fn publish_as(
 ) -> Result<Written, CommandError> {
     let uid = publication.uid();
     let mut warnings = publication.warnings.clone();
-    if let Some(before) = (!publication.terms.is_empty()).then(|| tx.event(&uid).ok()).flatten() {
+    let needs_advice = !publication.terms.is_empty() || advice::nulls(publication).next().is_some();
+    if let Some(before) = needs_advice.then(|| tx.event(&uid).ok()).flatten() {
         let mut advice = advice::on_publication(publication, before.event.object());
         // A publisher also changes the adopted version.
         if !advice.is_empty()
@@ -179,10 +182,8 @@ pub(super) fn apply(
         Interpretation::Edit(edit) => edit,
         Interpretation::Unchanged(Some(copy)) => {
             let entry = history::last_entry(tx.log(), tx.calendars(), uid);
-            return Ok(note_pending(
-                tx,
-                Written::new(uid, entry, own_etag(tx, uid, copy.etag), false),
-            ));
+            let written = Written::new(uid, entry, own_etag(tx, uid, copy.etag), false);
+            return Ok(note_pending(tx, written, None));
         }
         Interpretation::Unchanged(None) | Interpretation::Outdated(_) => {
             return Err(CommandError::UnknownEvent(uid.to_owned()));
@@ -195,7 +196,8 @@ pub(super) fn apply(
     }
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
     let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
-    Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }) })
+    let edit = tx.log().graph().index(&entry).filter(|at| !history::only_sets_type(tx.log(), *at));
+    Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }, edit) })
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.
@@ -217,12 +219,24 @@ pub(super) fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> Strin
     }
 }
 
-/// Tells the writer if a change does not take effect.
-fn note_pending(tx: &Transaction<'_>, mut written: Written) -> Written {
-    let (log, calendars, uid) = (tx.log(), tx.calendars(), &written.uid);
-    let record = tx.policy(uid);
+/// Tells the writer if a change does not take effect. `edit` is its entry, unless it repeats the working copy.
+fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>) -> Written {
+    let record = tx.policy(&written.uid);
+    let Some(effect) = pending_effect(&record) else { return written };
+    let id = policies::label(tx.log(), tx.calendars(), &written.uid);
+    let is_published = record.basis == Basis::Published && !record.is_revoked;
+    written.pending = !is_published || edit.is_none_or(|at| record.awaiting.contains(&at));
+    written.warnings.push(match written.pending {
+        true => format!("this change to {id:?} is pending; {effect} until it is approved"),
+        false => format!("this change applies; other changes to {id:?} still await approval"),
+    });
+    written
+}
+
+/// What holds until the working copy is approved. `None` if it is in effect.
+pub(super) fn pending_effect(record: &PolicyRecord<'_>) -> Option<&'static str> {
     let is_changed = || record.view().changed;
-    let effect = match record.basis {
+    Some(match record.basis {
         Basis::Draft => "the policy is a draft, which reaches no calendar or subscriber",
         _ if record.is_revoked => {
             "an approver has withdrawn or rejected the policy, so it binds no office"
@@ -232,11 +246,6 @@ fn note_pending(tx: &Transaction<'_>, mut written: Written) -> Written {
         Basis::Published if record.adopted.is_some() && is_changed() => {
             "calendars show the published version"
         }
-        _ => return written,
-    };
-    let id = policies::label(log, calendars, uid);
-    written
-        .warnings
-        .push(format!("this change to {id:?} is pending; {effect} until it is approved"));
-    Written { pending: true, ..written }
+        _ => return None,
+    })
 }

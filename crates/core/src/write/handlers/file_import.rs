@@ -30,6 +30,7 @@ use crate::policy::fields::AMENDMENTS;
 use crate::policy::{self, PolicyEvent, PolicyKind};
 use crate::state::calendars::imports::SourceRow;
 use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::rules::adoption::Basis;
 use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
@@ -439,7 +440,12 @@ fn write(
         event: effect.after.clone(),
     };
     let record = to.tx.policy(uid).with_working(after);
-    if record.protected().map_or(needs_approval, |_| record.view().changed) {
+    let is_pending = match record.basis {
+        _ if needs_approval && record.protected().is_none() => true,
+        Basis::Published if !record.is_revoked && !needs_approval => false,
+        _ => super::events::pending_effect(&record).is_some(),
+    };
+    if is_pending {
         warnings.push(PENDING.into());
     }
     to.write(uid, edit)?;

@@ -21,6 +21,7 @@ use crate::model::{AsOf, KeptFieldView, UndoOutcome, UndoneView};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
+use crate::state::approvals::Approval;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::interpret::{Change, Target};
@@ -84,7 +85,10 @@ pub(crate) fn undo(
         authors: account.authors,
         keys: tx.log().roster().keys(&tx.log().origin()),
     };
-    let uids = selection.events(tx.log());
+    let (uids, omitted) = selection.events(tx);
+    if request.after.is_empty() && !omitted.is_empty() {
+        tx.warn(format!("these cannot be undone: {}", Vec::from_iter(omitted).join(", ")));
+    }
     let more = uids.len() > BATCH;
     let undone = uids.into_iter().take(BATCH).filter_map(|uid| undo_event(tx, uid, &selection));
     Ok((undone.collect(), more))
@@ -109,21 +113,36 @@ impl Selection<'_> {
                 .any(|name| is_author(&log.person_of(at).unwrap_or_default(), name))
     }
 
-    /// The events that the entries are about, after the request's cursor.
-    fn events(&self, log: &Replica) -> BTreeSet<String> {
+    /// The events that the entries are about, after the request's cursor, and the kinds of entries that an undo omits.
+    fn events(&self, tx: &Transaction<'_>) -> (BTreeSet<String>, BTreeSet<&'static str>) {
+        let (log, mut uids, mut omitted) = (tx.log(), BTreeSet::new(), BTreeSet::new());
         let (graph, earliest) = (log.graph(), self.request.since.saturating_sub(CLOCK_SLACK));
         let local = (0..graph.len()).rev().filter(|at| self.keys.contains(&graph.author(*at)));
-        let uids_of = |at: Index| match log.statement(at) {
-            Some(Statement::Edit(edit)) if !is_calendar(&edit.uid) => vec![edit.uid],
-            Some(Statement::Approval(approval)) => approval.uids().cloned().collect(),
-            _ => Vec::new(),
-        };
-        local
+        let selected = local
             .take_while(|at| graph.node(*at).time >= earliest)
-            .filter(|at| self.contains(log, *at) && log.is_accepted(*at))
-            .flat_map(uids_of)
-            .filter(|uid| *uid > self.request.after)
-            .collect()
+            .filter(|at| self.contains(log, *at) && log.is_accepted(*at));
+        for statement in selected.filter_map(|at| log.statement(at)) {
+            omitted.extend(match &statement {
+                Statement::Edit(edit) if is_calendar(&edit.uid) => Some("changes to calendars"),
+                Statement::Edit(edit) if tx.calendars().private().contains(&edit.uid) => {
+                    Some("edits of private events")
+                }
+                Statement::Approval(Approval::Reject(_)) => Some("rejections"),
+                Statement::Approval(Approval::Withdraw(_) | Approval::Retract(_)) => {
+                    Some("withdrawals")
+                }
+                Statement::SignOff(_) | Statement::SignOffRequests(..) => Some("sign-offs"),
+                Statement::Erase(_) => Some("erasures"),
+                _ => None,
+            });
+            match statement {
+                Statement::Edit(edit) if !is_calendar(&edit.uid) => drop(uids.insert(edit.uid)),
+                Statement::Approval(approval) => uids.extend(approval.uids().cloned()),
+                _ => {}
+            }
+        }
+        uids.retain(|uid| *uid > self.request.after);
+        (uids, omitted)
     }
 }
 

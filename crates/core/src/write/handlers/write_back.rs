@@ -1,46 +1,56 @@
 //! Applies a publication that returns a delivery's base.
 
+use super::sender::Sender;
 use super::{events, publisher};
 use crate::base::error::{CommandError, Condition, Written};
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
 use crate::policy::PolicyEvent;
-use crate::policy::write_back::{Base, Salt};
+use crate::policy::sender_time::{Order, Untimed};
+use crate::policy::write_back::{Base, Merged, Salt, merge};
 use crate::state::calendars::documents::edit_of;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
 const OVERWROTE: &str = "this write-back replaced a change that was made after its base; the other value is listed as a conflict";
 
-/// `held` began as `delivered`. Also returns the system's new record, unless the request is an echo.
+/// `held` began as `delivered`, which had this `version`. Also returns the system's new record, unless the request is an
+/// echo, and whether any change had another result than its sender may expect.
 pub(crate) fn write_back(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
-    salt: Salt,
+    (salt, version): (Salt, u64),
     [delivered, held]: [&Base; 2],
-) -> Result<(Written, Option<Base>), CommandError> {
+) -> Result<(Written, Option<Base>, bool), CommandError> {
     let (uid, first_new) = (request.uid(), tx.log().graph().len());
-    let current = tx.event(&uid)?;
-    let Some(changes) = held.compare(salt, delivered, request, current.event.object())? else {
-        let nothing = Change::Fields(FieldEdits::new());
-        let written = events::write(tx, &uid, nothing, &Condition::Always)?;
+    let current = tx.event(&uid)?.event.into_object();
+    let (mut sender, untimed) = (Sender::of(tx, request, Some(version)), &mut Untimed);
+    let order: &mut dyn Order = if let Some(sender) = &mut sender { sender } else { untimed };
+    let Merged { write, outcomes, after } =
+        merge(salt, [delivered, held], request, &current, order)?;
+    let stamps = sender.map(Sender::into_stamps).filter(|_| write.is_some());
+    let is_echo = write.is_none() && after == *held && held.matches(delivered);
+    let mut written = if let Some(changes) = &write {
+        events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?
+    } else {
+        let written =
+            events::write(tx, &uid, Change::Fields(FieldEdits::new()), &Condition::Always)?;
         // The system may have lost the response to its edit.
-        let retried = (!held.matches(delivered)).then(|| held.clone());
-        if written.pending
-            && retried.is_some()
-            && let Ok(Some(edit)) =
-                delivered.compare(salt, delivered, request, current.event.object())
-            && !publisher::is_adopted(tx, &uid, Change::WriteBack(&edit))
-        {
-            return Ok((written, retried));
+        let is_retry = written.pending && !is_echo && after == *held;
+        let first = is_retry.then(|| merge(salt, [delivered; 2], request, &current, &mut Untimed));
+        match first.and_then(|first| first.ok()?.write) {
+            Some(edit) if !publisher::is_adopted(tx, &uid, Change::WriteBack(&edit)) => written,
+            _ => Written { pending: false, warnings: Vec::new(), ..written },
         }
-        return Ok((Written { pending: false, warnings: Vec::new(), ..written }, retried));
     };
-    let mut written = events::publish_as(tx, &changes.publication, Change::WriteBack(&changes))?;
     let graph = tx.log().graph();
     let new = (first_new..graph.len()).filter_map(|at| edit_of(graph, at));
     if new.flat_map(|edit| edit.fields).any(|(path, _)| overwrite::is_mark(&path)) {
         written.warnings.push(OVERWROTE.into());
     }
-    Ok((written, Some(changes.after)))
+    stamps.into_iter().for_each(|stamps| stamps.store(tx));
+    written.warnings.extend_from_slice(&request.warnings);
+    let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
+    tx.report(outcomes, &mut written);
+    Ok((written, (!is_echo).then_some(after), is_unexpected))
 }

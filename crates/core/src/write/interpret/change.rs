@@ -302,7 +302,10 @@ fn upload(
             event::replace(target.fields(), &event::flatten(&event)?)
         }
     };
-    let mut address = place.members(uid);
+    // A stored place can spell out its defaults, and removing them would be an edit.
+    let stored = listed.and_then(|copy| Place::of(uid, copy.event.object()));
+    let mut address =
+        if stored.as_ref() == Some(place) { Object::new() } else { place.members(uid) };
     address.insert(KNOWN_AS.into(), json!(client_uid.filter(|client_uid| *client_uid != uid)));
     let mut edits = event::carried_over(target.fields(), &wanted);
     let base = match (listed, effective) {

@@ -6,8 +6,9 @@ use serde_json::Value;
 use super::attendee;
 use super::change::Change;
 use super::personal::{self, Split};
+use super::seen;
 use super::target::{Target, check_condition};
-use crate::base::error::{CollectionError, CommandError, Condition, Object};
+use crate::base::error::{CollectionError, CommandError, Condition, Object, invalid};
 use crate::base::person::User;
 use crate::events::event::{FieldEdits, replace_members};
 use crate::events::meeting::has_participants;
@@ -209,6 +210,14 @@ impl Divider<'_> {
         }
         if is_in_place && personal::is_only_rewritten(&shown, &event, has_news, is_official) {
             return Ok(Replicated::Responses(FieldEdits::new()));
+        }
+        // An app cannot show a warning, so a save that only edits labels and notes must fail.
+        if let Some(copy) =
+            target.current().filter(|_| is_in_place && effective.is_some() && !has_news)
+            && let Some(restored) = seen::with_additions(&shown, &event, copy.event.object())
+            && personal::is_only_rewritten(&shown, &restored, true, true)
+        {
+            return Err(invalid("description", "Fasti's labels and notes cannot be edited"));
         }
         Ok(Replicated::Shared(Change::Upload { event, place, merges_responses }, Condition::Always))
     }

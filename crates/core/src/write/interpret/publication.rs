@@ -144,6 +144,16 @@ fn edits_in(
         }
     }
     if edits.keys().any(|path| is_substantive(path)) {
+        // A return to the approved value must end the pending change, in any spelling.
+        let record = || PolicyRecord::now(log, calendars, target.uid());
+        let approved = calendars.approvals().knows(target.uid()).then(|| record().adopted);
+        for (path, old) in event::flatten(&approved.flatten().unwrap_or_default())? {
+            if let Some(Some(new)) = edits.get_mut(&path)
+                && new.means(&old)
+            {
+                *new = old;
+            }
+        }
         target.open_requests(&mut edits);
         text::fit(fields, &mut edits, log.capacity().bytes);
         edits

@@ -16,6 +16,9 @@ use crate::policy::readable;
 /// Members that mean something only in combination.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
 
+/// The members that calendars show with labels and notes.
+const TEXTS: [&str; 2] = ["title", "description"];
+
 /// `edits` turn `before`, which the editor was given, into `after`.
 pub(super) fn rebase(
     target: &Target<'_>,
@@ -26,24 +29,13 @@ pub(super) fn rebase(
     let Some(working_copy) = target.current().map(|copy| copy.event.object()) else {
         return Ok(edits);
     };
-    let text = |event: &'_ Object, name: &str| {
-        event.get(name).and_then(Value::as_str).unwrap_or_default().to_owned()
-    };
-    if edits.contains_key("title") {
-        let (shown, edited) = (text(before, "title"), text(after, "title"));
-        match readable::without_label(&edited, &shown) {
-            title if title == readable::without_label(&shown, &shown) => edits.remove("title"),
-            title => edits.insert("title".into(), Some(Leaf::Text(title.to_owned()))),
-        };
-    }
-    if edits.contains_key("description") {
-        let shown = text(before, "description");
-        let [old, new] = [&shown, &text(after, "description")]
-            .map(|text| readable::without_additions(text, &shown, working_copy));
-        if old == new {
-            edits.remove("description");
-        } else {
-            edits.insert("description".into(), Some(Leaf::Text(new)));
+    for name in TEXTS {
+        if edits.remove(name).is_some() {
+            let [old, new] =
+                [before, after].map(|event| own_text(name, event, before, working_copy));
+            if old != new {
+                edits.insert(name.into(), Some(Leaf::Text(new)));
+            }
         }
     }
     // Dragging the approved version must not inherit the length of a pending change.
@@ -57,6 +49,37 @@ pub(super) fn rebase(
         }
     }
     Ok(target.correct(edits))
+}
+
+/// `saved` with its edits of labels and notes reverted, if it has any and they are its only edits of those texts.
+pub(super) fn with_additions(
+    shown: &Object,
+    saved: &Object,
+    working_copy: &Object,
+) -> Option<Object> {
+    let mut restored = saved.clone();
+    for name in TEXTS {
+        let [old, new] = [shown, saved].map(|event| own_text(name, event, shown, working_copy));
+        if old == new
+            && text(shown, name).split_whitespace().ne(text(saved, name).split_whitespace())
+        {
+            restored.insert(name.into(), shown.get(name)?.clone());
+        }
+    }
+    (restored != *saved).then_some(restored)
+}
+
+/// A title or description without the additions that `shown` had.
+fn own_text(name: &str, event: &Object, shown: &Object, working_copy: &Object) -> String {
+    let [edited, shown] = [event, shown].map(|event| text(event, name));
+    match name {
+        "title" => readable::without_label(edited, shown).to_owned(),
+        _ => readable::without_additions(edited, shown, working_copy),
+    }
+}
+
+fn text<'a>(event: &'a Object, name: &str) -> &'a str {
+    event.get(name).and_then(Value::as_str).unwrap_or_default()
 }
 
 /// An all-day policy's start and length in days. The day that the editor left alone keeps its pending value.

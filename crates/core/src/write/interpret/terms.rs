@@ -33,6 +33,10 @@ pub(super) fn resolve(
     fields: &Flat,
     mut edits: FieldEdits,
 ) -> Result<FieldEdits, CommandError> {
+    // Another spelling of the same value is no change.
+    edits.retain(|path, new| {
+        !fields.get(path).zip(new.as_ref()).is_some_and(|(old, new)| old.means(new))
+    });
     let level = |path: &str| match Term::at(path) {
         _ if path.starts_with(event::AMENDMENTS) || marks::is_mark(path) => TIMELINES.level,
         term => term.map_or(Level::BASE, |term| term.level),

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::Run;
 use crate::histories::icalendar::zone;
+use crate::histories::oracles::outcomes::Sent;
 use crate::histories::oracles::{effects, quiet, read_back, surprises};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
 use crate::histories::views::{self, Snapshot, plain};
@@ -20,6 +21,8 @@ struct Change<'a> {
     fields: &'a Fields,
     /// The delivery that a write-back is based on.
     base: Option<&'a Value>,
+    /// Whether it starts or cancels the policy.
+    sets_status: bool,
 }
 
 impl Run {
@@ -27,7 +30,9 @@ impl Run {
         let mut body = json!({ "type": kind, "payload": fields });
         body["payload"]["policy_id"] = json!(policy);
         self.texts.send(&policy_uid(policy), &body.to_string());
-        let change = Change { by, policy, input: "a publication", fields, base: None };
+        body["time"] = json!(self.time.map(|time| time.to_string()));
+        let sets_status = ["policy_start", "policy_cancel"].contains(&kind);
+        let change = Change { by, policy, input: "a publication", fields, base: None, sets_status };
         let Some((before, after)) =
             self.change(&change, |run| run.write(by, "POST /v1/publish", &body))
         else {
@@ -59,6 +64,7 @@ impl Run {
         drop(systems);
         let mut body = json!({ "type": delivery["type"], "payload": delivery["payload"], "base": delivery["base"] });
         body["payload"].as_object_mut().unwrap().extend(fields.clone());
+        body["time"] = json!(self.time.map(|time| time.to_string()));
         self.texts.send(&uid, &json!(fields).to_string());
         // A field that is returned as it was delivered is no edit.
         let mut changed = fields.clone();
@@ -69,6 +75,7 @@ impl Run {
             input: "a write-back",
             fields: &changed,
             base: Some(&delivery),
+            sets_status: false,
         };
         self.change(&change, |run| run.write(change.by, "POST /v1/publish", &body));
     }
@@ -97,9 +104,10 @@ impl Run {
         };
         // The generator changes one row at a time, but shrinking can merge editions.
         match &changed[..] {
-            [(policy, fields)] => drop(
-                self.change(&Change { by, policy, input: "an import", fields, base: None }, send),
-            ),
+            [(policy, fields)] => drop(self.change(
+                &Change { by, policy, input: "an import", fields, base: None, sets_status: false },
+                send,
+            )),
             _ => drop(send(self)),
         }
         quiet::echo(&mut self.world, "an unchanged reimport", &file, &mut self.findings, |world| {
@@ -139,6 +147,7 @@ impl Run {
             input: "an edit of a policy's event",
             fields: &fields,
             base: None,
+            sets_status: false,
         };
         let mut is_silent = false;
         self.change(&change, |run| {
@@ -247,7 +256,15 @@ impl Run {
             })
         };
         let old = read(self);
-        let response = send(self);
+        let (now, response) = (self.world.now(), send(self));
+        if self.time.is_some() || base.is_some() {
+            let mut fields = fields.clone();
+            fields.extend(change.sets_status.then(|| ("fasti:status".into(), Value::Null)));
+            let (time, has_base) = (self.time.map(|time| time.min(now)), base.is_some());
+            let sent = Sent { by: change.by, policy, fields: &fields, time, has_base };
+            let terms = views::terms(&mut self.world, office, policy, day);
+            self.sent_times.check(&sent, &response, &terms, &mut self.findings);
+        }
         let after = Snapshot::take(&mut self.world, office);
         effects::check(&response.json, [&before, &after], &mut self.findings);
         // An import says so in its list of changes.

@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use fasti_calendar::three_way::{self, Outcome};
 use serde_json::{Value, json};
 
 use super::period::{self, Period};
@@ -43,25 +44,24 @@ impl Selection {
         let (mut selection, earlier) = (Self::default(), LazyCell::new(earlier));
         let of = |fields: &Object, name: &str| tag(name, fields.get(name).unwrap_or(&Value::Null));
         cells.retain(|name, cell| {
-            let (theirs, ours, base) =
-                (tag(name, cell), of(current, name), baseline.get(&Tag::of(name)));
-            if theirs == ours {
+            let (theirs, base) = (tag(name, cell), baseline.get(&Tag::of(name)));
+            // A status export, or a file that another source imported, has no baseline here.
+            let is_earlier = || earlier.iter().any(|version| of(version, name) == theirs);
+            let is_base = |value: Option<&Value>| {
+                let value = tag(name, value.unwrap_or(&Value::Null));
+                base == Some(&value) || value == theirs && !is_unset(name, cell) && is_earlier()
+            };
+            if theirs == of(current, name) {
                 return false;
             }
-            // A status export, or a file that another source imported, has no baseline here.
-            let is_stale = || {
-                base == Some(&theirs)
-                    || !is_unset(name, cell)
-                        && earlier.iter().any(|version| of(version, name) == theirs)
-            };
-            if !overwrites && base != Some(&ours) {
-                if is_stale() {
-                    selection.kept.push(name.clone());
-                    return false;
-                }
-                selection.replaced.extend(base.map(|_| name.clone()));
+            let outcome = three_way::merge(current.get(name), Some(cell), is_base);
+            match outcome {
+                _ if overwrites => return true,
+                Outcome::Stale => selection.kept.push(name.clone()),
+                Outcome::Conflict => selection.replaced.extend(base.map(|_| name.clone())),
+                Outcome::Same | Outcome::Applied => {}
             }
-            true
+            outcome != Outcome::Stale
         });
         for name in empty {
             if current.get(name).is_none_or(|value| is_unset(name, value)) {

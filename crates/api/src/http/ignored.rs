@@ -1,0 +1,56 @@
+//! Warns of the query parameters and body members that a write's route does not read.
+
+use std::collections::BTreeMap;
+
+use axum::body::to_bytes;
+use axum::http::header;
+use axum::response::{IntoResponse as _, Response};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+
+use crate::http::response::{Warning, header_text};
+
+/// The most names in one warning.
+const NAMED_MAX: usize = 20;
+
+/// Whether a route ignores the members that the schema of its query or body lacks. Null means that it reads none.
+///
+/// A schema that says anything about other members either refuses or stores them.
+pub(super) fn is_lenient(schema: &Value) -> bool {
+    let is_silent =
+        ["additionalProperties", "unevaluatedProperties"].iter().all(|key| schema[key].is_null());
+    schema.is_null() || schema["properties"].is_object() && is_silent
+}
+
+/// The names of a body's members that are not null. Any other content counts as one member.
+pub(super) fn members(body: &[u8]) -> Vec<String> {
+    match serde_json::from_slice::<Option<BTreeMap<String, &RawValue>>>(body) {
+        Ok(members) => {
+            let given = members.into_iter().flatten().filter(|(_, value)| value.get() != "null");
+            given.map(|(name, _)| name).collect()
+        }
+        Err(_) => Vec::from_iter((!body.trim_ascii().is_empty()).then(|| "body".into())),
+    }
+}
+
+/// Adds the warning to a successful response: to its member `warnings` if it `has_member`, and otherwise as a header.
+pub(super) async fn warn(response: Response, names: &[String], has_member: bool) -> Response {
+    if names.is_empty() || !response.status().is_success() {
+        return response;
+    }
+    let names = Vec::from_iter(names.iter().take(NAMED_MAX).map(|name| format!("{name:?}")));
+    let warning = format!("{}: ignored, because this route does not read it", names.join(", "));
+    let (mut parts, mut body) = response.into_parts();
+    if has_member {
+        let bytes = to_bytes(body, usize::MAX).await.unwrap_or_default();
+        if let Ok(Value::Object(mut object)) = serde_json::from_slice(&bytes)
+            && let Value::Array(warnings) = object.entry("warnings").or_insert(json!([]))
+        {
+            warnings.push(warning.into());
+            parts.headers.remove(header::CONTENT_LENGTH);
+            return Response::from_parts(parts, json!(object).to_string().into());
+        }
+        body = bytes.into();
+    }
+    (header_text(&[warning]).map(Warning), Response::from_parts(parts, body)).into_response()
+}

@@ -1,0 +1,236 @@
+//! No request gets plain success for a change that was dropped, and the sender's time decides among changes.
+
+use fasti_api::testing::TestNode;
+use serde_json::{Value, json};
+
+use crate::common::{Got, agent, json, send};
+
+const JSON: (&str, &str) = ("content-type", "application/json");
+
+fn post(node: &TestNode, path: &str, body: &Value) -> Value {
+    let got = json(node, &format!("POST {path}"), &body.to_string());
+    assert!(got.status < 300, "{path}: {}", got.json());
+    got.json()
+}
+
+fn publication(kind: &str, mut payload: Value) -> Value {
+    payload["policy_id"] = json!("A");
+    json!({ "type": kind, "payload": payload })
+}
+
+fn with_policy(mut fields: Value) -> TestNode {
+    let node = TestNode::start();
+    fields["start_date"] = json!("2090-04-01");
+    post(&node, "/v1/publish", &publication("policy_start", fields));
+    node
+}
+
+fn policy(node: &TestNode) -> Value {
+    json(node, "GET /v1/events/policy-A?version=working", "").json()
+}
+
+fn warnings(got: &Got) -> String {
+    let body = serde_json::from_str::<Value>(&got.text).unwrap_or_default();
+    format!("{} {}", got.header("fasti-warning"), body["warnings"])
+}
+
+/// Objects that the description does not close, by their paths in a request.
+fn open_objects(schemas: &Value, schema: &Value, path: &str, found: &mut Vec<String>) {
+    if let Some(name) = schema["$ref"].as_str().and_then(|name| name.rsplit('/').next()) {
+        // Events and publications store their members, or have their own tests.
+        if !["Event", "PolicyEvent"].contains(&name) {
+            open_objects(schemas, &schemas[name], path, found);
+        }
+        return;
+    }
+    let is_open =
+        schema["additionalProperties"].is_null() && schema["unevaluatedProperties"].is_null();
+    found.extend((schema["properties"].is_object() && is_open).then(|| path.to_owned()));
+    for (name, inner) in schema["properties"].as_object().into_iter().flatten() {
+        open_objects(schemas, inner, &format!("{path}/{name}"), found);
+    }
+    let variants = ["anyOf", "oneOf", "allOf"].map(|name| schema[name].as_array());
+    for inner in variants.into_iter().flatten().flatten().chain(schema.get("items")) {
+        open_objects(schemas, inner, &format!("{path}/"), found);
+    }
+}
+
+#[test]
+fn every_write_route_refuses_or_names_an_unknown_member() {
+    let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
+    let (node, mut warned, mut nested) = (with_policy(json!({})), Vec::new(), Vec::new());
+    post(&node, "/v1/users", &json!({ "name": "A", "role": "reader" }));
+    for (path, methods) in description["paths"].as_object().unwrap() {
+        for (method, operation) in methods.as_object().unwrap() {
+            if ["get", "options"].contains(&method.as_str()) {
+                continue;
+            }
+            let (content, mut open) = (&operation["requestBody"]["content"], Vec::new());
+            let schema = &content["application/json"]["schema"];
+            open_objects(&description["components"]["schemas"], schema, "", &mut open);
+            nested.extend(open.iter().filter(|at| !at.is_empty()).map(|at| format!("{path}{at}")));
+            let id = if path.starts_with("/v1/events") { "policy-A" } else { "A" };
+            let segments =
+                path.split('/').map(|part| if part.starts_with('{') { id } else { part });
+            let url = format!("http://{}{}", node.address, Vec::from_iter(segments).join("/"));
+            let known = if path == "/v1/four-eyes" { r#""on":false,"# } else { "" };
+            let bodies = [
+                format!("{{{known}\"unknown\":1}}"),
+                format!("{{{}}}", known.trim_end_matches(',')),
+            ];
+            for (query, body) in ["", "?unknown=1"].into_iter().zip(bodies) {
+                let request = ureq::http::Request::builder()
+                    .method(&*method.to_uppercase())
+                    .uri(format!("{url}{query}"))
+                    .header("authorization", format!("Bearer {}", TestNode::TOKEN))
+                    .header(JSON.0, JSON.1);
+                let mut response = agent().run(request.body(body).unwrap()).unwrap();
+                let text = response.body_mut().read_to_string().unwrap();
+                if response.status().is_success() {
+                    let all = format!("{:?} {text}", response.headers().get("fasti-warning"));
+                    assert!(
+                        all.contains(r#"\"unknown\": ignored"#),
+                        "{method} {path}{query}: {all}"
+                    );
+                    warned.push(format!("{method} {path}{query}"));
+                }
+            }
+        }
+    }
+    for route in
+        ["post /v1/policies/{id}/propose", "put /v1/four-eyes", "patch /v1/events/{uid}?unknown=1"]
+    {
+        assert!(warned.iter().any(|warned| warned == route), "{route}: {warned:#?}");
+    }
+    // Only a body's own members get warnings, so inner objects must refuse others. Clients return this one as they got it.
+    nested.retain(|at| !at.starts_with("/v1/import/finish/mapping"));
+    assert_eq!(nested, [""; 0]);
+}
+
+#[test]
+fn a_reason_for_an_approval_or_a_revocation_gets_a_warning() {
+    let node = with_policy(json!({}));
+    assert_eq!(json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#).header("fasti-warning"), "");
+    for (action, state) in [("approve", "approved"), ("revoke", "withdrawn")] {
+        let body = json!({ "reason": "Court order", "supersedes": null });
+        let decided = post(&node, &format!("/v1/policies/A/{action}?dry_run=false"), &body);
+        assert_eq!(decided["state"], state);
+        let expected = "\"reason\": ignored, because this route does not read it";
+        assert_eq!(decided["warnings"], json!([expected]));
+    }
+}
+
+#[test]
+fn a_publication_names_the_members_that_it_ignores() {
+    let node = with_policy(json!({ "title": "Travel", "end_date": "2091-01-01" }));
+    let amendments = json!({ "2090-06-01": { "limit": 1 } });
+    let cloud = json!({ "specversion": "1.0", "id": "1", "source": "/erp", "data": { "policy_id": "A" }, "payload": null });
+    for (envelope, payload, expected) in [
+        (json!({ "end_date": "2092-01-01" }), json!({}), "\\\"end_date\\\": ignored"),
+        (json!({ "amendments": amendments }), json!({}), "\\\"amendments\\\": ignored"),
+        (json!({ "time": "yesterday" }), json!({}), "RFC 3339"),
+        (json!({}), json!({ "end_date": null }), "null keeps the last day"),
+        (json!({}), json!({ "title": null }), "cannot be cleared"),
+        (
+            json!({ "source": "/fasti/n/o", "id": "1", "version": 1, "event": {}, "amendments": amendments }),
+            json!({ "fasti:status": "proposed" }),
+            "",
+        ),
+        (cloud, json!({}), ""),
+    ] {
+        let mut body = publication("policy_update", payload);
+        body.as_object_mut().unwrap().extend(envelope.as_object().unwrap().clone());
+        let got = json(&node, "POST /v1/publish", &body.to_string());
+        assert_eq!(got.status, 201, "{body}");
+        assert!(warnings(&got).contains(expected), "{body}: {}", warnings(&got));
+        assert_eq!(got.json()["warnings"].is_null(), expected.is_empty(), "{body}");
+    }
+}
+
+#[test]
+fn an_undo_names_what_it_cannot_undo() {
+    let node = with_policy(json!({}));
+    json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#);
+    let undo = || {
+        post(
+            &node,
+            "/v1/undo",
+            &json!({ "since": "2000-01-01T00:00:00Z", "until": "2100-01-01T00:00:00Z", "preview": true }),
+        )
+    };
+    let has_warning = |text: &str| undo()["warnings"].to_string().contains(text);
+    assert!(!has_warning("cannot be undone"));
+    for action in ["approve", "revoke"] {
+        post(&node, &format!("/v1/policies/A/{action}"), &json!({}));
+    }
+    assert!(has_warning("these cannot be undone: withdrawals"));
+}
+
+#[test]
+fn another_spelling_of_a_value_is_no_change() {
+    let node =
+        with_policy(json!({ "budget": 12000, "rates": [1, 2.5], "description": "One\nTwo" }));
+    json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#);
+    post(&node, "/v1/policies/A/approve", &json!({}));
+    let same = json!({ "budget": 12000.0, "rates": [1.0, 2.5], "description": "One\r\nTwo" });
+    let is_pending = |fields| {
+        post(&node, "/v1/publish", &publication("policy_update", fields))["pending"] == true
+    };
+    assert!(!is_pending(same.clone()));
+    let patch = json!({ "description": "One\r\nTwo", "fasti:policy": { "payload": { "budget": 12000.0 } } });
+    assert_eq!(
+        json(&node, "PATCH /v1/events/policy-A", &patch.to_string()).json()["pending"],
+        Value::Null
+    );
+    assert!(is_pending(json!({ "budget": 12000.5, "description": "One" })));
+    assert!(!is_pending(same));
+}
+
+#[test]
+fn a_delayed_start_does_not_reinstate_a_policy_that_was_canceled_after_it() {
+    for (source, status) in [("/erp", "cancelled"), ("/other", "confirmed")] {
+        let node = with_policy(json!({}));
+        let cancel = json!({
+            "specversion": "1.0", "id": "2", "source": "/erp", "type": "policy_cancel",
+            "time": "2020-01-01T12:00:00+01:00", "data": { "policy_id": "A" },
+        });
+        post(&node, "/v1/publish", &cancel);
+        let headers = [
+            JSON,
+            ("ce-specversion", "1.0"),
+            ("ce-id", "1"),
+            ("ce-source", source),
+            ("ce-type", "policy_start"),
+            ("ce-time", "2020-01-01T10:00:00Z"),
+        ];
+        let data = r#"{"policy_id":"A","start_date":"2090-05-01"}"#;
+        let got = send(&node, "POST /v1/publish", &headers, data);
+        assert_eq!(got.status, 201);
+        assert_eq!(warnings(&got).contains("later time"), source == "/erp");
+        let policy = policy(&node);
+        assert_eq!([&policy["status"], &policy["fasti:policy"]["start"]], [status, "2090-05-01"]);
+        assert_eq!(policy["fasti:policy"].get("sent"), None);
+    }
+}
+
+#[test]
+fn another_credential_is_another_source() {
+    let node = with_policy(json!({}));
+    let token = post(&node, "/v1/tokens", &json!({ "name": "erp", "scope": "integration" }));
+    let timed = |limit: u32, time: &str| {
+        let mut body = publication("policy_update", json!({ "limit": limit }));
+        body["time"] = json!(time);
+        body
+    };
+    let outcome = |written: Value| written["outcomes"][0]["outcome"].clone();
+    assert_eq!(outcome(post(&node, "/v1/publish", &timed(2, "2020-01-02T00:00:00Z"))), "applied");
+    let earlier = timed(1, "2020-01-01T00:00:00Z");
+    // A dry run stores no time.
+    post(&node, "/v1/publish?dry_run=true", &timed(3, "2020-01-09T00:00:00Z"));
+    assert_eq!(outcome(post(&node, "/v1/publish", &timed(4, "2020-01-03T00:00:00Z"))), "applied");
+    assert_eq!(outcome(post(&node, "/v1/publish", &earlier)), "not_applied");
+    let authorization = format!("Bearer {}", token["token"].as_str().unwrap());
+    let headers = [JSON, ("authorization", authorization.as_str())];
+    let got = crate::common::ask(&node, "POST /v1/publish", &headers, &earlier.to_string());
+    assert_eq!(outcome(got.json()), "applied");
+}

@@ -1,0 +1,52 @@
+//! The times that senders gave their publications. None of it leaves this node, except in backups.
+//!
+//! ```text
+//! Table::Meta   "sent/" policy (12) -> SentTimes
+//! ```
+
+use std::collections::{BTreeMap, VecDeque};
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::disk::{Pages, Table};
+use crate::base::ids::EntryHash;
+use crate::base::person::Tag;
+
+/// The most times of fields that are kept for one policy, over all sources. The oldest are dropped.
+const FIELDS_MAX: usize = 4096;
+/// Likewise for entries.
+const ENTRIES_MAX: usize = 64;
+
+#[derive(Clone)]
+pub(crate) struct SentIndex {
+    pub(super) pages: Pages,
+}
+
+/// One policy's times, as Unix times in microseconds.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct SentTimes {
+    /// The latest time at which a source set a path, by the hash of both.
+    pub(crate) fields: BTreeMap<Tag, i64>,
+    /// The senders' times of the latest entries that have one, newest first.
+    pub(crate) entries: VecDeque<(EntryHash, i64)>,
+}
+
+impl SentIndex {
+    pub(crate) fn get(&self, uid: &str) -> SentTimes {
+        self.pages.read_as(Table::Meta, &key(uid)).unwrap_or_default()
+    }
+
+    pub(crate) fn set(&mut self, uid: &str, mut times: SentTimes) {
+        times.entries.truncate(ENTRIES_MAX);
+        if times.fields.len() > FIELDS_MAX {
+            let mut fields = Vec::from_iter(times.fields);
+            fields.sort_by_key(|(_, time)| *time);
+            times.fields = fields.into_iter().rev().take(FIELDS_MAX).collect();
+        }
+        self.pages.put_as(Table::Meta, &key(uid), &times);
+    }
+}
+
+fn key(uid: &str) -> Vec<u8> {
+    [b"sent/", &Tag::of(uid).0[..]].concat()
+}

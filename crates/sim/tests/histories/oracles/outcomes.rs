@@ -1,0 +1,87 @@
+//! A write-back, or a publication with a time, states a true outcome for each change, and the newer change wins.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::{Findings, read_back};
+use crate::histories::step::{Actor, FIRST_DAY, Fields, Office, User};
+use crate::histories::world::{Response, items, text};
+
+/// A request that has outcomes.
+pub(crate) struct Sent<'a> {
+    pub(crate) by: Actor,
+    pub(crate) policy: &'a str,
+    /// With `fasti:status` for a start or a cancellation.
+    pub(crate) fields: &'a Fields,
+    pub(crate) time: Option<Timestamp>,
+    pub(crate) has_base: bool,
+}
+
+/// The times that each user has sent, by policy.
+#[derive(Default)]
+pub(crate) struct SentTimes(BTreeMap<(Office, User, String), Times>);
+
+#[derive(Default)]
+struct Times {
+    latest: Option<Timestamp>,
+    /// The latest time of each field, in publications without a base or a day.
+    fields: BTreeMap<String, Timestamp>,
+}
+
+impl SentTimes {
+    /// A restored node has only the times in its backup, and an erased policy starts over.
+    pub(crate) fn forget(&mut self, office: Office) {
+        let own = self.0.iter_mut().filter(|((at, ..), _)| *at == office);
+        own.for_each(|(_, times)| times.fields.clear());
+    }
+
+    /// `terms` are those on the request's day, after it.
+    pub(crate) fn check(
+        &mut self,
+        sent: &Sent<'_>,
+        response: &Response,
+        terms: &Value,
+        findings: &mut Findings,
+    ) {
+        let Sent { by: Actor(office, user), policy, fields, time, has_base } = *sent;
+        if !response.is_success() || time.is_none() && !has_base {
+            return;
+        }
+        let (outcomes, fault) = (items(&response.json["outcomes"]), read_back::fault("an outcome"));
+        let times = self.0.entry((office, user, policy.into())).or_default();
+        let is_plain = !has_base && !fields.contains_key("fasti:from");
+        let is_late = time.is_some() && time < times.latest;
+        let is_ancient =
+            time.is_some_and(|time| time.to_string() < FIRST_DAY.first_of_year().to_string());
+        let is_comparable = |(name, value): &(&String, &Value)| {
+            !value.is_object() && !["fasti:from", "fasti:review"].contains(&name.as_str())
+        };
+        for (name, value) in fields.iter().filter(is_comparable) {
+            let outcome = outcomes.iter().find(|outcome| outcome["field"] == *name);
+            let outcome = outcome.map_or("", |outcome| text(&outcome["outcome"]));
+            let is_superseded = is_plain && times.fields.get(name).copied() > time;
+            let is_right = match outcome {
+                "not_applied" => !response.is_silent() && (has_base || is_late),
+                _ if is_superseded => false,
+                "pending" => response.is_pending(),
+                "applied" => !response.is_pending(),
+                "conflict" => has_base && !is_ancient,
+                // A write-back can repeat an earlier one.
+                _ => has_base,
+            };
+            if !is_right {
+                findings.add(fault, format!("{name} is {outcome:?}: {}", response.json));
+            }
+            if outcome == "applied" && name != "fasti:status" && response.is_silent() {
+                let field = Fields::from_iter([(name.clone(), value.clone())]);
+                read_back::terms("an outcome", &field, terms, findings);
+            }
+            if let Some(time) = time.filter(|_| is_plain && outcome != "not_applied") {
+                times.fields.insert(name.clone(), time);
+            }
+        }
+        times.latest = times.latest.max(time);
+    }
+}
