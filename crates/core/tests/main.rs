@@ -48,6 +48,7 @@ mod roles;
 mod rooms;
 mod safety;
 mod split;
+mod stock_automerge;
 mod stored_bookings;
 mod stories;
 mod subscriptions;

@@ -33,7 +33,7 @@
 //! # use fasti_webhook::Secret;
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //!
-//! let secret = Secret::from_text("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")?; // as `fasti system add` printed it
+//! let secret = Secret::from_text("whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")?; // as `fasti subscription add` printed it
 //! let receiver = Receiver::new([secret.clone()]);
 //! # let body = br#"{"id": "1", "source": "/fasti/a/b", "type": "policy_start", "data":
 //! #     {"uid": "policy-YSP-2024", "version": 7, "state": "settled", "event": {"title": "Youth sports"}}}"#;

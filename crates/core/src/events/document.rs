@@ -1,12 +1,15 @@
-//! An event as an Automerge document: a scalar for each of its fields (see `event`), at the root.
+//! An event as an Automerge document: one scalar for each of its fields (see `event`), at the root.
 //!
-//! Offices tell each other what they edited, and every node makes the Automerge change of it by itself
-//! ([`Document::edit`]). Automerge trusts its input: crafted changes that hash right panic it or corrupt what it
-//! saves. So no bytes of a peer's reach it.
+//! Log entries carry field edits, and every node derives the Automerge change itself ([`Document::edit`]). Automerge
+//! trusts its input: a crafted change with a valid hash can make it panic or corrupt what it saves. So no peer's bytes
+//! reach it.
 //!
-//! An edit's operations have numbers that its entry states, and an actor that is half of the entry's hash. So the order
-//! of values, and which of them an edit replaces, is Automerge's own rule, and follows from the entries alone. What has been
-//! replaced can be forgotten at any time ([`Document::begin_anew`]): what remains keeps its names.
+//! An edit's entry states its operation numbers, and its actor is half of the entry's hash. The edit replaces the values
+//! that its ancestors wrote, so a field's live values follow from the entries alone. Replaced values can be dropped at
+//! any time ([`Document::begin_anew`]), because the others keep their operation IDs.
+//!
+//! This module does not decide which of several live values users see. `state::calendars::documents` ranks them by their
+//! entries' times, and uses Automerge's order only for ties and for edits below feature level 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
