@@ -26,9 +26,10 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "import",
         &[
-            "dates item twins",
+            "dates item status twins",
             "clock mapping reading",
-            "error options report",
+            "error options",
+            "report",
             "format",
             "archive",
             "table",
@@ -38,6 +39,8 @@ const LAYERS: &[(&str, &[&str])] = &[
             "event_rows policy_rows revision",
             "spreadsheet workbook",
             "file",
+            "survey",
+            "recognition",
             "groups",
         ],
     ),

@@ -60,6 +60,7 @@ mod publish_subscribe;
 mod published;
 mod records;
 mod recovery;
+mod registers;
 mod repair;
 mod restore;
 mod roles;

@@ -85,7 +85,7 @@ fn a_register_is_mapped_once_and_then_revised() {
     std::fs::write(&file, format!("{first}B,15/6/2027,Active\n")).unwrap();
     refuses(dir, &["policy", "import", &file], "--column NAME=FIELD");
     let preview = says(dir, &["policy", "import", &file, "--column", "Ref=id", "--dry-run"]);
-    for part in ["date order dmy", "C \"Status\": text only", "start_date=\"2027-06-14\""] {
+    for part in ["date order dmy", "C \"Status\": status", "start_date=\"2027-06-14\""] {
         assert!(preview.contains(part), "{preview}");
     }
     says(dir, &["policy", "import", &file, "--column", "Ref=id"]);
@@ -223,17 +223,17 @@ fn the_cancellation_of_an_approved_policy_counts_as_pending() {
 fn a_source_survives_a_restore_and_keeps_nothing_of_erased_rows() {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (dir, backup) = (cluster.nodes[0].dir().to_owned(), path(&cluster, "backup"));
-    let policies = "Ref,Start,Title,Notes\nA,1/2/2031,Parks,Counsel\n";
-    let events = "Title,Date,Location,UID\nVote,2031-01-15,North,\nVote,2031-01-15,South,\n";
+    let policies = "Ref,Start,Title,Notes\nA,1/2/2091,Parks,Counsel\n";
+    let events = "Title,Date,Location,UID\nVote,2091-01-15,North,\nVote,2091-01-15,South,\n";
     let flags = ["--column=Ref=id", "--column=Notes=skip", "--date-order=dmy"];
     revise(
         &cluster,
         0,
         "policy",
-        &format!("{policies}B,1/2/2031,Pools,\nC,1/2/2031,Zanzibar,"),
+        &format!("{policies}B,1/2/2091,Pools,\nC,1/2/2091,Zanzibar,"),
         &flags,
     );
-    revise(&cluster, 0, "event", &format!("{events}Zanzibar,2031-01-16,Zanzibar,trip-1"), &[]);
+    revise(&cluster, 0, "event", &format!("{events}Zanzibar,2091-01-16,Zanzibar,trip-1"), &[]);
     assert!(has(&dir, "Zanzibar"));
     for uid in ["policy-C", "trip-1"] {
         cluster.nodes[0].call(&["event", "erase", uid, "--yes"]).unwrap();
@@ -252,7 +252,7 @@ fn a_source_survives_a_restore_and_keeps_nothing_of_erased_rows() {
         assert_eq!(source["rows"].as_array().unwrap().len(), 2, "{source}");
     }
     for (subject, text) in
-        [("policy", policies), ("event", &events.replace("Vote,2031-01-15,North,\n", ""))]
+        [("policy", policies), ("event", &events.replace("Vote,2091-01-15,North,\n", ""))]
     {
         let report = revise(&cluster, 0, subject, text, &[]);
         assert_eq!(
@@ -368,9 +368,9 @@ fn an_older_export_cancels_nothing_that_it_never_had_and_an_emptied_title_warns(
 #[test]
 fn a_deleted_row_of_another_offices_event_is_reported_and_not_canceled() {
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
-    let list = "UID,Title,Date\nMTG-1,Council,2031-01-15";
+    let list = "UID,Title,Date\nMTG-1,Council,2091-01-15";
     for office in [0, 1] {
-        revise(&cluster, office, "event", &format!("{list}\n2,Board,2031-01-16"), &[]);
+        revise(&cluster, office, "event", &format!("{list}\n2,Board,2091-01-16"), &[]);
         cluster.wait_until_equal().unwrap();
     }
     let report = revise(&cluster, 1, "event", list, &[]);

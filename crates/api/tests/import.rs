@@ -4,6 +4,7 @@
 
 mod amendments;
 mod other_files;
+mod registers;
 mod revisions;
 mod sources;
 
@@ -93,8 +94,13 @@ fn events(node: &TestNode) -> Vec<Value> {
 }
 
 fn agenda(node: &TestNode) -> String {
-    let agenda =
-        json(node, "GET /v1/events?expand=true&from=2027-06-01&to=2027-07-31&zone=UTC", "").json();
+    agenda_in(node, 2027)
+}
+
+/// June and July. Tests of missing rows need a distant year, because past meetings are never missing.
+fn agenda_in(node: &TestNode, year: u16) -> String {
+    let request = format!("GET /v1/events?expand=true&from={year}-06-01&to={year}-07-31&zone=UTC");
+    let agenda = json(node, &request, "").json();
     let describe = |occurrence: &Value| {
         let series = agenda["events"]
             .as_array()

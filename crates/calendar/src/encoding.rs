@@ -13,6 +13,20 @@ pub struct Decoded<'a> {
     pub guessed_line: Option<usize>,
 }
 
+/// Writes each kind of line break as a line feed. Word uses a vertical tab for manual ones, and a form feed for page breaks.
+pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
+    const BREAKS: [char; 3] = ['\r', '\u{b}', '\u{c}'];
+    match text.contains(BREAKS) {
+        true => text.replace("\r\n", "\n").replace(BREAKS, "\n").into(),
+        false => text.into(),
+    }
+}
+
+/// Keeps tabs and line breaks, and replaces the other control characters, which could steer a terminal.
+pub fn printable(text: &str) -> String {
+    with_line_feeds(text).replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), "\u{fffd}")
+}
+
 /// Why a file cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -151,7 +151,8 @@ pub fn repeats(stored: &Object, file: &Object, member: &str) -> bool {
 
 /// Whether a UID looks globally unique.
 pub fn is_unique(uid: &str) -> bool {
-    uid.len() >= UNIQUE_UID_BYTES_MIN || uid.contains('@')
+    uid.len() >= UNIQUE_UID_BYTES_MIN
+        || uid.split_once('@').is_some_and(|(_, host)| host.contains('.'))
 }
 
 impl From<Note> for Merged {

@@ -49,11 +49,8 @@ impl Baseline {
         self.0.get(&(key.0, None))?.split(' ').next().map(str::to_owned)
     }
 
-    /// Whether the export had a column for this text field.
-    pub(crate) fn has_field(&self, name: &str) -> bool {
-        let digest = cell_digests(&Object::from_iter([(name.to_owned(), Value::Null)]));
-        let label = digest.split_inclusive('=').next().unwrap_or_default();
-        self.0.values().any(|digests| name == "description" || digests.contains(label))
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// Each row in the form of a source's earlier rows, and the name by which the node finds it.

@@ -88,6 +88,16 @@ pub(crate) fn is_overnight(text: &str) -> bool {
     text.contains("pm") && text.ends_with("am")
 }
 
+/// Whether a time such as `1:30` or `2-4` could be in either half of the day. `01:30` and `1h30` are 24-hour times.
+pub(crate) fn lacks_half(text: &str) -> bool {
+    // A date may precede the hour.
+    let hour = text
+        .find(':')
+        .map_or(0, |colon| text[..colon].trim_end_matches(|c: char| c.is_ascii_digit()).len());
+    let text = compact(&text[hour..]).replace("to", "-");
+    !text.starts_with('0') && !text.contains(char::is_alphabetic)
+}
+
 /// Reads `90`, `1:30`, `1h30`, `1.5 hours` and `PT90M`. `unit` applies to a bare number.
 pub(crate) fn duration(text: &str, unit: Option<&str>) -> Option<SignedDuration> {
     /// A smaller number without a unit could be hours.

@@ -11,7 +11,7 @@
 
 use std::str::FromStr;
 
-use jiff::civil::{Date, Time};
+use jiff::civil::{Date, Time, Weekday};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::{Offset, TimeZoneDatabase};
 use schemars::JsonSchema;
@@ -32,12 +32,12 @@ const MONTHS: [&str; 12] = [
     "november novembre noviembre",
     "december dezember décembre decembre diciembre",
 ];
-const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday";
-/// Other languages' weekdays count only in full, because `mar` is also a month.
-const FILLERS: &str = "st nd rd th of the at t er le à de del den um \
-                       montag dienstag mittwoch donnerstag freitag samstag sonntag \
-                       lundi mardi mercredi jeudi vendredi samedi dimanche \
-                       lunes martes miércoles jueves viernes sábado domingo";
+/// Only the English names can be abbreviated, because `mar` is also a month.
+const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday \
+                        montag dienstag mittwoch donnerstag freitag samstag sonntag \
+                        lundi mardi mercredi jeudi vendredi samedi dimanche \
+                        lunes martes miércoles jueves viernes sábado domingo";
+const FILLERS: &str = "st nd rd th of the at t er le à de del den um";
 
 /// A date cell without a date format shows as days since 1900. This range is 1954 to 2118.
 pub(crate) const SERIAL_DAYS: std::ops::Range<i32> = 20_000..80_000;
@@ -193,7 +193,7 @@ fn day(text: &str) -> Option<Day> {
     let mut words = text.split(|c: char| !c.is_alphabetic()).filter(|word| {
         !word.is_empty()
             && !FILLERS.split(' ').any(|filler| filler == *word)
-            && !abbreviates(word, WEEKDAYS)
+            && weekday(word).is_none()
     });
     let month = match (words.next(), words.next()) {
         (None, _) => None,
@@ -205,12 +205,38 @@ fn day(text: &str) -> Option<Day> {
     };
     let day = match (month.as_deref(), numbers.as_slice()) {
         (Some(month), [year, day]) if year.len() == 4 => date(year, month, day)?.into(),
+        (Some(_), [_, year]) if year.len() == 2 && is_range(text) => return None,
         (Some(month), [day, year]) => date(year, month, day)?.into(),
         (None, [year, month, day]) if year.len() == 4 => date(year, month, day)?.into(),
         (None, [a, b, c]) => Day([date(c, b, a), date(c, a, b), date(a, b, c)]),
         _ => return None,
     };
     day.0.iter().any(Option::is_some).then_some(day)
+}
+
+/// Whether a text such as `jan 12-13` or `12/13 jan` has two days, and not a day and a year as `jan-12-13` does.
+fn is_range(text: &str) -> bool {
+    let (first, last) =
+        (text.find(|c: char| c.is_ascii_digit()), text.rfind(|c: char| c.is_ascii_digit()));
+    let Some((first, last)) = first.zip(last) else { return false };
+    let between = text[first..last].trim_matches(|c: char| c.is_ascii_digit());
+    let between = ["st", "nd", "rd", "th"]
+        .iter()
+        .find_map(|end| between.strip_prefix(end))
+        .unwrap_or(between)
+        .trim();
+    ["-", "–", "/", ".-", ".–"].contains(&between) && text.matches(between).count() == 1
+}
+
+/// The weekday that a text names.
+pub(crate) fn weekday(text: &str) -> Option<Weekday> {
+    let position = text.to_lowercase().split(|c: char| !c.is_alphabetic()).find_map(|word| {
+        let mut names = WEEKDAYS.split(' ').enumerate();
+        names.position(|(at, name)| {
+            name == word || at < 7 && word.len() >= 3 && name.starts_with(word)
+        })
+    })?;
+    Weekday::from_monday_zero_offset(i8::try_from(position % 7).ok()?).ok()
 }
 
 /// Two-digit years range from 1969 to 2068, as in POSIX.

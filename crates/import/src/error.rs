@@ -33,6 +33,14 @@ pub enum Error {
         /// The columns that were found.
         sheets: Vec<SheetReading>,
     },
+    /// The file may continue another source, or may not belong to its own.
+    #[error("nothing was imported: {problem}")]
+    Unsure {
+        /// The doubt, and the flags that settle it.
+        problem: String,
+        /// The columns that were found.
+        sheets: Vec<SheetReading>,
+    },
     /// The user chose a sheet, column or field that does not exist.
     #[error("there is no {kind} {name:?}; the choices are: {choices}")]
     Unknown {
@@ -101,8 +109,9 @@ impl Error {
                 let fields = sheets.iter().take(1).flat_map(|sheet| &sheet.meanings);
                 let fields = Vec::from_iter(fields.map(|field| typed_name(field))).join(", ");
                 format!(
-                    "{self}; assign them with {}, where FIELD is one of {fields}",
-                    option("column")
+                    "{self}; assign them with {}, where FIELD is one of {fields}; if these are not the names, set {}",
+                    option("column"),
+                    option("header_row")
                 )
             }
             _ => self.to_string(),
@@ -130,7 +139,7 @@ pub(crate) fn listed(names: &[String]) -> String {
     }
 }
 
-fn column_list(sheets: &[SheetReading]) -> String {
+pub(crate) fn column_list(sheets: &[SheetReading]) -> String {
     let labels = sheets.iter().flat_map(|sheet| &sheet.columns).map(|column| {
         let name = String::from_iter(column.name.chars().take(80));
         format!("{} {name:?}{}", column.letter, if column.hidden { " (hidden)" } else { "" })

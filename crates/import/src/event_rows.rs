@@ -49,6 +49,8 @@ pub(crate) const LAYOUT: Layout = Layout {
         ("uid", "uid"),
     ],
     required: &[&["title"], &["start_date"]],
+    on_request: &[],
+    names: &["title", "uid"],
     dates: &["start_date", "end_date"],
     times: &[("start_date", "start_time"), ("end_date", "end_time")],
     keeps_others: false,

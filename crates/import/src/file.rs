@@ -46,21 +46,29 @@ pub(crate) fn read_items(
     let (mut earlier, mut found) = (Twins::default(), Twins::default());
     options.earlier_rows.iter().for_each(|[.., traits]| earlier.add(traits));
     if !earlier.is_empty() {
-        read_once(bytes, options, Keys::Collect(&mut found), &mut |_| true)?;
+        read_once(bytes, options, Keys::Collect(&mut found), &mut |_| true).1?;
     }
     let keys = found.match_with(&earlier);
-    read_once(bytes, options, Keys::Replace { keys: &keys, earlier: &earlier }, &mut take)
+    let keys = Keys::Replace { keys: &keys, earlier: &earlier };
+    let (summary, result) = read_once(bytes, options, keys, &mut take);
+    result.map(|()| summary)
 }
 
-fn read_once<'a>(
+/// After an error, the summary has the facts that were known by then.
+pub(crate) fn read_once<'a>(
     bytes: &[u8],
     options: &Options,
     keys: Keys<'a>,
     take: &'a mut dyn FnMut(Item) -> bool,
-) -> Result<Summary, Error> {
+) -> (Summary, Result<(), Error>) {
     let mut summary = Summary::default();
     summary.mapping.clone_from(&options.remembered);
     let mut output = Output { take, keys, subject: options.subject, summary, is_stopped: false };
+    let result = read_any(bytes, options, &mut output);
+    (output.summary, result)
+}
+
+fn read_any(bytes: &[u8], options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
     if format::is_zip(bytes) {
         let bytes = &*archive::with_consistent_times(bytes);
         let mut archive = Archive::open(bytes)?;
@@ -74,18 +82,18 @@ fn read_once<'a>(
             spreadsheet::read(
                 table::xlsx::sheets(bytes, &mut archive, options.include_hidden)?,
                 options,
-                &mut output,
+                output,
             )?;
         } else {
-            read_archive(&mut archive, options, &mut output)?;
+            read_archive(&mut archive, options, output)?;
         }
-        return Ok(output.summary);
+        return Ok(());
     }
     format::check_signature(bytes)?;
     let text = encoding::decode(bytes, options.encoding.as_deref())
         .map_err(|error| format::check_text(bytes).err().unwrap_or(error.into()))?;
     match (format::is_icalendar(&text.bytes), options.subject) {
-        (true, Subject::Events) => read_icalendar(&text, None, options, &mut output)?,
+        (true, Subject::Events) => read_icalendar(&text, None, options, output)?,
         (true, Subject::Policies) => {
             return Err(Error::Unsupported {
                 found: "an iCalendar file",
@@ -102,11 +110,11 @@ fn read_once<'a>(
                 &[&policy_rows::LAYOUT, &event_rows::LAYOUT],
                 options,
             )?;
-            spreadsheet::read(vec![sheet], options, &mut output)?;
+            spreadsheet::read(vec![sheet], options, output)?;
             output.report(None, Vec::from_iter(reader::encoding_warning(&text)));
         }
     }
-    Ok(output.summary)
+    Ok(())
 }
 
 fn read_archive(

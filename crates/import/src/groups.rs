@@ -6,6 +6,7 @@ use crate::error::Error;
 use crate::file::read_items;
 use crate::item::Item;
 use crate::options::Options;
+use crate::recognition::recognize;
 use crate::report::Message;
 use crate::summary::Summary;
 
@@ -24,10 +25,26 @@ pub fn read_groups(
 }
 
 /// Passes the items to `take` as [`read_groups`] does if `is_grouped`, and otherwise one at a time.
+/// First it compares the file with the sources in [`Options::remembered`].
 ///
 /// # Errors
 /// Those of [`read`](crate::read).
 pub fn read_file(
+    bytes: &[u8],
+    options: &Options,
+    is_grouped: bool,
+    mut take: impl FnMut(Vec<Item>) -> bool,
+) -> Result<Summary, Error> {
+    let recognition = recognize(bytes, options)?;
+    let mut summary = read_grouped(bytes, &recognition.options, is_grouped, |mut items| {
+        items.iter_mut().for_each(|item| item.list = recognition.list);
+        take(items)
+    })?;
+    recognition.complete(&mut summary);
+    Ok(summary)
+}
+
+fn read_grouped(
     bytes: &[u8],
     options: &Options,
     is_grouped: bool,

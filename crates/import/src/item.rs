@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::{NO_UID, fingerprint};
+use fasti_core::command::RowStatus;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -49,7 +50,7 @@ pub struct Item {
     /// The policy fields whose cells are empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub empty: Vec<String>,
-    /// The policy fields that would hold the links of cells that have none.
+    /// The policy fields that would hold the links of cells that have none, or a day of repeal.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unlinked: Vec<String>,
     /// The text of cells that set a term, by the custom field in which release 0.2 stored it.
@@ -61,6 +62,15 @@ pub struct Item {
     /// For a row of an exported workbook: the export's ID, and hashes of the values that it had.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exported: Option<String>,
+    /// The status of a policy's row, unless its dates alone decide.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<RowStatus>,
+    /// Whether a later row is about the same policy, and counts toward the standings instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_followed: bool,
+    /// Tells apart files that share a source's name and no row. Absent for the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub list: Option<u32>,
 }
 
 impl Item {

@@ -1,16 +1,21 @@
 //! The user's choices about a spreadsheet, which its source remembers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::dates::DateOrder;
+use crate::status::Status;
 
 /// The meaning of a column that is not imported.
 pub(crate) const SKIP: &str = "skip";
 /// The meaning of a column that becomes a custom field of a policy.
 pub(crate) const TEXT: &str = "text";
+/// The meaning of a column that says whether a policy is current. It is also a custom field.
+pub(crate) const STATUS: &str = "status";
+/// The meaning of a column with the day of a policy's repeal. It is also a custom field.
+pub(crate) const REPEALED: &str = "repealed";
 /// Removes a remembered meaning.
 pub(crate) const AUTO: &str = "auto";
 
@@ -29,10 +34,31 @@ pub struct Mapping {
     /// The IANA zone of times without one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<String>,
+    /// The number of the header row, or 0 for none. A source finds its header again by the column names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub header_row: Option<usize>,
+    /// The text to put before each policy's ID. An empty one removes a remembered prefix.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id_prefix: Option<String>,
+    /// The meanings of the values in a policy's status column.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub statuses: BTreeMap<String, Status>,
+    /// The source's name. Imports set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The source that lent this one its first choices. Imports set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lender: Option<String>,
+    /// Highest for the owner's latest import. Imports set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sequence: Option<u64>,
+    /// Hashes of some of the source's rows. The node sets it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sample: Vec<String>,
     /// The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub last_read: BTreeMap<String, BTreeMap<String, String>>,
-    /// The owner's other sources that skip columns or sheets. The node sets it.
+    /// The owner's other sources. The node sets it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other_sources: Vec<OtherSource>,
 }
@@ -48,18 +74,50 @@ pub struct OtherSource {
     pub(crate) sheets: BTreeMap<String, bool>,
     /// The columns that its last import read.
     pub(crate) last_read: BTreeMap<String, BTreeMap<String, String>>,
+    /// Its whole mapping, as JSON.
+    pub(crate) mapping: String,
+    /// Hashes of some of its rows.
+    pub(crate) sample: Vec<String>,
 }
 
 impl OtherSource {
+    /// From a stored [`Mapping`] and a sample of the source's rows.
+    pub fn new(json: String, sample: Vec<String>) -> Self {
+        let mut mapping: Mapping = serde_json::from_str(&json).unwrap_or_default();
+        // Earlier releases stored these with the mappings of iCalendar files.
+        mapping.other_sources.clear();
+        let json = serde_json::json!(mapping).to_string();
+        let Mapping { mut columns, sheets, last_read, .. } = mapping;
+        columns.retain(|_, meaning| meaning == SKIP);
+        Self { columns, sheets, last_read, mapping: json, sample }
+    }
+
+    /// The source's mapping, with its sample.
+    pub fn to_mapping(&self) -> Mapping {
+        let stored = serde_json::from_str(&self.mapping).unwrap_or_default();
+        Mapping { sample: self.sample.clone(), ..stored }
+    }
+
     /// Reads a stored [`Mapping`]. `None` if it skips nothing.
     pub fn parse(json: &str) -> Option<Self> {
-        let mut source: Self = serde_json::from_str(json).ok()?;
-        source.columns.retain(|_, meaning| meaning == SKIP);
+        let source = Self::new(json.into(), Vec::new());
         (!source.columns.is_empty() || !source.sheets.is_empty()).then_some(source)
     }
 }
 
 impl Mapping {
+    /// Only the choices that change which rows a file has.
+    pub(crate) fn choices(&self) -> Self {
+        let Self { columns, sheets, date_order, header_row, id_prefix, .. } = self.clone();
+        Self { columns, sheets, date_order, header_row, id_prefix, ..Self::default() }
+    }
+
+    /// The columns that the user chose or that the last import read, in the form of [`name_key`].
+    pub(crate) fn names(&self) -> BTreeSet<String> {
+        let read = self.last_read.values().flat_map(BTreeMap::keys);
+        self.columns.keys().chain(read).map(|name| name_key(name)).collect()
+    }
+
     pub(crate) fn column(&self, name: &str) -> Option<&str> {
         let found = self.columns.iter().find(|(chosen, _)| is_same_name(chosen, name));
         found.map(|(_, meaning)| meaning.as_str())
@@ -82,6 +140,11 @@ pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
     plain(one).eq(plain(other))
 }
 
-pub(crate) fn plain(name: &str) -> impl Iterator<Item = char> {
+/// Equal for the [same name](is_same_name).
+pub(crate) fn name_key(name: &str) -> String {
+    plain(name).collect()
+}
+
+fn plain(name: &str) -> impl Iterator<Item = char> {
     name.chars().filter(|c| !c.is_whitespace()).flat_map(char::to_lowercase)
 }

@@ -28,6 +28,14 @@ pub struct Options {
     pub earlier_rows: Vec<[String; 3]>,
     /// Whether to read hidden sheets, rows and columns.
     pub include_hidden: bool,
+    /// The name of the file's source, if it has one.
+    pub source: Option<String>,
+    /// Whether the user says that the file continues its source, whatever its rows.
+    pub is_same_list: bool,
+    /// Whether the user lets the file replace unrelated items.
+    pub overwrites: bool,
+    /// Whether the missing rows will be canceled.
+    pub cancels_missing: bool,
 }
 
 impl Options {
@@ -44,6 +52,10 @@ impl Options {
             remembered: Mapping::default(),
             earlier_rows: Vec::new(),
             include_hidden: false,
+            source: None,
+            is_same_list: false,
+            overwrites: false,
+            cancels_missing: false,
         }
     }
 }

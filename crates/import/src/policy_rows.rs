@@ -5,19 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
+use fasti_core::command::RowStatus;
 use fasti_core::policy::TERMS;
+use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use crate::item::{FROM, Item};
-use crate::mapping::{SKIP, TEXT};
+use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, is_same_name, name_key};
 use crate::options::Options;
+use crate::status::Status;
 use crate::table::columns::{Column, Layout, field_name, key};
 use crate::table::sheet::Sheet;
-use crate::table::{Cell, Row, RowError};
+use crate::table::{Cell, Row, RowError, Table};
 
 pub(crate) const OFFICES: &str = "fasti:offices";
 pub(crate) const DUE: &str = "fasti:implement_by";
 pub(crate) const SUSPENDED: &str = "fasti:suspended";
+const DESCRIPTION: &str = "description";
 /// In an amendment, removes a field from that day on.
 pub(crate) const REMOVED: &str = "(removed)";
 /// Stands for a value that a cell cannot hold. An import leaves that field alone.
@@ -33,10 +37,20 @@ const COLUMNS_OF_0_2: &str = "startdate start effectivedate effectivefrom effect
                               enddate end expirationdate expirydate expires validuntil validto lastday until to \
                               title policytitle policyname name subject";
 
-/// The names of the terms that are days.
+/// The columns that decide whether a row is in force. Their text is also a custom field.
+const LIFECYCLE: [(&str, &str); 2] = [
+    (STATUS, "status policystatus currentstatus statut"),
+    (
+        REPEALED,
+        "repealeddate daterepealed repealdate dateofrepeal repealedon rescindeddate daterescinded rescissiondate rescindedon \
+         revokeddate daterevoked revocationdate retireddate dateretired supersededdate datesuperseded repealed rescinded revoked retired",
+    ),
+];
+
+/// The names of the terms that are days, and [`REPEALED`].
 const DAYS: &[&str] = {
     const FOUND: ([&str; TERMS.len()], usize) = {
-        let (mut names, mut count, mut index) = ([""; TERMS.len()], 0, 0);
+        let (mut names, mut count, mut index) = ([REPEALED; TERMS.len()], 1, 0);
         while index < TERMS.len() {
             if TERMS[index].is_day() {
                 names[count] = TERMS[index].name;
@@ -51,13 +65,16 @@ const DAYS: &[&str] = {
 
 pub(crate) const LAYOUT: Layout = Layout {
     fields: &{
-        let (mut columns, mut index) = ([("", ""); TERMS.len()], 0);
+        let (mut columns, mut index) = ([LIFECYCLE[1]; TERMS.len() + 2], 0);
         while index < TERMS.len() {
             columns[index] = (TERMS[index].name, TERMS[index].columns);
             index += 1;
         }
+        columns[index] = LIFECYCLE[0];
         columns
     },
+    on_request: &[DESCRIPTION],
+    names: &["policy_id", "title"],
     required: &[&["policy_id"], &["start_date", "end_date", "title", FROM]],
     dates: DAYS,
     times: &[],
@@ -77,23 +94,20 @@ pub(crate) fn is_policy_list(sheet: &Sheet, options: &Options) -> bool {
     UNMISTAKABLE.header(sheet, options).is_some()
 }
 
-/// The policy's ID, and the day if the row is an amendment.
-pub(crate) fn identity(row: &Row<'_>) -> Result<Object, RowError> {
-    let mut fields = Object::from_iter([("policy_id".to_owned(), json!(id(row)?))]);
-    if let Some(cell) = row.get(FROM) {
-        fields.insert(FROM.into(), value(FROM, cell)?);
-    }
-    Ok(fields)
-}
-
-fn id(row: &Row<'_>) -> Result<String, RowError> {
-    // A no-break space would make an ID that looks the same but names another policy.
-    Ok(row.require("policy_id")?.text.replace(['\u{a0}', '\u{202f}'], " "))
+/// Whether a payload field is a term that holds a day.
+pub(crate) fn is_day(field: &str) -> bool {
+    field != REPEALED && DAYS.contains(&field)
 }
 
 /// Reads the rows of one file.
-#[derive(Default)]
 pub(crate) struct Reader {
+    prefix: String,
+    /// The user's meanings of statuses. `None` for an exported workbook, in which a status is only text.
+    statuses: Option<BTreeMap<String, Status>>,
+    /// For each ID: the number of its rows that are still to be read, and whether its own row is a current one.
+    ids: BTreeMap<String, (usize, bool)>,
+    /// The unknown statuses that already have a warning.
+    reported: BTreeSet<String>,
     /// The number and fingerprint of each row, by its ID and its amendment's day.
     rows_by_id: BTreeMap<(String, Option<String>), (usize, String)>,
     /// The first spelling of each ID, by its lowercase form.
@@ -101,14 +115,162 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    /// `None` if an export repeats a policy for another office.
+    /// `rows` are all that will be read.
+    pub(crate) fn new<'a>(
+        mapping: &Mapping,
+        is_export: bool,
+        rows: impl Iterator<Item = Row<'a>>,
+    ) -> Self {
+        let mut reader = Self {
+            prefix: mapping.id_prefix.clone().filter(|_| !is_export).unwrap_or_default(),
+            statuses: (!is_export).then(|| mapping.statuses.clone()),
+            ids: BTreeMap::new(),
+            reported: BTreeSet::new(),
+            rows_by_id: BTreeMap::new(),
+            spellings: BTreeMap::new(),
+        };
+        for row in rows.filter(|row| !row.is_hidden()) {
+            let Ok(id) = reader.id(&row) else { continue };
+            let is_current = row.get(FROM).is_none()
+                && reader.status(&row).ok().is_none_or(|it| it == Status::Current);
+            let (count, has_current) = reader.ids.entry(id).or_default();
+            (*count, *has_current) = (*count + 1, *has_current || is_current);
+        }
+        reader
+    }
+
+    /// The policy's ID, and the day if the row is an amendment.
+    pub(crate) fn identity(&self, row: &Row<'_>) -> Result<Object, RowError> {
+        let mut fields = Object::from_iter([("policy_id".to_owned(), json!(self.id(row)?))]);
+        if let Some(cell) = row.get(FROM) {
+            fields.insert(FROM.into(), value(FROM, cell)?);
+        }
+        Ok(fields)
+    }
+
+    /// `None` if the row is left out on purpose.
     pub(crate) fn read(
         &mut self,
         row: &Row<'_>,
         findings: &mut Vec<Finding>,
     ) -> Result<Option<Item>, RowError> {
-        let (id, columns) = (id(row)?, &row.table.columns);
-        let mut payload = identity(row)?;
+        let (status, id) = (self.status(row), self.id(row));
+        let rest = id.as_ref().ok().and_then(|id| self.ids.get_mut(id));
+        let (is_followed, has_current) = rest.map_or((false, false), |(count, has_current)| {
+            *count = count.saturating_sub(1);
+            (*count > 0, *has_current && row.get(FROM).is_none())
+        });
+        let mut warn = |reason: String| findings.push(Finding::warning(row.number(), reason));
+        match status {
+            Ok(Status::Skip) => return Ok(None),
+            Ok(Status::Draft | Status::Ended) if has_current => {
+                warn(format!(
+                    "skipped: this row is not in force, and another row has the current version of {:?}",
+                    id?
+                ));
+                return Ok(None);
+            }
+            Err(cell) if self.reported.insert(name_key(cell.text)) => {
+                let problem = format!(
+                    "is not a known status, so the dates of such rows decide; choose with --status \"{}=current\", draft, ended or skip",
+                    cell.text
+                );
+                warn(cell.error(&problem).to_string());
+            }
+            _ => {}
+        }
+        let mut item = match self.read_terms(row, findings) {
+            // Drafts often have no number or date yet.
+            Err(error) if matches!(status, Ok(Status::Draft)) => {
+                findings
+                    .push(Finding::warning(row.number(), format!("skipped this draft: {error}")));
+                return Ok(None);
+            }
+            other => other?,
+        };
+        let repeal = self.repeal(row).filter(|_| row.get(FROM).is_none());
+        if let Some(item) = &mut item {
+            item.is_followed = is_followed;
+            item.status = match status {
+                Ok(Status::Draft) => Some(RowStatus::Draft),
+                // The day of a repeal decides, even if it is still to come.
+                Ok(Status::Ended) if repeal.is_none() => Some(RowStatus::Ended),
+                _ => None,
+            };
+            self.end_with_repeal(row, repeal, item)?;
+        }
+        Ok(item)
+    }
+
+    fn id(&self, row: &Row<'_>) -> Result<String, RowError> {
+        // A no-break space would make an ID that looks the same but names another policy.
+        let id = row.require("policy_id")?.text.replace(['\u{a0}', '\u{202f}'], " ");
+        Ok(if id.starts_with(&self.prefix) { id } else { format!("{}{id}", self.prefix) })
+    }
+
+    /// The error is a cell whose meaning is unknown.
+    fn status<'a>(&self, row: &Row<'a>) -> Result<Status, Cell<'a>> {
+        let Some(chosen) = &self.statuses else { return Ok(Status::Current) };
+        let read = |field: &str, known: fn(Cell<'a>) -> Option<Status>| {
+            let Some(cell) = row.get(field).filter(|cell| !cell.is_placeholder()) else { return Ok(Status::Current) };
+            let own = chosen.iter().find(|(value, _)| is_same_name(value, cell.text));
+            own.map(|(_, status)| *status).or_else(|| known(cell)).ok_or(cell)
+        };
+        let repeal = read(REPEALED, |cell| match cell.flag() {
+            Ok(is_repealed) => Some(if is_repealed { Status::Ended } else { Status::Current }),
+            Err(_) if cell.is_any(NO_END) => Some(Status::Current),
+            // A day, a year or the number of the repealing act.
+            Err(_) if cell.text.contains(char::is_numeric) => Status::of(&format!("repealed {}", cell.text)),
+            Err(_) => Status::of(cell.text),
+        });
+        match (read(STATUS, |cell| Status::of(cell.text)), repeal) {
+            (Ok(Status::Current), _) | (Err(_), Ok(Status::Ended)) => repeal,
+            (status, _) => status,
+        }
+    }
+
+    fn repeal(&self, row: &Row<'_>) -> Option<Date> {
+        self.statuses.as_ref()?;
+        Some(row.get(REPEALED)?.date().ok()?.0)
+    }
+
+    /// Makes the day of a repeal the last day, unless the row has an earlier one.
+    fn end_with_repeal(
+        &self,
+        row: &Row<'_>,
+        repeal: Option<Date>,
+        item: &mut Item,
+    ) -> Result<(), RowError> {
+        let day = |field: &str| item.content.get(field)?.as_str()?.parse::<Date>().ok();
+        let (first, last) = (day("start_date"), day("end_date"));
+        match repeal.filter(|repeal| last.is_none_or(|last| *repeal < last)) {
+            Some(repeal) if first.is_some_and(|first| repeal < first) => {
+                return Err(row.require(REPEALED)?.error("is before the start"));
+            }
+            Some(repeal) => {
+                item.content.insert("end_date".into(), json!(repeal.to_string()));
+                item.empty.retain(|name| name != "end_date");
+            }
+            None if self.statuses.is_some()
+                && row.table.column(REPEALED).is_some()
+                && row.table.column("end_date").is_none() =>
+            {
+                item.unlinked.push("end_date".into());
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// `None` if an export repeats a policy for another office.
+    fn read_terms(
+        &mut self,
+        row: &Row<'_>,
+        findings: &mut Vec<Finding>,
+    ) -> Result<Option<Item>, RowError> {
+        let (id, columns) = (self.id(row)?, &row.table.columns);
+        let name = |column: &Column| name(column, row.table);
+        let mut payload = self.identity(row)?;
         let day = payload.get(FROM).map(Value::to_string);
         for cell in row.cells() {
             let Some(column) = cell.column() else { continue };
@@ -180,7 +342,7 @@ impl Reader {
 fn former_fields(row: &Row<'_>) -> BTreeMap<String, String> {
     let columns = &row.table.columns;
     let terms = columns.list.iter().filter(|column| match column.meaning {
-        SKIP | TEXT | FROM | "policy_id" => false,
+        SKIP | TEXT | STATUS | REPEALED | DESCRIPTION | FROM | "policy_id" => false,
         "start_date" | "end_date" => row.get(FROM).is_none(),
         _ => true,
     });
@@ -202,10 +364,14 @@ fn former_fields(row: &Row<'_>) -> BTreeMap<String, String> {
 }
 
 /// The payload field of a column. A text column never takes the name of a field that Fasti interprets.
-fn name(column: &Column) -> String {
+fn name(column: &Column, table: &Table) -> String {
+    let is_taken = |name: &str| {
+        TERMS.iter().any(|term| term.name == name)
+            || name == DESCRIPTION && table.column(DESCRIPTION).is_some()
+    };
     match (column.meaning, field_name(&column.name)) {
-        (TEXT, name) if TERMS.iter().any(|term| term.name == name) => name + "_text",
-        (TEXT, name) => name,
+        (TEXT | STATUS | REPEALED, name) if is_taken(&name) => name + "_text",
+        (TEXT | STATUS | REPEALED, name) => name,
         (field, _) => field.into(),
     }
 }
@@ -226,7 +392,7 @@ fn value(field: &str, cell: Cell<'_>) -> Result<Value, RowError> {
             .map(str::trim)
             .filter(|name| !name.is_empty())
             .collect(),
-        _ if LAYOUT.dates.contains(&field) => json!(cell.date()?.0.to_string()),
+        _ if is_day(field) => json!(cell.date()?.0.to_string()),
         _ => json!(cell.text),
     })
 }

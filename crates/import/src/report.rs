@@ -1,10 +1,13 @@
 //! The result of an import, or of a dry run.
 
+use std::collections::BTreeMap;
+
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
 use fasti_core::policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::error::column_list;
 use crate::reading::SheetReading;
 
 /// The result of an import. A dry run predicts it.
@@ -41,9 +44,34 @@ pub struct Report {
     /// How each sheet of a spreadsheet was read.
     #[serde(default)]
     pub sheets: Vec<SheetReading>,
+    /// The source that the file continues. Absent for a new list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continues: Option<Continued>,
+    /// The number of the file's policies with each standing today, such as `in_force`, after the import.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub standings: BTreeMap<String, usize>,
+    /// The number of existing policies that go into force today.
+    #[serde(default)]
+    pub into_force: usize,
+    /// The number of policies that go out of force today.
+    #[serde(default)]
+    pub out_of_force: usize,
+    /// The number of rows whose change awaits approval.
+    #[serde(default)]
+    pub pending: usize,
     /// The effects on policies.
     #[serde(flatten)]
     pub effects: Effects,
+}
+
+/// The source that a file continues.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ImportContinued")]
+pub struct Continued {
+    /// Its name. Null if the release that last imported it kept no names.
+    pub source: Option<String>,
+    /// Whether only its columns and rows matched. Then it lends its choices, and none of its rows counts as missing.
+    pub by_content: bool,
 }
 
 /// A message about a place in a file.
@@ -87,6 +115,12 @@ impl Report {
         self.kept += other.kept;
         self.canceled += other.canceled;
         self.pending_cancellations += other.pending_cancellations;
+        self.into_force += other.into_force;
+        self.out_of_force += other.out_of_force;
+        self.pending += other.pending;
+        for (standing, count) in other.standings {
+            *self.standings.entry(standing).or_default() += count;
+        }
         self.effects.append(other.effects);
         let lists = [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing];
         for (list, more) in
@@ -106,5 +140,29 @@ impl Report {
         }
         // Each batch repeats the warnings about its parameters.
         self.warnings.dedup();
+        self.join_missing_starts();
+    }
+
+    /// Only the node knows that rows are new, and so need the start column that the file lacks.
+    fn join_missing_starts(&mut self) {
+        let mut sheets = self.sheets.clone();
+        sheets.retain(|sheet| {
+            sheet.skipped.is_none()
+                && sheet.columns.iter().all(|column| column.meaning != "start_date")
+        });
+        let count = self.problems.len();
+        self.problems.retain(|problem| {
+            let is_here = |sheet: &SheetReading| {
+                problem.source.as_ref().is_none_or(|name| *name == sheet.name)
+            };
+            !(problem.reason.contains("start_date") && sheets.iter().any(is_here))
+        });
+        if let count @ 1.. = count - self.problems.len() {
+            let reason = format!(
+                "no column was recognized as start_date, which new policies need ({count} rows); the columns are {}; assign it with --column NAME=start_date",
+                column_list(&sheets)
+            );
+            self.problems.insert(0, Message { is_error: true, ..Message::about_file(reason) });
+        }
     }
 }

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
 
-use crate::baseline::Baseline;
-use crate::mapping::{Mapping, OtherSource, SKIP, TEXT, is_same_name, plain};
+use crate::item::Subject;
+use crate::mapping::{Mapping, SKIP, TEXT, is_same_name, name_key};
 use crate::options::Options;
 use crate::reading::typed_name;
 use crate::table::Table;
-use crate::table::columns::{Column, NEVER_HIDDEN, field_name};
+use crate::table::columns::{Column, NEVER_HIDDEN};
 use crate::table::sheet::{Sheet, letters};
 
 /// The meanings under which a renamed column of notes could be published.
@@ -34,34 +34,22 @@ impl<'a> Revision<'a> {
         Self { options, sheets, read, withheld_columns: Vec::new() }
     }
 
-    /// Whether a sheet is new to a source that skips sheets, or is new and skipped by another, and so needs the user's choice.
+    /// Whether a sheet is new to a source that skips sheets, and so needs the user's choice.
     pub(crate) fn withholds(&self, sheet: &str) -> bool {
         let Options { mapping, remembered, .. } = self.options;
-        let is_inherited = self.sheets.len() > 1
-            && remembered.other_sources.iter().any(|other| self.may_skip(other, sheet));
         !(sheet.is_empty()
-            || remembered.sheets.is_empty() && !is_inherited
+            || remembered.sheets.is_empty()
             || remembered.selects_sheets()
             || mapping.selects_sheets()
             || remembered.last_read.contains_key(&key(sheet)))
     }
 
-    /// Skips the new text columns of a source that skips columns, and those that another source skips or may have skipped
-    /// under another name.
-    pub(crate) fn withhold_columns(
-        &mut self,
-        table: &mut Table,
-        baseline: &Baseline,
-    ) -> Vec<Finding> {
+    /// Skips the new text columns of a source that skips columns.
+    pub(crate) fn withhold_columns(&mut self, table: &mut Table) -> Vec<Finding> {
         let (remembered, mut findings) = (&self.options.remembered, Vec::new());
         let skips = skips_columns(remembered);
         let labels = labels(table);
         let present = BTreeSet::from_iter(labels.iter().map(|label| key(label)));
-        let others = &remembered.other_sources;
-        let skipped = others.iter().flat_map(|other| other.columns.keys());
-        let skipped = BTreeSet::from_iter(skipped.map(|name| key(name)));
-        let similar =
-            Vec::from_iter(others.iter().filter_map(|other| safe_columns(other, &present)));
         let known = remembered.last_read.values().flat_map(BTreeMap::keys);
         let known = BTreeSet::from_iter(known.map(|label| key(label)));
         for (position, label) in labels.iter().enumerate() {
@@ -80,23 +68,13 @@ impl<'a> Revision<'a> {
                 );
                 findings.push(Finding::warning(table.header_row, reason));
             }
-            let cause = if skips {
-                "it is new and this source skips columns"
-            } else if skipped.contains(&key(&column.name)) {
-                "another source skips it"
-            } else if similar.iter().any(|safe| !safe.contains(&key(label)))
-                && !baseline.has_field(&field_name(&column.name))
-            {
-                "a similar source skips a column that may have been renamed to it"
-            } else {
-                continue;
-            };
-            if FREE_TEXT.contains(&column.meaning)
+            if skips
+                && FREE_TEXT.contains(&column.meaning)
                 && !known.contains(&key(label))
                 && !self.is_chosen(column)
             {
                 let reason = format!(
-                    "column {} is not imported, because {cause}; set it to {} or skip with --column",
+                    "column {} is not imported, because it is new and this source skips columns; set it to {} or skip with --column",
                     column.label(),
                     column.meaning
                 );
@@ -120,8 +98,21 @@ impl<'a> Revision<'a> {
         for (label, meaning) in BTreeMap::from_iter(earlier.flat_map(|(_, columns)| columns)) {
             let is_explained = |(name, column): &(String, &Column)| {
                 is_same_name(name, label)
-                    && (column.meaning == meaning || column.is_hidden || self.is_chosen(column))
+                    && (meaning == TEXT
+                        || column.meaning == meaning
+                        || column.is_hidden
+                        || self.is_chosen(column))
             };
+            let is_skipped = |(name, column): &(String, &Column)| {
+                is_same_name(name, label) && column.meaning == SKIP && !column.is_hidden
+            };
+            if self.options.subject == Subject::Policies && columns.iter().any(is_skipped) {
+                let reason = format!(
+                    "the column {label:?} is no longer imported, but its values stay published; to remove them, empty its cells and import once with --column \"{label}={}\"",
+                    typed_name(meaning)
+                );
+                findings.push(Finding::warning(table.header_row, reason));
+            }
             if meaning != TEXT && table.column(meaning).is_some()
                 || self.options.mapping.column(label).is_some()
                 || columns.iter().any(is_explained)
@@ -136,10 +127,10 @@ impl<'a> Revision<'a> {
                 true => Finding::error(
                     table.header_row,
                     format!(
-                        "{lost}; assign another, or set {label:?} to auto to import without it"
+                        "{lost}; assign another, or import without it by adding --column \"{label}=auto\""
                     ),
                 ),
-                false => Finding::warning(table.header_row, lost),
+                false => Finding::warning(table.header_row, format!("{lost}; if it was renamed, add --column NAME={}", typed_name(meaning))),
             });
         }
         let read = columns.into_iter().filter(|(_, column)| column.meaning != SKIP);
@@ -150,7 +141,6 @@ impl<'a> Revision<'a> {
 
     pub(crate) fn save(self, mapping: &mut Mapping) {
         mapping.last_read = self.read;
-        mapping.other_sources.clear();
         // Forgetting a skipped column's old name must not release it under its new one.
         if !skips_columns(mapping) {
             mapping
@@ -159,30 +149,10 @@ impl<'a> Revision<'a> {
         }
     }
 
-    /// Whether a source skips this sheet, or reads another sheet of this file and never chose this one.
-    fn may_skip(&self, other: &OtherSource, sheet: &str) -> bool {
-        other.sheets.iter().any(|(name, is_read)| !is_read && is_same_name(name, sheet))
-            || !other.sheets.is_empty()
-                && !other.last_read.contains_key(&key(sheet))
-                && other.last_read.keys().any(|read| self.sheets.contains(read))
-    }
-
     fn is_chosen(&self, column: &Column) -> bool {
         let chosen = &self.options.mapping;
         chosen.column(&column.name).or(chosen.column(&letters(column.index))).is_some()
     }
-}
-
-/// The columns that a source reads, if a table has at least half of those of one sheet, and lacks a skipped one.
-fn safe_columns(other: &OtherSource, present: &BTreeSet<String>) -> Option<BTreeSet<String>> {
-    let is_present = |name: &String| present.contains(&key(name));
-    let is_similar = other
-        .last_read
-        .values()
-        .any(|columns| columns.keys().filter(|name| is_present(name)).count() * 2 >= columns.len());
-    let read = other.last_read.values().flat_map(BTreeMap::keys);
-    (is_similar && !other.columns.keys().all(is_present))
-        .then(|| read.map(|name| key(name)).collect())
 }
 
 /// Each column's name. Columns that share one are known only while they keep their order and position.
@@ -209,5 +179,5 @@ fn skips_columns(mapping: &Mapping) -> bool {
 }
 
 fn key(name: &str) -> String {
-    fingerprint(&[&String::from_iter(plain(name))])
+    fingerprint(&[&name_key(name)])
 }

@@ -13,7 +13,7 @@ use crate::reading::{SheetReading, typed_name};
 use crate::revision::Revision;
 use crate::table::columns::{Column, Layout};
 use crate::table::sheet::Sheet;
-use crate::table::{Row, Table};
+use crate::table::{Row, Table, header};
 use crate::{event_rows, policy_rows};
 
 const NEW_SHEET: &str = "it is new, and earlier imports skip sheets; use --skip-sheet, or name all sheets to read with --sheet";
@@ -30,6 +30,9 @@ pub(crate) fn read(
     if options.subject == Subject::Policies {
         output.summary.baseline = Baseline::take(&mut sheets);
     }
+    let is_export = !output.summary.baseline.is_empty();
+    output.summary.names = sheets.iter().flat_map(header::names).collect();
+    output.summary.is_export = is_export;
     let has_several = sheets.len() > 1;
     let mut mapping = choose_sheets(&sheets, options)?;
     sheets.retain(|sheet| sheet.is_hidden || !sheet.rows.is_empty());
@@ -72,7 +75,8 @@ pub(crate) fn read(
             );
         }
         if let Some(table) = table.as_mut().filter(|_| skipped.is_none()) {
-            let mut findings = revision.withhold_columns(table, &output.summary.baseline);
+            let mut findings = revision.withhold_columns(table);
+            output.summary.is_export |= table.columns.is_export;
             findings.extend(revision.record(&name, table));
             let error = findings.iter().find(|finding| finding.is_error);
             problem = problem.or(error.map(|error| error.message.clone()));
@@ -127,13 +131,13 @@ pub(crate) fn read(
     }
     let zone = mapping.time_zone.as_deref().unwrap_or(&options.default_zone);
     let mut events = event_rows::Reader::new(zone);
-    let mut policies = policy_rows::Reader::default();
-
     let key = if options.subject == Subject::Events { "uid" } else { "policy_id" };
     let read = tables.iter().zip(&readings).filter(|(_, reading)| reading.skipped.is_none());
     let rows = read.flat_map(|(table, _)| table).flat_map(Table::rows);
+    let mut policies = policy_rows::Reader::new(&mapping, is_export, rows.clone());
     let ids =
         std::collections::BTreeSet::from_iter(rows.filter_map(|row| Some(row.get(key)?.text)));
+    let has_prefix = mapping.id_prefix.is_some();
     // Amendments follow their policies, however the sheets and rows are sorted.
     let is_amendment = |row: &Row<'_>| row.get(FROM).is_some();
     let mut sorted = Vec::from_iter(tables.iter().zip(&mut readings));
@@ -142,33 +146,38 @@ pub(crate) fn read(
     });
     for (table, reading) in sorted {
         let Some(table) = table else { continue };
-        let identify = |events: &mut event_rows::Reader<'_>, row: Row<'_>| {
-            row.check().ok()?;
-            let content = match (options.subject, row.get(key)) {
-                (Subject::Events, None) => return events.read_silently(&row).ok(),
-                (Subject::Events, Some(cell)) => {
-                    Object::from_iter([(key.to_owned(), cell.text.into())])
-                }
-                (Subject::Policies, _) => policy_rows::identity(&row).ok()?,
+        let identify =
+            |events: &mut event_rows::Reader<'_>, policies: &policy_rows::Reader, row: Row<'_>| {
+                row.check().ok()?;
+                let content = match (options.subject, row.get(key)) {
+                    (Subject::Events, None) => return events.read_silently(&row).ok(),
+                    (Subject::Events, Some(cell)) => {
+                        Object::from_iter([(key.to_owned(), cell.text.into())])
+                    }
+                    (Subject::Policies, _) => policies.identity(&row).ok()?,
+                };
+                Some(Item { content, ..Item::default() })
             };
-            Some(Item { content, ..Item::default() })
-        };
         if reading.skipped.is_some() {
             let mut events = event_rows::Reader::new(zone);
-            table.rows().for_each(|row| output.note_skipped(identify(&mut events, row)));
+            table.rows().for_each(|row| output.note_skipped(identify(&mut events, &policies, row)));
             continue;
         }
         let source = has_several.then(|| reading.name.clone());
         let mut findings = table.omissions();
-        findings.extend(table.doubtful_year(layout));
+        findings.extend(table.doubts(layout));
         findings.extend(table.lost_currencies());
         if options.subject == Subject::Events {
             reading.time_zone = Some(events.zone_of(table).name().to_owned());
         }
+        // A record that has lost all cells but its key is not missing.
+        for item in table.remarks().filter_map(|row| identify(&mut events, &policies, row)) {
+            output.note_hidden(Some(item));
+        }
         let (amendments, others): (Vec<_>, Vec<_>) = table.rows().partition(is_amendment);
         for row in others.into_iter().chain(amendments) {
             if row.is_hidden() {
-                output.note_hidden(identify(&mut events, row));
+                output.note_hidden(identify(&mut events, &policies, row));
                 continue;
             }
             let item = row.check().and_then(|()| match options.subject {
@@ -178,7 +187,7 @@ pub(crate) fn read(
             match item {
                 Ok(Some(item)) => {
                     reading.add_preview(&item.content);
-                    let former = row.get(key).and_then(|cell| cell.raw());
+                    let former = row.get(key).and_then(|cell| cell.raw()).filter(|_| !has_prefix);
                     let former_id =
                         former.filter(|id| !id.is_empty() && !ids.contains(id)).map(str::to_owned);
                     let exported = output.summary.baseline.of(&item.content);
@@ -187,7 +196,10 @@ pub(crate) fn read(
                         Item { line: row.number(), former_id, exported, ..item },
                     );
                 }
-                Ok(None) => {}
+                Ok(None) => {
+                    let item = identify(&mut events, &policies, row);
+                    item.into_iter().for_each(|item| output.note_hidden(Some(item)));
+                }
                 Err(error) => {
                     output.summary.note_row(None);
                     findings.push(Finding::error(row.number(), error.to_string()));
@@ -200,7 +212,7 @@ pub(crate) fn read(
     Ok(())
 }
 
-/// The remembered choices, with this run's sheets, date order and zone.
+/// The remembered choices, with those of this run except for its columns.
 fn choose_sheets(sheets: &[Sheet], options: &Options) -> Result<Mapping, Error> {
     let (chosen, mut mapping) = (&options.mapping, options.remembered.clone());
     if chosen.selects_sheets() {
@@ -216,6 +228,11 @@ fn choose_sheets(sheets: &[Sheet], options: &Options) -> Result<Mapping, Error> 
     }
     mapping.date_order = options.date_order.or(chosen.date_order).or(mapping.date_order);
     mapping.time_zone = options.zone.clone().or(chosen.time_zone.clone()).or(mapping.time_zone);
+    mapping.header_row = chosen.header_row.or(mapping.header_row).filter(|row| *row == 0);
+    mapping.id_prefix =
+        chosen.id_prefix.clone().or(mapping.id_prefix).filter(|text| !text.is_empty());
+    mapping.statuses.retain(|old, _| !chosen.statuses.keys().any(|new| is_same_name(old, new)));
+    mapping.statuses.extend(chosen.statuses.clone());
     Ok(mapping)
 }
 
@@ -267,7 +284,7 @@ fn choose_columns(
     mapping.columns.extend(chosen);
     for (name, meaning) in mapping.columns.iter().filter(|(name, _)| names_for(name).is_empty()) {
         let reason = format!(
-            "the column {name:?}, which an earlier import set to {meaning}, is not in the file; set it to auto to forget it"
+            "the column {name:?}, which an earlier import set to {meaning}, is not in the file; to forget it, add --column \"{name}=auto\""
         );
         output.report(None, vec![Finding::warning(1, reason)]);
     }

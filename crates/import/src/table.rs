@@ -2,6 +2,8 @@
 
 pub(crate) mod columns;
 pub(crate) mod delimited;
+mod doubts;
+pub(crate) mod header;
 pub(crate) mod sheet;
 pub(crate) mod xlsx;
 
@@ -13,7 +15,7 @@ use jiff::civil::{Date, Time, date};
 use jiff::tz::Offset;
 
 use self::columns::{Column, Columns, Layout};
-use self::sheet::{Cells, Content, Sheet, letters};
+use self::sheet::{Cells, Content, Markup, Sheet, letters};
 use crate::clock::{self, Clock};
 use crate::dates::{DateOrder, Day, SERIAL_DAYS, Written};
 use crate::error::{Error, listed};
@@ -23,19 +25,19 @@ use crate::options::Options;
 const FORMULA_ERRORS: &str = "#N/A #REF! #VALUE! #DIV/0! #NAME? #NULL! #NUM! #SPILL! #CALC! #DATA! #ERROR! \
                               #NV #BEZUG! #WERT! #VALEUR! #NOM? #N/D #¡REF! #¡VALOR!";
 
-const DOUBTFUL_YEAR_MIN: i16 = 2040;
-
 pub(crate) struct Table {
     pub(crate) columns: Columns,
     /// `None` if no date depends on it.
     pub(crate) order: Option<DateOrder>,
     /// Whether the header was identified, and is not merely the widest row.
     pub(crate) is_recognized: bool,
-    /// Whether the header may be a record.
-    is_header_doubtful: bool,
+    /// 0 if there is no header.
     pub(crate) header_row: usize,
-    /// The rows below the header.
+    /// The records.
     sheet: Sheet,
+    remarks: Vec<Cells>,
+    /// The numbers of the rows that are struck through.
+    struck_rows: BTreeSet<usize>,
     /// Column indexes by meaning.
     fields: BTreeMap<&'static str, usize>,
 }
@@ -44,30 +46,49 @@ impl Table {
     /// `None` if the sheet is empty. The table may lack required columns.
     pub(crate) fn new(mut sheet: Sheet, layout: &Layout, options: &Options) -> Option<Self> {
         sheet.rows.first()?;
-        let named = layout.header(&sheet, options);
-        let position = named.unwrap_or_else(|| columns::widest_row(&sheet));
-        let mut header = sheet.rows.drain(..=position).next_back()?;
-        // Printed reports repeat the header on each page.
-        sheet.rows.retain(|row| !row.texts().eq(header.texts()));
-        let is_header_doubtful = named.is_none() && columns::has_date(&header);
-        columns::name_chosen(&mut header, &sheet, options);
+        let (header, is_recognized) = header::take(&mut sheet, layout, options);
         let columns = Columns::assign(&header, &sheet, layout, options);
-        let fields = columns.list.iter().map(|column| (column.meaning, column.index)).collect();
+        let fields: BTreeMap<_, _> =
+            columns.list.iter().map(|column| (column.meaning, column.index)).collect();
+        let names = Vec::from_iter(layout.names.iter().filter_map(|field| fields.get(field)));
+        let struck = sheet.markup.iter().filter(|((row, index), markup)| {
+            *row > header.number && **markup == Markup::Struck && names.contains(&index)
+        });
+        let struck_rows = BTreeSet::from_iter(struck.map(|((row, _), _)| *row));
+        sheet.rows.retain(|row| !struck_rows.contains(&row.number));
+        let (start, key) = (fields.get("start_date"), names.first().copied());
+        // A list without a start column only updates, and needs no more than the key.
+        let is_record = |row: &Cells| match &row.cells[..] {
+            [(index, cell)] if Some(index) == start => {
+                !layout.keeps_others && columns::has_day(cell.moment())
+            }
+            [(index, _)] => start.is_none() && Some(index) == key,
+            _ => false,
+        };
+        let remarks =
+            sheet.rows.extract_if(.., |row| header::is_remark(row) && !is_record(row)).collect();
+        let header_row = header.number;
         let mut table = Self {
             columns,
             order: None,
-            is_recognized: named.is_some(),
-            is_header_doubtful,
-            header_row: header.number,
+            is_recognized,
+            header_row,
             sheet,
+            remarks,
+            struck_rows,
             fields,
         };
         table.is_recognized |= table.missing(layout).is_empty();
         Some(table)
     }
 
+    /// The headings and footnotes.
+    pub(crate) fn remarks(&self) -> impl Iterator<Item = Row<'_>> {
+        self.remarks.iter().map(|cells| Row { table: self, cells })
+    }
+
     /// The rows that have a value outside the hidden and skipped columns.
-    pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
+    pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> + Clone {
         let rows = self.sheet.rows.iter().map(|cells| Row { table: self, cells });
         rows.filter(|row| row.cells().next().is_some())
     }
@@ -81,22 +102,6 @@ impl Table {
 
     pub(crate) fn can_have_links(&self) -> bool {
         !self.sheet.name.is_empty()
-    }
-
-    /// A warning about the first two-digit year that may belong to the last century.
-    pub(crate) fn doubtful_year(&self, layout: &Layout) -> Option<Finding> {
-        let rows = self.rows().filter(|row| !row.is_hidden());
-        let mut cells =
-            rows.flat_map(|row| layout.dates.iter().filter_map(move |field| row.get(field)));
-        cells.find_map(|cell| {
-            let text = cell.content.moment();
-            let year = Written::parse(text)?.day?.resolve(self.order)?.year();
-            (year >= DOUBTFUL_YEAR_MIN && !text.contains(&year.to_string())).then(|| {
-                let problem =
-                    format!("is read as {year}; write years before 1969 with four digits");
-                Finding::warning(cell.row, cell.error(&problem).to_string())
-            })
-        })
     }
 
     /// One warning for each imported column whose amounts lose their currency symbol.
@@ -135,24 +140,46 @@ impl Table {
             }
         }
         let rows = self.rows().filter(|row| row.is_hidden()).map(|row| row.number().to_string());
+        let remarks =
+            self.remarks.iter().filter(|row| !row.is_hidden).map(|row| {
+                format!("{} ({:.40})", row.number, row.cells[0].1.text.replace('\n', " "))
+            });
+        let marked = |is_wanted: fn(Markup) -> bool| {
+            let cells = self.sheet.markup.iter().filter(|((row, index), markup)| {
+                let is_read = self.columns.at(*index).is_some_and(|column| column.meaning != SKIP);
+                is_wanted(**markup)
+                    && is_read
+                    && *row > self.header_row
+                    && !self.struck_rows.contains(row)
+            });
+            Vec::from_iter(cells.map(|((row, index), _)| format!("{}{row}", letters(*index))))
+        };
         let lists = [
-            ("these columns", unknown),
-            ("hidden columns", hidden),
-            ("hidden rows", rows.collect()),
+            ("these columns are not imported", unknown, "; --column NAME=FIELD assigns one"),
+            ("hidden columns are not imported", hidden, "; --include-hidden reads them"),
+            ("hidden rows are not imported", rows.collect(), "; --include-hidden reads them"),
+            ("these rows are headings or notes, and are not imported", remarks.collect(), ""),
+            (
+                "struck-through rows count as deleted",
+                self.struck_rows.iter().map(usize::to_string).collect(),
+                "",
+            ),
+            (
+                "struck-through text is left out of these cells",
+                marked(|markup| markup != Markup::Footnote),
+                "",
+            ),
+            (
+                "footnote marks are left out of these cells",
+                marked(|markup| markup == Markup::Footnote),
+                "",
+            ),
         ];
-        let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
-        lists
-            .map(|(kind, names)| {
-                Finding::warning(
-                    self.header_row,
-                    format!("{kind} are not imported: {}", listed(&names)),
-                )
-            })
-            .chain(self.is_header_doubtful.then(|| {
-                let reason = "this row is read as the header and is not imported; if it is a record, add a row of column names above it";
-                Finding::warning(self.header_row, reason.to_owned())
-            }))
-            .collect()
+        let lists = lists.into_iter().filter(|(_, names, _)| !names.is_empty());
+        let warning = |(text, names, remedy): (&str, Vec<String>, &str)| {
+            Finding::warning(self.header_row, format!("{text}: {}{remedy}", listed(&names)))
+        };
+        lists.map(warning).collect()
     }
 
     /// The table's order, if its dates allow no other.

@@ -13,7 +13,8 @@ use zip::write::SimpleFileOptions;
 
 use crate::baseline::{BASELINE_SHEET, Baseline, POLICY_SHEET};
 use crate::item::FROM;
-use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED, REMOVED, SUSPENDED};
+use crate::mapping::{REPEALED, STATUS};
+use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED, REMOVED, SUSPENDED, is_day};
 use crate::table::columns::field_name;
 use crate::table::sheet::letters;
 
@@ -106,7 +107,7 @@ fn sheet(policies: &[Object]) -> String {
     );
     for ((field, _), number) in columns.iter().zip(1..) {
         let width = if ["title", "description"].contains(field) { 50 } else { 18 };
-        let style = if LAYOUT.dates.contains(field) { DATE } else { TEXT };
+        let style = if is_day(field) { DATE } else { TEXT };
         let _ = write!(
             xml,
             r#"<col min="{number}" max="{number}" width="{width}" style="{style}" customWidth="1"/>"#
@@ -160,7 +161,7 @@ fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
     let custom = custom.into_iter().take(CUSTOM_COLUMNS_MAX).map(|name| {
         let is_plain = name.starts_with(char::is_alphabetic)
             && field_name(name) == name
-            && LAYOUT.meaning(name).is_none();
+            && LAYOUT.meaning(name).is_none_or(|meaning| [STATUS, REPEALED].contains(&meaning));
         (name, if is_plain { name.into() } else { format!("payload[{name}]") })
     });
     let columns = COLUMNS
@@ -173,7 +174,7 @@ fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
 
 fn cell(at: &str, field: &str, value: &Value) -> String {
     let day = value.as_str().and_then(|text| text.parse::<Date>().ok());
-    if let Some(day) = day.filter(|day| LAYOUT.dates.contains(&field) && day.year() > 1900) {
+    if let Some(day) = day.filter(|day| is_day(field) && day.year() > 1900) {
         return format!(
             r#"<c r="{at}" s="{DATE}"><v>{}</v></c>"#,
             (day - date(1899, 12, 30)).get_days()
@@ -203,7 +204,7 @@ fn cell(at: &str, field: &str, value: &Value) -> String {
 /// Whether spreadsheet programs keep a text as it is.
 fn fits(text: &str) -> bool {
     let is_lost = |c: char| {
-        c.is_control() && !matches!(c, '\n' | '\r') || matches!(c, '\u{fffe}' | '\u{ffff}')
+        c.is_control() && !matches!(c, '\t'..='\r') || matches!(c, '\u{fffe}' | '\u{ffff}')
     };
     let has_escape = text
         .split("_x")
@@ -214,6 +215,8 @@ fn fits(text: &str) -> bool {
 
 fn text_cell(at: &str, style: u8, text: &str) -> String {
     let text = escape(text.replace("\r\n", "\n").replace('\r', "\n"));
+    // XML cannot hold Word's line and page breaks.
+    let text = text.replace('\u{b}', "_x000B_").replace('\u{c}', "_x000C_");
     format!(
         r#"<c r="{at}" s="{style}" t="inlineStr"><is><t xml:space="preserve">{text}</t></is></c>"#
     )

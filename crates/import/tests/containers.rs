@@ -145,3 +145,34 @@ fn a_hidden_private_column_applies_and_a_huge_merge_covers_its_values() {
         json!(["private", null, "Hall"])
     );
 }
+
+/// Runs as in ECMA-376, part 1, section 18.4.4. LibreOffice writes `val` on each property.
+#[test]
+fn struck_runs_and_footnote_marks_are_left_out() {
+    let (struck, live, raised) =
+        ("<strike/>", r#"<strike val="false"/>"#, r#"<vertAlign val="superscript"/>"#);
+    for (runs, expected, is_told) in [
+        (&[(live, "may "), (struck, "not"), (live, " claim")][..], "may claim", true),
+        (&[(r#"<strike val="true"/>"#, "50"), (live, " 75_x000D_\n&amp; up")], "75\r\n& up", true),
+        (&[(live, "Fee"), (raised, "a, b "), (live, "due")], "Fee due", true),
+        (&[(live, "1"), (raised, "st"), (live, " floor")], "1st floor", false),
+        (&[(live, "50 m"), (raised, "2")], "50 m²", false),
+    ] {
+        let runs = runs.iter().map(|(font, text)| {
+            format!(r#"<r><rPr>{font}</rPr><t xml:space="preserve">{text}</t></r>"#)
+        });
+        let (header, id) =
+            (text_cell("A1", "ID") + &text_cell("B1", "Title"), text_cell("A2", "A"));
+        let file = workbook(&format!(
+            r#"<row>{header}</row><row>{id}<c r="B2" t="inlineStr"><is>{}</is></c></row>"#,
+            String::from_iter(runs)
+        ));
+        let (items, messages) = read(file, &Options::new(Subject::Policies)).unwrap();
+        assert_eq!(items[0].content["title"], expected);
+        assert_eq!(
+            messages.iter().any(|message| message.reason.ends_with("B2")),
+            is_told,
+            "{messages:?}"
+        );
+    }
+}

@@ -174,3 +174,95 @@ fn the_last_day_of_9999_survives_the_policy_workbook() {
     let file = fasti_import::policy_workbook(&[policy.as_object().unwrap().clone()]).unwrap();
     assert_eq!(rows(file, &options("policy", &[]), "end_date").0, "9999-12-31");
 }
+
+#[test]
+fn two_days_are_never_a_day_and_a_year() {
+    for (cell, expected) in [
+        ("Jan 12-13", ""),
+        ("12-13 Jan", ""),
+        ("Jan 12/13", ""),
+        ("January 12th – 13th", ""),
+        ("12.-13. Januar", ""),
+        ("Jan-12-13", "2013-01-12"),
+        ("12-Jan-13", "2013-01-12"),
+        ("12 Jan 13", "2013-01-12"),
+        ("Jan 12 '13", "2013-01-12"),
+    ] {
+        assert_eq!(
+            rows(format!("ID,Start\nA,{cell}"), &options("policy", &[]), "start_date").0,
+            expected,
+            "{cell}"
+        );
+    }
+}
+
+#[test]
+fn only_unlikely_dates_and_times_get_a_warning() {
+    for (cells, is_unlikely) in [
+        ("2027-06-14,7:00", true),
+        ("2027-06-14,2-4", true),
+        ("6/14/2027 1:30,", true),
+        ("2207-06-14,", true),
+        ("Dienstag 14. Juni 2027,", true),
+        ("Tue 6/14/2027,", true),
+        ("2027-06-14,07:00", false),
+        ("2027-06-14,7h00", false),
+        ("2027-06-14,8:30", false),
+        ("2027-06-14,1-3 pm", false),
+        ("2027-06-14T01:30:00,", false),
+        ("Mon 6/14/2027,", false),
+        ("lundi 14 juin 2027,", false),
+        ("14 mar 2027,", false),
+        ("1925-06-14,", false),
+        ("6/14/2027 0:00,", false),
+    ] {
+        let (found, messages) =
+            rows(format!("Title,Date,Time\nA,{cells}"), &options("event", &[]), "title");
+        assert_eq!(
+            (&*found, messages.starts_with("row 2, column")),
+            ("A", is_unlikely),
+            "{cells}: {messages}"
+        );
+    }
+}
+
+#[test]
+fn a_status_is_read_only_if_it_is_clear() {
+    for (value, expected) in [
+        ("ACTIVE", "null"),
+        ("In effect", "null"),
+        ("Amended", "null"),
+        ("", "null"),
+        ("Draft v2", "\"draft\""),
+        ("Revised draft", "\"draft\""),
+        ("Pending approval", "\"draft\""),
+        ("Repealed by Ord. 12", "\"ended\""),
+        ("Rescinded effective 2020", "\"ended\""),
+        ("No longer in force", "\"ended\""),
+        ("Repealed in part", "?"),
+        ("Active (replaced A-1)", "?"),
+        ("Under review", "?"),
+        ("To be repealed", "?"),
+    ] {
+        let (items, messages) =
+            read(format!("ID,Start,Status\nA,2020-01-06,{value}"), &options("policy", &[]))
+                .unwrap();
+        let found =
+            if messages.is_empty() { json!(items[0].status).to_string() } else { "?".into() };
+        assert_eq!(found, expected, "{value}");
+    }
+}
+
+#[test]
+fn the_user_chooses_the_header_row_or_none() {
+    let file = "ID,Title\nRef,Name\nA,Parks";
+    for (row, columns, expected) in [
+        (1, &[][..], "Ref Name; A Parks"),
+        (2, &[("Ref", "id")], "A Parks"),
+        (0, &[("A", "id"), ("B", "title")], "ID Title; Ref Name; A Parks"),
+    ] {
+        let mut options = options("policy", columns);
+        options.mapping.header_row = Some(row);
+        assert_eq!(rows(file, &options, "policy_id title"), (expected.into(), String::new()));
+    }
+}

@@ -133,7 +133,7 @@ fn outlook_and_google_rows_become_events() {
     );
     assert_eq!(
         read(outlook, &options).unwrap().1[0].reason,
-        "these columns are not imported: Mileage"
+        "these columns are not imported: Mileage; --column NAME=FIELD assigns one"
     );
 
     let twins = contents(

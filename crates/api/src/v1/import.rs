@@ -13,6 +13,7 @@ use fasti_calendar::merge::Incoming;
 use fasti_core::command::{
     ImportContext, Outcome, Predictions, SourceImport, SourceImported, SourceItem, SourceOutcome,
 };
+use fasti_core::policy::Standing;
 use fasti_import::{Item, Mapping, Message, Report, Subject};
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -150,8 +151,11 @@ async fn finish_source(
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) {
-    let mapping =
-        body.mapping.map(|mapping| SourceItem::Mapping(serde_json::json!(mapping).to_string()));
+    let mapping = body.mapping.map(|mapping| {
+        let name = query.source.clone();
+        let mapping = Mapping { name, sample: Vec::new(), other_sources: Vec::new(), ..mapping };
+        SourceItem::Mapping(serde_json::json!(mapping).to_string())
+    });
     let missing = body
         .missing
         .into_iter()
@@ -222,11 +226,13 @@ async fn import_file(
     if query.cancel_missing && !has_source {
         return Err(Problem::malformed("cancel_missing requires the parameter source"));
     }
-    let mut next = has_source.then(String::new);
+    let first = source::page(app, query.context(), String::new(), None).await?;
+    let mut next = first.next;
+    (options.remembered, options.earlier_rows) = (first.mapping, first.rows);
     while let Some(from) = next {
         let page = source::page(app, query.context(), from, None).await?;
         options.earlier_rows.extend(page.rows);
-        (options.remembered, next) = (page.mapping, page.next);
+        next = page.next;
     }
     options.default_zone = app.zone.name().to_owned();
     options.encoding = options.encoding.or(file.charset);
@@ -259,7 +265,10 @@ async fn import_file(
     let (summary, result) = tokio::join!(reading, writing);
     let (summary, rows) = summary?;
     let summary = match summary {
-        Err(fasti_import::Error::Columns { problem, sheets }) if is_preview => {
+        Err(
+            fasti_import::Error::Columns { problem, sheets }
+            | fasti_import::Error::Unsure { problem, sheets },
+        ) if is_preview => {
             let report =
                 Report { problems: vec![file_message(problem)], sheets, ..Report::default() };
             return Ok(respond(ImportResult { report, ..ImportResult::default() }));
@@ -269,6 +278,7 @@ async fn import_file(
     let mut summary = summary.map_err(|error| {
         let detail = error.explain(|option| match option {
             "column" => r#"the parameter mapping={"columns":{"NAME":"FIELD"}}"#.into(),
+            "header_row" => "header_row in that mapping".into(),
             _ => format!("the parameter {option}"),
         });
         match error {
@@ -289,7 +299,7 @@ async fn import_file(
         )
         .await;
     }
-    result.report.sheets = summary.sheets;
+    (result.report.sheets, result.report.continues) = (summary.sheets, summary.continues);
     result.report.warnings.extend(warning);
     result.report.finish(summary.messages);
     Ok(respond(result))
@@ -328,6 +338,7 @@ async fn write_batch(
     query: &ItemsQuery,
     result: &mut ImportResult,
 ) -> Result<(), Problem> {
+    let is_last = Vec::from_iter(items.iter().map(|item| !item.is_followed));
     let items = legacy::find_former_uids(app, items).await?.into_iter();
     let (places, requests): (Vec<Message>, Vec<SourceImport>) =
         items.map(|item| request(item, query)).unzip();
@@ -340,10 +351,17 @@ async fn write_batch(
     result.predicted.extend(changes.map(|(request, _)| request));
     result.predicted.truncate(DRY_RUN_MAX - BATCH);
     let (mut report, mut failure) = (Report::default(), None);
-    for (place, answer) in places.into_iter().zip(answers) {
+    for ((place, answer), is_last) in places.into_iter().zip(answers).zip(is_last) {
         report.found += 1;
         match answer.map_err(Problem::from) {
-            Ok(imported) => count(&mut report, &place, imported),
+            Ok(imported) => {
+                let standing = serde_json::json!(imported.answer.standings[1]);
+                if let Some(standing) = standing.as_str().filter(|_| is_last) {
+                    *report.standings.entry(standing.into()).or_default() += 1;
+                }
+                report.pending += usize::from(imported.answer.is_pending);
+                count(&mut report, &place, imported);
+            }
             Err(problem)
                 if matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422) =>
             {
@@ -381,6 +399,9 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
         former_fields,
         update_only,
         exported,
+        status,
+        list,
+        is_followed: _,
     } = item;
     let sheet = source.clone().unwrap_or_default();
     let context = Box::new(ImportContext {
@@ -392,6 +413,8 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
         traits,
         exported,
         update_only,
+        status,
+        list: list.unwrap_or(0),
         ..query.context()
     });
     let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });
@@ -423,6 +446,11 @@ fn count(report: &mut Report, place: &Message, outcome: Outcome<SourceImported>)
         _ => place.item.clone(),
     };
     let message = |reason: String| Message { reason, item: item.clone(), ..place.clone() };
+    if let [Some(before), after] = imported.standings.map(|it| it.map(|it| it == Standing::InForce))
+    {
+        report.into_force += usize::from(!before && after == Some(true));
+        report.out_of_force += usize::from(before && after != Some(true));
+    }
     report.kept += usize::from(imported.kept_edits);
     report.warnings.extend(imported.warnings.into_iter().chain(warnings).map(message));
     match imported.outcome {

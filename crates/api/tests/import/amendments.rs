@@ -72,6 +72,7 @@ fn a_missing_amendment_is_removed_unless_its_policy_is_missing_too() {
         assert_eq!(missing(&report), json!([format!("A, amendment from {old}")]));
         assert_eq!(terms(&node), json!(["50", { new: { "limit": "75" } }]));
     }
+    list(&node, &[ORIGINAL, "A,2021-01-01,,75,", "B,,2020-01-01,,"]);
     assert_eq!(missing(&list(&node, &["B,,2020-01-01,,"])), json!(["A"]));
     assert_eq!(terms(&node)[1]["2021-01-01"]["limit"], "75");
 }

@@ -8,7 +8,7 @@ use super::sources::{member, missing};
 use super::{events, import};
 
 fn clinics(node: &TestNode, source: &str, header: &str, rows: &str) -> Value {
-    let rows = String::from_iter(rows.split(' ').map(|row| format!("\nClinic,2027-06-14,{row}")));
+    let rows = String::from_iter(rows.split(' ').map(|row| format!("\nClinic,2087-06-14,{row}")));
     import(
         node,
         &format!("events?source={source}"),
@@ -82,7 +82,7 @@ fn another_file_updates_only_the_event_at_its_location() {
         assert_eq!(found.join(" "), expected, "{source}");
     }
     let report = clinics(&node, "e", "Location,Notes", "East,6");
-    assert_eq!(missing(&report), json!(["Clinic, 2027-06-14T00:00:00, West"]));
+    assert_eq!(missing(&report), json!(["Clinic, 2087-06-14T00:00:00, West"]));
 }
 
 #[test]

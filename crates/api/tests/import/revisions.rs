@@ -5,7 +5,7 @@ use fasti_api::testing::TestNode;
 use serde_json::{Value, json};
 
 use super::sources::{member, missing, user};
-use super::{agenda, case, events, import, messages, upload};
+use super::{agenda, agenda_in, case, events, import, messages, upload};
 use crate::common::json;
 
 const POLICIES: &str = "policies?source=a&cancel_missing=true";
@@ -134,10 +134,10 @@ fn a_second_user_matches_the_same_list_and_not_another_with_the_same_numbers() {
 #[test]
 fn events_with_one_title_and_start_keep_their_identity_in_any_order() {
     for (header, row) in [
-        ("Title,Date,Location\n", "Polling,2027-06-14,PLACE\n"),
+        ("Title,Date,Location\n", "Polling,2087-06-14,PLACE\n"),
         (
             "",
-            "BEGIN:VEVENT\nSUMMARY:Polling\nDTSTART:20270614T090000Z\nLOCATION:PLACE\nEND:VEVENT\n",
+            "BEGIN:VEVENT\nSUMMARY:Polling\nDTSTART:20870614T090000Z\nLOCATION:PLACE\nEND:VEVENT\n",
         ),
     ] {
         let node = TestNode::start();
@@ -187,11 +187,11 @@ fn an_import_warns_exactly_while_a_policy_is_canceled() {
 
 #[test]
 fn a_calendar_is_named_by_its_title_unless_that_is_ambiguous() {
-    let (node, file) = (TestNode::start(), b"Title,Date\nFair,2027-06-14");
+    let (node, file) = (TestNode::start(), b"Title,Date\nFair,2087-06-14");
     import(&node, "events?source=a&calendar=c1", file);
     json(&node, "PATCH /v1/calendars/c1", r#"{"title":"Council"}"#);
-    let report = import(&node, "events?source=a&calendar=council", b"Title,Date\nVote,2027-06-14");
-    assert_eq!(missing(&report), json!(["Fair, 2027-06-14T00:00:00"]));
+    let report = import(&node, "events?source=a&calendar=council&same_list=true", b"Title,Date\nVote,2087-06-14");
+    assert_eq!(missing(&report), json!(["Fair, 2087-06-14T00:00:00"]));
     assert_eq!(member(&node, "/fasti:calendar"), json!(["c1", "c1"]));
     assert_warns(&import(&node, "events?calendar=concil", file), "adds a calendar");
     json(&node, "PATCH /v1/calendars/default", r#"{"title":"Council"}"#);
@@ -216,7 +216,7 @@ fn a_new_source_leaves_out_what_another_skips_until_it_is_chosen() {
     ] {
         let node = TestNode::start();
         import(&node, &mapped(POLICIES, skip), &file);
-        assert_warns(&import(&node, "policies?source=b", &file), "skip");
+        assert_eq!(import(&node, "policies?source=b", &file)["continues"]["source"], "a");
         import(&node, "policies?source=b", &file);
         assert!(!has(&node, "Layoffs"));
         import(&node, &mapped("policies?source=b", release), &file);
@@ -237,7 +237,7 @@ fn a_blank_header_cell_loses_no_record() {
             assert_eq!(member(&node, "/title"), json!(["One", "Two"]));
         }
     }
-    assert_warns(&import(&TestNode::start(), &route, rows.as_bytes()), "read as the header");
+    assert_eq!(import(&TestNode::start(), &route, rows.as_bytes())["created"], 2);
 }
 
 #[test]
@@ -266,7 +266,7 @@ fn a_skipped_column_or_sheet_stays_out_when_the_file_is_renamed_with_it() {
     ] {
         let (node, other) = (TestNode::start(), route.replace("source=a", "source=b"));
         import(&node, &mapped(route, skip), &first);
-        assert_warns(&import(&node, &other, &renamed), "skip");
+        assert_eq!(import(&node, &other, &renamed)["continues"]["source"], "a");
         import(&node, &other, &renamed);
         assert!(!has(&node, "Layoffs"), "{skip}");
         import(&node, &mapped(&other, release), &renamed);
@@ -382,20 +382,20 @@ fn a_workbook_counts_the_fields_that_it_omits() {
 
 #[test]
 fn an_import_without_a_calendar_continues_the_only_source_of_its_name() {
-    let (node, one) = (TestNode::start(), "UID,Title,Date,Time\n1,Fair,2027-06-14,09:00-10:00");
-    let both = format!("{one}\n2,Vote,2027-06-15,09:00-10:00");
+    let (node, one) = (TestNode::start(), "UID,Title,Date,Time\n1,Fair,2087-06-14,09:00-10:00");
+    let both = format!("{one}\n2,Vote,2087-06-15,09:00-10:00");
     let north = "events?source=a&calendar=north&time_zone=Asia/Tokyo";
     import(&node, north, both.as_bytes());
     let other =
-        user(&node, "bob")(&format!("POST /v1/import/{EVENTS}"), "Title,Date\nB,2028-01-01");
+        user(&node, "bob")(&format!("POST /v1/import/{EVENTS}"), "Title,Date\nB,2088-01-01");
     assert_eq!(missing(&other.json()), json!([]));
     let report = import(&node, EVENTS, one.as_bytes());
     assert_eq!([&report["changed"], &report["canceled"]], [0, 1], "{report}");
     assert_warns(&report, "named a calendar");
     import(&node, north, both.as_bytes());
-    assert_eq!(agenda(&node), "14 00:00-01:00, 15 00:00-01:00");
+    assert_eq!(agenda_in(&node, 2087), "14 00:00-01:00, 15 00:00-01:00");
 
-    let south = b"Title,Date\nParade,2027-06-20";
+    let south = b"Title,Date\nParade,2087-06-20";
     import(&node, "events?source=a&calendar=south", south);
     let report = import(&node, EVENTS, south);
     assert_warns(&report, "several calendars");

@@ -5,7 +5,7 @@ use fasti_api::path_segment;
 use fasti_api::testing::TestNode;
 use serde_json::{Value, json};
 
-use super::{agenda, case, events, import, messages, text, upload};
+use super::{agenda_in, case, events, import, messages, text, upload};
 use crate::common::{Got, json, send};
 
 /// Adds a user, and returns a function that sends their requests.
@@ -86,23 +86,23 @@ fn missing_rows_are_listed_canceled_on_request_and_restored_when_they_return() {
         import(
             &node,
             &format!("events?source={query}"),
-            format!("Subject,Date\nFair,2027-06-07\nBoard,2027-06-{day}").as_bytes(),
+            format!("Subject,Date\nFair,2087-06-07\nBoard,2087-06-{day}").as_bytes(),
         )
     };
     list("a", "14");
-    import(&node, "events?source=b&cancel_missing=true", b"Subject,Date\nOther,2027-06-30");
+    import(&node, "events?source=b&cancel_missing=true", b"Subject,Date\nOther,2087-06-30");
     assert_eq!(missing(&list("a&cancel_missing=true", "xx")), json!([]));
     assert_eq!(
         missing(&import(&node, "events?source=a&cancel_missing=true", b"Subject,Date\n")),
         json!([])
     );
-    assert_eq!(missing(&list("a", "15")), json!(["Board, 2027-06-14T00:00:00"]));
-    assert_eq!(agenda(&node), "07 all day, 14 all day, 15 all day, 30 all day");
+    assert_eq!(missing(&list("a", "15")), json!(["Board, 2087-06-14T00:00:00"]));
+    assert_eq!(agenda_in(&node, 2087), "07 all day, 14 all day, 15 all day, 30 all day");
     assert_eq!(list("a&cancel_missing=true", "15")["canceled"], 1);
-    assert_eq!(agenda(&node), "07 all day, 15 all day, 30 all day");
+    assert_eq!(agenda_in(&node, 2087), "07 all day, 15 all day, 30 all day");
     assert_eq!(missing(&list("a", "15")), json!([]));
     list("a&cancel_missing=true", "14");
-    assert_eq!(agenda(&node), "07 all day, 14 all day, 30 all day");
+    assert_eq!(agenda_in(&node, 2087), "07 all day, 14 all day, 30 all day");
 }
 
 #[test]

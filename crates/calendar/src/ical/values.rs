@@ -196,11 +196,10 @@ pub(crate) fn texts(value: &str) -> Vec<String> {
 
 pub(crate) fn escaped(plain: &str) -> String {
     let mut value = String::with_capacity(plain.len());
-    for c in plain.chars() {
+    for c in crate::encoding::with_line_feeds(plain).chars() {
         match c {
             '\\' | ';' | ',' => value.extend(['\\', c]),
             '\n' => value.push_str("\\n"),
-            '\r' => {}
             c => value.push(c),
         }
     }

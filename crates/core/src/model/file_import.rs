@@ -4,10 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_calendar::merge::Incoming;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::base::actor::is_user_name;
 use crate::base::error::Object;
 use crate::base::person::Tag;
+use crate::policy::timeline::Standing;
 
 requests! {
     /// Like `FileImport`, for a list that is imported repeatedly.
@@ -56,6 +59,32 @@ pub struct ImportContext {
     pub exported: Option<String>,
     /// Whether the policy must exist.
     pub update_only: bool,
+    /// The status of a policy's row, unless its dates alone decide.
+    pub status: Option<RowStatus>,
+    /// Whether a later first day of a running policy starts an amendment.
+    pub amends: bool,
+    /// Tells apart files that share a source's name and no row. The first has 0.
+    pub list: u32,
+}
+
+/// A status that keeps a policy's row out of force.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "ImportRowStatus")]
+pub enum RowStatus {
+    /// It has not been adopted.
+    Draft,
+    /// It was repealed, or has expired.
+    Ended,
+}
+
+/// One of an owner's sources, with enough of its rows to recognize it under another name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ImportSample {
+    /// Its last [`SourceItem::Mapping`]. `None` for the source that was asked for.
+    pub mapping: Option<String>,
+    /// The rows with the lowest keys: 8 hex digits each of the hashes of the key, the title and the start, or `-` if unknown.
+    pub rows: Vec<String>,
 }
 
 /// A list that is imported repeatedly. A list of events belongs to one user, and a list of policies to the office.
@@ -100,7 +129,7 @@ impl ImportSource {
 pub struct ImportSourcePage {
     /// The last [`SourceItem::Mapping`].
     pub mapping: Option<String>,
-    /// The fingerprints of each row's key and sheet, and its [`ImportContext::traits`].
+    /// The fingerprints of each row's key and sheet, and its [`ImportContext::traits`]. A list's number follows the sheet.
     pub rows: Vec<[String; 3]>,
     /// The distinct mappings of the same owner's other sources.
     pub other_mappings: BTreeSet<String>,
@@ -162,6 +191,10 @@ pub struct SourceImported {
     pub kept_edits: bool,
     /// The request's predictions, with this item's. Empty unless it was a dry run.
     pub predictions: Predictions,
+    /// A policy's standing today before and after the item, at the office that it binds most.
+    pub standings: [Option<Standing>; 2],
+    /// Whether the item's change awaits approval.
+    pub is_pending: bool,
 }
 
 /// The effect of importing one item.

@@ -78,7 +78,9 @@ impl From<FileImport> for SourceImport {
 }
 
 impl From<SourceImported> for FileImported {
-    fn from(SourceImported { outcome, warnings, kept_edits, predictions }: SourceImported) -> Self {
+    fn from(
+        SourceImported { outcome, warnings, kept_edits, predictions, .. }: SourceImported,
+    ) -> Self {
         let outcome = match outcome {
             SourceOutcome::Created => ImportOutcome::Created,
             SourceOutcome::Changed(fields) => ImportOutcome::Changed(fields),

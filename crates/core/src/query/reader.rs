@@ -28,8 +28,8 @@ use crate::events::schedule::Schedule;
 use crate::model::command::{AgendaQuery, EventsQuery};
 use crate::model::lists::Page;
 use crate::model::{
-    AgendaView, Appended, EventText, EventView, ImportSource, ImportSourcePage, OccurrenceView,
-    Version,
+    AgendaView, Appended, EventText, EventView, ImportSample, ImportSource, ImportSourcePage,
+    OccurrenceView, Version,
 };
 use crate::state::calendars::imports;
 use crate::state::calendars::people::read_account;
@@ -173,6 +173,15 @@ impl Reader<'_> {
         let account = read_account(self.disk, user)?;
         let user = account.first_author();
         imports::page(self.disk, source, user, from, limit)
+    }
+
+    /// Samples of a source and of its owner's other sources.
+    pub fn import_samples(
+        &self,
+        source: &ImportSource,
+        user: &str,
+    ) -> Result<Vec<ImportSample>, DiskError> {
+        imports::samples(self.disk, source, read_account(self.disk, user)?.first_author())
     }
 
     /// A page of events, by UID.

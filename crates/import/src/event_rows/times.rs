@@ -11,6 +11,8 @@ use crate::table::{Cell, Row, RowError, Table};
 
 const UNCLEAR_LENGTH: &str = "is not a clear duration, such as 90 min or 2 days, and is ignored";
 const DAY_SECONDS: i64 = 86_400;
+/// Up to this hour, a meeting is more likely to be in the afternoon or evening.
+const LAST_EARLY_HOUR: i8 = 7;
 
 /// A start or an end.
 #[derive(Clone, Copy)]
@@ -58,14 +60,16 @@ pub(super) fn add(
         warn(cell, "ends on the next day");
         end.day = end.day.saturating_add(1.day());
     }
-    if let (Some(cell), Some(end_cell), Some(time)) = (start_time, end_time, start.time)
-        && end.day == start.day
-        && (1..12).contains(&time.hour())
-        && end.time > Some(time.wrapping_add(12.hours()))
-        && end_cell.text.contains(['p', 'P'])
-        && !cell.text.contains(char::is_alphabetic)
-    {
-        warn(cell, "has no AM or PM, and is read as AM");
+    let clock_cell = start_time.unwrap_or(start_cell);
+    if let Some(time) = start.time.filter(|_| clock::lacks_half(clock_cell.text)) {
+        let ends_much_later = end.day == start.day
+            && end.time > Some(time.wrapping_add(12.hours()))
+            && end_time.is_some_and(|cell| cell.text.contains(['p', 'P']));
+        if (1..=LAST_EARLY_HOUR).contains(&time.hour())
+            || (1..12).contains(&time.hour()) && ends_much_later
+        {
+            warn(clock_cell, "has no AM or PM, and is read as AM; add one, or use 24-hour times");
+        }
     }
     let end_cell = if end.day < start.day { end_date } else { end_time.or(end_date) };
     let too_early = || match end_cell {
@@ -117,7 +121,22 @@ pub(super) fn add(
     let start_zone =
         header_zone(row.table, ["start_time", "start_date"]).unwrap_or_else(|| zone.clone());
     let starts = start.instant(&start_zone).ok_or_else(|| start_cell.error("is out of range"))?;
-    set("start", json!(zone.to_local(starts).strftime("%Y-%m-%dT%H:%M:%S").to_string()));
+    let local = zone.to_local(starts);
+    if start.time == midnight
+        && start.offset == Some(Offset::UTC)
+        && end.time <= midnight
+        && local.time() != Time::midnight()
+    {
+        let local = local.strftime("%Y-%m-%d %H:%M");
+        warn(
+            clock_cell,
+            &format!(
+                "is midnight in UTC, and is read as {local} in {}; for a whole day, write only the date",
+                zone.name()
+            ),
+        );
+    }
+    set("start", json!(local.strftime("%Y-%m-%dT%H:%M:%S").to_string()));
     set("timeZone", json!(zone.name()));
     if end.time.is_none() && end.day != start.day {
         return Err(end_cell.error("needs an end time, because the row has a start time"));

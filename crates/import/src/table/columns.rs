@@ -1,10 +1,10 @@
-//! Finds a sheet's header row, and the meaning of each column.
+//! The meaning of each column of a sheet.
 
 use std::collections::BTreeSet;
 
 use fasti_core::policy::CANCELED_MARK;
 
-use super::sheet::{Cells, Content, Details, Sheet, letters};
+use super::sheet::{Cells, Sheet, letters};
 use crate::clock;
 use crate::item::FROM;
 use crate::mapping::{AUTO, SKIP, TEXT, is_same_name};
@@ -24,6 +24,10 @@ pub(crate) struct Layout {
     pub(crate) fields: &'static [(&'static str, &'static str)],
     /// A header has one field from each list.
     pub(crate) required: &'static [&'static [&'static str]],
+    /// Meanings that a column has only if the user chooses them.
+    pub(crate) on_request: &'static [&'static str],
+    /// The fields that name a row. If one is struck through, so is the row.
+    pub(crate) names: &'static [&'static str],
     pub(crate) dates: &'static [&'static str],
     /// Pairs of a date field and the field that its column means if it holds only times of day.
     pub(crate) times: &'static [(&'static str, &'static str)],
@@ -57,7 +61,10 @@ impl Layout {
     pub(crate) fn meanings(&self) -> impl Iterator<Item = &'static str> {
         let fields =
             self.fields.iter().filter(|(_, names)| !names.is_empty()).map(|(field, _)| *field);
-        fields.chain(self.keeps_others.then_some(TEXT)).chain([SKIP])
+        fields
+            .chain(self.on_request.iter().copied())
+            .chain(self.keeps_others.then_some(TEXT))
+            .chain([SKIP])
     }
 
     /// Resolves a meaning as the user typed it, such as `start` or `Start date`.
@@ -69,7 +76,11 @@ impl Layout {
 
     /// The position of the first row that names the required columns.
     pub(crate) fn header(&self, sheet: &Sheet, options: &Options) -> Option<usize> {
+        let mut widest = 0;
         sheet.rows.iter().take(TITLE_ROWS_MAX).position(|row| {
+            // A record below the header can have values such as "ID" and "start".
+            let is_record = row.cells.len() <= widest && has_date(row);
+            widest = widest.max(row.cells.len());
             let meanings = row.texts().flat_map(|(_, name)| {
                 let chosen = options.mapping.column(name).or(options.remembered.column(name));
                 [
@@ -77,7 +88,7 @@ impl Layout {
                     self.field(&key(name)).map(|(field, _)| field),
                 ]
             });
-            self.missing(&Vec::from_iter(meanings.flatten())).is_empty()
+            !is_record && self.missing(&Vec::from_iter(meanings.flatten())).is_empty()
         })
     }
 
@@ -115,7 +126,8 @@ impl Columns {
     ) -> Self {
         let keys = Vec::from_iter(header.texts().map(|(_, name)| key(name)));
         let export = (layout.export)(&keys);
-        let other = if layout.keeps_others && export.is_none() { TEXT } else { SKIP };
+        let other =
+            if layout.keeps_others && export.is_none() && header.number > 0 { TEXT } else { SKIP };
         let (mut list, mut claims) = (Vec::new(), Vec::new());
         for (at, (index, name)) in header.texts().enumerate() {
             let chosen = choice(header, index, name, layout, options);
@@ -195,44 +207,11 @@ impl Column {
     }
 }
 
-/// The position of the likely header: the first row that is nearly as wide as any, or a row with blank names above it.
-pub(super) fn widest_row(sheet: &Sheet) -> usize {
-    let mut widths = sheet.rows.iter().take(TITLE_ROWS_MAX).map(|row| row.cells.len());
-    let max = widths.clone().max().unwrap_or(0);
-    let widest = widths.position(|width| width * 4 >= max * 3).unwrap_or(0);
-    let is_record = sheet.rows.get(widest).is_some_and(has_date);
-    let is_header = |row: &Cells| {
-        let spans = row.cells.len() * 2 > max
-            && row.cells.last().is_some_and(|(index, _)| index + 1 >= max);
-        row.cells.len() > 1 && !has_date(row) && (is_record || spans)
-    };
-    sheet.rows[..widest].iter().rposition(is_header).unwrap_or(widest)
-}
-
-/// Names the columns that have no header, and that the user chose by letter.
-pub(super) fn name_chosen(header: &mut Cells, sheet: &Sheet, options: &Options) {
-    let mut unnamed = BTreeSet::new();
-    let filled = sheet.rows.iter().flat_map(Cells::texts).map(|(index, _)| index);
-    unnamed.extend(filled.filter(|index| header.get(*index).is_none()));
-    for index in unnamed {
-        let letters = letters(index);
-        let name = format!("Column {letters}");
-        let by_name = options.mapping.column(&name).or(options.remembered.column(&name));
-        let by_letter = options
-            .mapping
-            .column(&letters)
-            .filter(|_| !header.texts().any(|(_, other)| is_same_name(other, &letters)));
-        if by_letter.or(by_name).is_some() {
-            header.set(index, Content::new(&name, Details::default()));
-        }
-    }
-}
-
 pub(super) fn has_date(row: &Cells) -> bool {
     row.cells.iter().any(|(_, content)| has_day(content.moment()))
 }
 
-fn has_day(text: &str) -> bool {
+pub(super) fn has_day(text: &str) -> bool {
     crate::dates::Written::parse(text).is_some_and(|written| written.day.is_some())
 }
 

@@ -1,6 +1,6 @@
 //! The cells of a sheet as they are displayed, within size limits.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::Error;
 
@@ -21,6 +21,17 @@ pub(crate) struct Sheet {
     pub(crate) is_unreadable: bool,
     pub(crate) rows: Vec<Cells>,
     pub(super) hidden_columns: BTreeSet<usize>,
+    /// The cells that lost text because of its font, by row number and column index.
+    pub(super) markup: BTreeMap<(usize, usize), Markup>,
+}
+
+/// The text that a cell shows, but that is not part of its value.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Markup {
+    /// All of the cell is struck through.
+    Struck,
+    PartlyStruck,
+    Footnote,
 }
 
 /// The cells of a row that are not empty, in the order of their column indexes.
@@ -49,6 +60,8 @@ pub(super) struct Details {
     pub(super) is_unsaved: bool,
     /// Whether Excel shows a currency symbol that the file does not name.
     pub(super) lacks_currency: bool,
+    /// Whether it is a date whose format shows the month, but not the day.
+    pub(super) hides_day: bool,
 }
 
 /// The size of a file's sheets so far.

@@ -3,6 +3,7 @@
 //! Calamine supplies the values. Hidden rows, format codes and the other facts come from the workbook's XML.
 
 mod appearance;
+mod fonts;
 mod formats;
 mod xml;
 
@@ -12,6 +13,7 @@ use std::io::Cursor;
 use calamine::{Reader as _, SheetType, SheetVisible, Xlsx};
 
 use self::appearance::Appearance;
+use self::fonts::Fonts;
 use self::formats::Formats;
 use self::xml::Node;
 use super::sheet::{Budget, Content, Details, Sheet};
@@ -28,6 +30,7 @@ pub(crate) fn sheets(
 ) -> Result<Vec<Sheet>, Error> {
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(Error::damaged)?;
     let formats = Formats::read(archive, workbook.has_1904_epoch())?;
+    let fonts = Fonts::read(archive)?;
     let mut targets = xml::relationships(archive, WORKBOOK)?;
     let (mut paths, mut needs_calculation) = (BTreeMap::new(), false);
     xml::walk(archive, WORKBOOK, |node| match node {
@@ -47,15 +50,24 @@ pub(crate) fn sheets(
     let mut load = |sheet: &mut Sheet, used: &mut Budget| {
         let target = paths.remove(&sheet.name).unwrap_or_default();
         let path = format!("xl/{}", target.trim_start_matches('/').trim_start_matches("xl/"));
-        let appearance = Appearance::read(archive, &path, needs_calculation)?;
+        let appearance = Appearance::read(archive, &path, needs_calculation, &fonts)?;
         let mut cells = workbook.worksheet_cells_reader(&sheet.name).map_err(Error::damaged)?;
         while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(Error::damaged)? {
             let (row, column) = cell.get_position();
             let (row, column) = (row as usize + 1, column as usize);
-            let content = match appearance.unsaved.contains(&(row, column)) {
+            let mut content = match appearance.unsaved.contains(&(row, column)) {
                 true => Content::new("=", Details { is_unsaved: true, ..Details::default() }),
                 false => formats.display(cell.get_value(), style),
             };
+            if !content.text.is_empty()
+                && let Some((text, markup)) =
+                    fonts.apply(appearance.runs((row, column), &fonts), style)
+            {
+                used.add_cell(content.text.len() - text.len().min(content.text.len()))?;
+                content =
+                    Content::new(&text, Details { raw: Some(content.text), ..Details::default() });
+                sheet.markup.extend(markup.map(|markup| ((row, column), markup)));
+            }
             sheet.push(row, column, content, used)?;
         }
         sheet.rows.sort_by_key(|row| row.number);

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use fasti_import::Status;
 use fasti_import::dates::DateOrder;
 
 use super::times::Zone;
@@ -19,6 +20,9 @@ pub struct FileFormatArgs {
     /// Give a column, by name or letter, a meaning: a field, text, skip or auto (repeatable)
     #[arg(long, value_name = "NAME=FIELD", value_parser = column)]
     pub column: Vec<(String, String)>,
+    /// The number of the row with the column names, or none [default: the first row that has them]
+    #[arg(long, value_name = "ROW", value_parser = header_row)]
+    pub header_row: Option<usize>,
     /// Read only this sheet (repeatable)
     #[arg(long, value_name = "NAME")]
     pub sheet: Vec<String>,
@@ -39,6 +43,9 @@ pub struct SourceArgs {
     /// Cancel the items from this source that the file no longer has
     #[arg(long)]
     pub cancel_missing: bool,
+    /// Continue the source even if the file shares no row with it
+    #[arg(long)]
+    pub same_list: bool,
     /// For rows stored under another ID, such as 4.1 for 4.10: update those, or add new ones
     #[arg(long, value_name = "CHOICE", value_parser = ["keep", "new"])]
     pub changed_ids: Option<String>,
@@ -64,9 +71,18 @@ pub struct PolicyImportArgs {
     /// The date order and encoding.
     #[command(flatten)]
     pub format: FileFormatArgs,
-    /// Replace later edits, and clear the fields whose cells are empty
+    /// Replace later edits and other lists' policies, and clear the fields whose cells are empty
     #[arg(long)]
     pub overwrite: bool,
+    /// Read a later first day of a running policy as an amendment from that day
+    #[arg(long)]
+    pub amend: bool,
+    /// Put this text before each ID, to keep apart lists that use the same numbers
+    #[arg(long, value_name = "TEXT")]
+    pub id_prefix: Option<String>,
+    /// Give a value in the status column a meaning: current, draft, ended or skip (repeatable)
+    #[arg(long, value_name = "VALUE=MEANING", value_parser = status)]
+    pub status: Vec<(String, Status)>,
     /// The source.
     #[command(flatten)]
     pub source: SourceArgs,
@@ -91,4 +107,16 @@ fn column(text: &str) -> Result<(String, String), &'static str> {
         .rsplit_once('=')
         .ok_or("expected NAME=FIELD, such as \"Short name=title\" or D=skip")?;
     Ok((name.into(), field.into()))
+}
+
+fn header_row(text: &str) -> Result<usize, &'static str> {
+    let number = if text.eq_ignore_ascii_case("none") { "0" } else { text };
+    number.parse().map_err(|_| "expected the number of a row, or none")
+}
+
+fn status(text: &str) -> Result<(String, Status), &'static str> {
+    let pair = text
+        .rsplit_once('=')
+        .and_then(|(value, meaning)| Some((value.into(), meaning.parse().ok()?)));
+    pair.ok_or("expected VALUE=MEANING, where MEANING is current, draft, ended or skip")
 }

@@ -33,7 +33,7 @@ pub(crate) fn cell(text: impl AsRef<str>) -> Cell {
 }
 
 pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Cell {
-    Cell { text: clean(text.as_ref()).replace('\n', " "), style }
+    Cell { text: clean(text.as_ref()).replace(['\n', '\t'], " "), style }
 }
 
 /// Prints without colour where nobody sees it, and ends quietly where nobody reads on (`| head`).
@@ -153,7 +153,7 @@ pub(crate) fn effect_list(list: &Effects) -> String {
 
 /// Without control characters: titles come from other offices, and must not steer the terminal.
 pub(crate) fn clean(text: &str) -> String {
-    text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}")
+    fasti_calendar::encoding::printable(text)
 }
 
 /// A time (milliseconds since 1970) in UTC.

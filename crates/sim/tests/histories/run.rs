@@ -126,6 +126,9 @@ impl Run {
             Step::WriteBack { office, policy, age, fields } => {
                 self.write_back(*office, policy, *age, fields);
             }
+            Step::ImportEdition { by, row, status, source, amends } => {
+                self.import_edition(*by, row, status, &format!("source={source}&amend={amends}"));
+            }
             Step::Import { by, rows } => self.import(*by, rows),
             Step::Decide { by, policy, action, body } => self.decide(*by, policy, action, body),
             Step::DecideOne { by, policy, approves, choice } => {

@@ -74,6 +74,14 @@ pub(crate) enum Step {
         by: Actor,
         rows: Vec<Row>,
     },
+    /// A clerk imports one row with a status, under a file name that other editions may have too.
+    ImportEdition {
+        by: Actor,
+        row: Row,
+        status: &'static str,
+        source: &'static str,
+        amends: bool,
+    },
     Decide {
         by: Actor,
         policy: &'static str,
@@ -266,6 +274,9 @@ impl fmt::Display for Step {
                 json!(fields)
             ),
             Self::Timed(age, step) => write!(f, "With a time {age} seconds ago, {step}"),
+            Self::ImportEdition { by, row, status, source, amends } => {
+                write!(f, "{by} imports {source} (amend: {amends}): {row:?}, {status}")
+            }
             Self::Import { by, rows } => write!(f, "{by} imports the register: {rows:?}"),
             Self::Decide { by, policy, action, body } => {
                 write!(f, "{by} requests {action} for {policy}: {body}")

@@ -45,7 +45,13 @@ pub(crate) struct FileQuery {
     cancel_missing: bool,
     /// The choice for rows that an earlier import stored under another ID.
     changed_ids: Option<ChangedIds>,
-    /// Columns and sheets as JSON, such as `{"columns": {"Ref": "policy_id", "D": "skip"}, "sheets": {"Repealed": false}}`.
+    /// The file continues its source, even if it shares no row with it.
+    #[serde(default)]
+    same_list: bool,
+    /// For policies, a later first day of a running policy starts an amendment.
+    #[serde(default)]
+    amend: bool,
+    /// Columns, sheets, `header_row`, `id_prefix` and `statuses` as JSON, such as `{"columns": {"Ref": "policy_id", "D": "skip"}, "sheets": {"Repealed": false}}`.
     mapping: Option<String>,
     /// Read hidden sheets, rows and columns.
     #[serde(default)]
@@ -83,6 +89,9 @@ pub(crate) struct ItemsQuery {
     pub(super) cancel_missing: bool,
     /// The choice for rows that an earlier import stored under another ID.
     changed_ids: Option<ChangedIds>,
+    /// For policies, a later first day of a running policy starts an amendment.
+    #[serde(default)]
+    amend: bool,
 }
 
 impl FileQuery {
@@ -100,6 +109,14 @@ impl FileQuery {
         let mut options = Options::new(subject);
         options.mapping = serde_json::from_str::<Mapping>(self.mapping.as_deref().unwrap_or("{}"))
             .map_err(|error| Problem::malformed(format!("invalid mapping: {error}")))?;
+        let Mapping { id_prefix, statuses, .. } = &options.mapping;
+        if subject == Subject::Events && (self.amend || id_prefix.is_some() || !statuses.is_empty())
+        {
+            return Err(Problem::malformed("amend, id_prefix and statuses apply only to policies"));
+        }
+        options.source = source.clone().filter(|name| !name.is_empty());
+        (options.is_same_list, options.overwrites, options.cancels_missing) =
+            (self.same_list, overwrite, cancel_missing);
         options.zone = self.time_zone.or(options.mapping.time_zone.take());
         if options.zone.as_deref().is_some_and(|name| Zone::iana(name).is_none()) {
             return Err(Problem::malformed(
@@ -121,6 +138,7 @@ impl FileQuery {
                 moves,
                 cancel_missing,
                 changed_ids,
+                amend: self.amend,
             },
         ))
     }
@@ -137,6 +155,7 @@ impl ItemsQuery {
             owner: self.owner.clone(),
             moves: self.moves,
             overwrites: self.overwrite,
+            amends: self.amend,
             keeps_former_ids: self.changed_ids.map(|choice| choice == ChangedIds::Keep),
             ..ImportContext::default()
         }

@@ -1,5 +1,7 @@
 //! Reads the node's records about a list that is imported repeatedly.
 
+use std::cmp::Reverse;
+
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_core::command::{ImportContext, ImportSource, Predictions, SourceImport, SourceItem};
@@ -13,6 +15,9 @@ use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
+
+/// The latest sources that a file is compared with.
+const SOURCES_MAX: usize = 500;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -34,7 +39,7 @@ pub(crate) struct SourceQuery {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ImportSourcePage {
-    /// The remembered choices.
+    /// The remembered choices. The first page adds samples of this source and of the others.
     pub(super) mapping: Mapping,
     /// Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID.
     #[schemars(with = "Vec<Vec<String>>")]
@@ -67,12 +72,29 @@ pub(super) async fn page(
     from: String,
     limit: Option<usize>,
 ) -> Result<ImportSourcePage, Problem> {
-    let page = stored_page(app, context, from, limit).await?;
+    let (is_first, has_name) = (from.is_empty(), !context.source.name.is_empty());
+    let page = stored_page(app, context.clone(), from, limit).await?;
     let mut mapping: Mapping =
         page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
-    mapping.other_sources =
-        page.other_mappings.iter().filter_map(|json| OtherSource::parse(json)).collect();
-    Ok(ImportSourcePage { mapping, rows: page.rows, next: page.next })
+    mapping.other_sources.clear();
+    let user = user(app, &context);
+    let read = move |reader: Reader<'_>| match is_first {
+        true => {
+            reader.import_samples(&context.source, &user).map_err(fasti_core::CommandError::from)
+        }
+        false => Ok(Vec::new()),
+    };
+    for sample in app.handle.read(read).await? {
+        match sample.mapping {
+            Some(json) => mapping.other_sources.push(OtherSource::new(json, sample.rows)),
+            None => mapping.sample = sample.rows,
+        }
+    }
+    mapping.other_sources.sort_by_cached_key(|other| Reverse(other.to_mapping().sequence));
+    mapping.other_sources.truncate(SOURCES_MAX);
+    // Imports without a name have no missing rows.
+    let (rows, next) = if has_name { (page.rows, page.next) } else { Default::default() };
+    Ok(ImportSourcePage { mapping, rows, next })
 }
 
 /// A warning if an import names no calendar, although an earlier one with this source name did.
@@ -84,7 +106,7 @@ pub(super) async fn omitted_calendar(
     let reason = if page.is_continued {
         "earlier imports of this source named a calendar; new events go there only if you name it again"
     } else if page.is_ambiguous {
-        "several calendars have a source with this name; name a calendar to apply its remembered columns, date order and zone, and to find its missing rows"
+        "several calendars have a source with this name; add --calendar to continue one of them, and to find its missing rows"
     } else {
         return Ok(None);
     };
@@ -97,7 +119,7 @@ async fn stored_page(
     from: String,
     limit: Option<usize>,
 ) -> Result<fasti_core::command::ImportSourcePage, Problem> {
-    let user = context.owner.unwrap_or_else(|| app.handle.viewer.name().to_owned());
+    let user = user(app, &context);
     let read = move |reader: Reader<'_>| {
         reader
             .import_source(&context.source, &user, &from, limit)
@@ -105,6 +127,10 @@ async fn stored_page(
     };
     let page = app.handle.read(read).await?;
     Ok(page)
+}
+
+fn user(app: &AppState, context: &ImportContext) -> String {
+    context.owner.clone().unwrap_or_else(|| app.handle.viewer.name().to_owned())
 }
 
 /// Replaces a calendar's name with its ID. Returns a warning if the user should check the result.

@@ -223,7 +223,7 @@ pub(super) fn missing(policy: &PolicyReport) -> impl Iterator<Item = &HolderView
 
 /// Without control characters: names and titles come from other offices.
 pub(super) fn clean(text: &str) -> String {
-    text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}")
+    fasti_calendar::encoding::printable(text)
 }
 
 #[cfg(test)]

@@ -14,10 +14,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::disk::{Disk, DiskError, Pages, Table, decoded};
 use crate::base::person::Tag;
-use crate::model::{ImportSource, ImportSourcePage};
+use crate::model::{ImportSample, ImportSource, ImportSourcePage};
 
 const SECRET: &[u8] = b"import/k";
 const PAGE_ROWS: usize = 5000;
+const SAMPLE_ROWS: usize = 128;
+/// The entries of a baseline by which a row is recognized.
+pub(crate) const MARKS: [&str; 2] = ["title", "start_date"];
 
 #[derive(Clone)]
 pub(crate) struct ImportIndex {
@@ -30,15 +33,15 @@ pub(crate) struct SourceRow {
     pub(crate) uid: String,
     /// The day of the amendment that the row holds, if any.
     pub(crate) amendment: Option<String>,
-    /// The fingerprint of the sheet's name.
+    /// The fingerprint of the sheet's name, and the number of the list unless that is 0.
     pub(crate) sheet: String,
     /// Hashes that identify an event without a UID.
     pub(crate) traits: String,
-    /// A policy's cells, by field. An event carries its own baseline.
+    /// A policy's cells, by field. An event carries its own baseline, and has only the [`MARKS`] here.
     pub(crate) baseline: BTreeMap<Tag, Tag>,
-    /// Whether it was canceled because the file no longer had it.
+    /// Whether it was canceled because of its status, or because the file no longer had it.
     pub(crate) is_canceled: bool,
-    /// Whether it matched another office's or user's event, which the source does not own.
+    /// Whether it matched another owner's event or another source's policy, which the source does not own.
     pub(crate) is_foreign: bool,
 }
 
@@ -134,23 +137,12 @@ pub(crate) fn page(
     from: &str,
     limit: Option<usize>,
 ) -> Result<ImportSourcePage, DiskError> {
-    let stored = named.name_tag(user).map(|name| disk.get(Table::Meta, &key(b'n', name, &[])));
-    let namesakes = match stored.transpose()?.flatten() {
-        Some(row) => decoded::<Vec<Tag>>(Table::Meta, &row)?,
-        None => Vec::new(),
-    };
-    let (source, group) = (named.resolve(user, &namesakes), named.group(user));
+    let namesakes = namesakes(disk, named, user)?;
+    let source = named.resolve(user, &namesakes);
     let limit = limit.unwrap_or(PAGE_ROWS).clamp(1, PAGE_ROWS);
-    let (prefix, mut found) = (key(b'r', source, &[]), Vec::new());
-    disk.range(Table::Meta, &key(b'r', source, from.as_bytes()), &mut |key, row| {
-        let Some(name) = key.strip_prefix(&prefix[..]) else { return false };
-        let row = decoded::<SourceRow>(Table::Meta, row);
-        found.push(
-            row.map(|row| [String::from_utf8_lossy(name).into_owned(), row.sheet, row.traits]),
-        );
-        found.len() <= limit
-    })?;
-    let mut rows = found.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let found = rows(disk, source, from, limit + 1, |row| !(named.has_policies && row.is_foreign))?;
+    let mut rows =
+        Vec::from_iter(found.into_iter().map(|(name, row)| [name, row.sheet, row.traits]));
     let next = rows.get(limit).map(|[name, ..]| name.clone());
     rows.truncate(limit);
     let mut page = ImportSourcePage {
@@ -160,16 +152,69 @@ pub(crate) fn page(
         is_ambiguous: named.calendar.is_none() && namesakes.len() > 1,
         ..ImportSourcePage::default()
     };
-    let (prefix, mut result) = (key(b'g', group, &[]), Ok(()));
-    disk.range(Table::Meta, &prefix, &mut |key, row| {
-        let Some(tag) = key.strip_prefix(&prefix[..]) else { return false };
-        result = decoded::<String>(Table::Meta, row).map(|json| match tag == source.0.as_slice() {
-            true => page.mapping = Some(json),
-            false => page.other_mappings.extend([json]),
+    let mut mappings = mappings(disk, named.group(user))?;
+    page.mapping = mappings.remove(&source);
+    page.other_mappings.extend(mappings.into_values());
+    Ok(page)
+}
+
+/// Keys are hashes, so the lowest ones are a fair sample.
+pub(crate) fn samples(
+    disk: &dyn Disk,
+    named: &ImportSource,
+    user: &str,
+) -> Result<Vec<ImportSample>, DiskError> {
+    let own = named.resolve(user, &namesakes(disk, named, user)?);
+    let others = mappings(disk, named.group(user))?.into_iter().filter(|(tag, _)| *tag != own);
+    let is_live = |row: &SourceRow| {
+        row.amendment.is_none() && !row.is_canceled && !(named.has_policies && row.is_foreign)
+    };
+    let describe = |(name, row): (String, SourceRow)| {
+        let [title, start] = MARKS.map(|field| {
+            let cell = row.baseline.get(&Tag::of(field)).filter(|cell| **cell != Tag::of(""));
+            cell.map_or_else(|| "-".into(), |cell| hex::encode(&cell.0[..4]))
         });
-        result.is_ok()
+        format!("{name:.8} {title} {start}")
+    };
+    let sample = |(source, mapping)| {
+        let rows = rows(disk, source, "", SAMPLE_ROWS, is_live)?;
+        Ok(ImportSample { mapping, rows: rows.into_iter().map(describe).collect() })
+    };
+    others.map(|(tag, json)| (tag, Some(json))).chain([(own, None)]).map(sample).collect()
+}
+
+fn namesakes(disk: &dyn Disk, named: &ImportSource, user: &str) -> Result<Vec<Tag>, DiskError> {
+    let stored = named.name_tag(user).map(|name| disk.get(Table::Meta, &key(b'n', name, &[])));
+    stored.transpose()?.flatten().map_or(Ok(Vec::new()), |row| decoded(Table::Meta, &row))
+}
+
+fn mappings(disk: &dyn Disk, group: Tag) -> Result<BTreeMap<Tag, String>, DiskError> {
+    let (prefix, mut found) = (key(b'g', group, &[]), Vec::new());
+    disk.range(Table::Meta, &prefix, &mut |key, row| {
+        let source = key.strip_prefix(&prefix[..]).and_then(|tag| tag.try_into().ok());
+        found.extend(source.map(|tag| decoded(Table::Meta, row).map(|json| (Tag(tag), json))));
+        source.is_some()
     })?;
-    result.map(|()| page)
+    found.into_iter().collect()
+}
+
+fn rows(
+    disk: &dyn Disk,
+    source: Tag,
+    from: &str,
+    limit: usize,
+    is_wanted: impl Fn(&SourceRow) -> bool,
+) -> Result<Vec<(String, SourceRow)>, DiskError> {
+    let (prefix, mut found) = (key(b'r', source, &[]), Vec::new());
+    disk.range(Table::Meta, &key(b'r', source, from.as_bytes()), &mut |key, row| {
+        let Some(name) = key.strip_prefix(&prefix[..]) else { return false };
+        match decoded::<SourceRow>(Table::Meta, row) {
+            Ok(row) if !is_wanted(&row) => {}
+            row => found.push(row.map(|row| (String::from_utf8_lossy(name).into_owned(), row))),
+        }
+        found.len() < limit
+    })?;
+    found.into_iter().collect()
 }
 
 fn key(kind: u8, tag: Tag, rest: &[u8]) -> Vec<u8> {

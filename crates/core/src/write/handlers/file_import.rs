@@ -1,6 +1,7 @@
 //! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
 
 mod destination;
+mod lifecycle;
 mod period;
 mod placement;
 mod policy_cells;
@@ -8,8 +9,10 @@ mod source;
 
 use std::collections::BTreeSet;
 
+use fasti_calendar::Zone;
 use fasti_calendar::ical::KEPT;
 use fasti_calendar::merge::{self, Note};
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use self::destination::Destination;
@@ -22,13 +25,16 @@ use crate::base::person::Tag;
 use crate::events::attachments;
 use crate::events::meeting::has_participants;
 use crate::events::origin::INVITE;
+use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR, KNOWN_AS};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
-use crate::model::{SourceImport, SourceImported, SourceItem, SourceOutcome};
-use crate::policy::fields::AMENDMENTS;
+use crate::model::{RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome};
+use crate::policy::fields::{AMENDMENTS, FROM, REVIEW};
+use crate::policy::marks::DRAFT;
+use crate::policy::timeline::{Standing, Timeline};
 use crate::policy::{self, PolicyEvent, PolicyKind};
-use crate::state::calendars::imports::SourceRow;
+use crate::state::calendars::imports::{MARKS, SourceRow};
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::{meetings, policies};
@@ -38,6 +44,8 @@ use crate::write::transaction::Transaction;
 const PENDING: &str = "this change is pending; it takes effect when it is approved";
 const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
 const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it";
+const REPEALED: &str =
+    "canceled from today, because its status says that it has ended and it has no past last day";
 const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
 const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
@@ -63,9 +71,7 @@ pub(crate) fn import(
             };
             import_event(&mut to, &placement, &mut notes)?
         }
-        SourceItem::Missing { key, cancel } => {
-            missing(&mut to, &source, &key, cancel, &mut notes.warnings)?
-        }
+        SourceItem::Missing { key, cancel } => missing(&mut to, &source, &key, cancel, &mut notes)?,
         SourceItem::Mapping(json) => {
             if !request.dry_run {
                 let group = request.context.source.group(&source.user_name);
@@ -74,14 +80,30 @@ pub(crate) fn import(
             SourceOutcome::Unchanged
         }
     };
-    let (Notes { warnings, kept_edits }, predictions) = (notes, to.predictions.unwrap_or_default());
-    Ok(SourceImported { outcome, warnings, kept_edits, predictions })
+    let Notes { mut warnings, kept_edits, policy } = notes;
+    let standings =
+        policy.map_or([None; 2], |(uid, before)| [before, lifecycle::standing(to.tx, &uid)]);
+    if request.context.status.is_some() && standings[1] == Some(Standing::Draft) {
+        warnings.retain(|warning| warning != PENDING);
+    }
+    let is_pending = warnings.iter().any(|warning| warning == PENDING);
+    let predictions = to.predictions.unwrap_or_default();
+    Ok(SourceImported { outcome, warnings, kept_edits, predictions, standings, is_pending })
 }
 
 #[derive(Default)]
 struct Notes {
     warnings: Vec<String>,
     kept_edits: bool,
+    /// The UID of the item's policy, and its standing before the item.
+    policy: Option<(String, Option<Standing>)>,
+}
+
+impl Notes {
+    fn skip(&mut self, warning: String) -> SourceOutcome {
+        self.warnings.push(warning);
+        SourceOutcome::Skipped
+    }
 }
 
 fn import_event(
@@ -121,8 +143,7 @@ fn import_event(
             || merge::is_addressed_to(stored, &incoming)
             || merge::is_export_of(stored, &incoming))
     {
-        notes.warnings.push(format!("skipped: the event with this UID belongs to {owner}; overwrite it, or import into another calendar"));
-        return Ok(SourceOutcome::Skipped);
+        return Ok(notes.skip(format!("skipped: the event with this UID belongs to {owner}; add --overwrite, or import into another --calendar")));
     }
     notes.kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
     notes.warnings.extend(merged.notes.iter().map(Note::to_string));
@@ -169,7 +190,11 @@ fn import_event(
     if incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
         && policy::published(&incoming.event).is_none()
     {
-        source.record(to, key, SourceRow { uid, is_foreign, ..SourceRow::default() });
+        let marks = MARKS.into_iter().zip(["title", "start"]).filter_map(|(mark, member)| {
+            Some((Tag::of(mark), Tag::of(incoming.event.get(member)?.as_str()?)))
+        });
+        let row = SourceRow { uid, is_foreign, baseline: marks.collect(), ..SourceRow::default() };
+        source.record(to, key, row);
     }
     Ok(outcome)
 }
@@ -219,8 +244,18 @@ fn import_policy(
         row.uid = policy::uid(former);
     }
     meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), &row.uid)?;
-    let period = Period::take(&mut cells, &source.context.empty, to.tx.calendars().today())?;
-    let (amendment, mut key) = (period.amendment(), id);
+    let (today, before) = (to.tx.calendars().today(), lifecycle::standing(to.tx, &row.uid));
+    let mut period = Period::take(&mut cells, &source.context.empty, today)?;
+    let (amendment, mut key, is_foreign) = (period.amendment(), id, row.is_foreign);
+    notes.policy = Some((row.uid.clone(), before));
+    let status = source.context.status;
+    if let Some(reason) =
+        status.and_then(|it| lifecycle::refusal(to.tx, it, &cells, period, before))
+    {
+        return Ok(notes.skip(format!(
+            "skipped for its status: {reason}; --status VALUE=current imports it as it is"
+        )));
+    }
     if let Some(day) = &amendment {
         key = format!("{key}\n{day}");
         row = SourceRow { uid: row.uid, amendment, ..source.row(to.tx, &key).unwrap_or_default() };
@@ -240,7 +275,15 @@ fn import_policy(
     let (mut cleared, mut is_new) = (Vec::new(), false);
     let kind = match to.working_copy(&row.uid).zip(published(&row.uid)) {
         Some((copy, original)) => {
-            let (event, current) = (copy.object(), period.fields(copy.object()));
+            let event = copy.object();
+            let later_start = lifecycle::later_start(&cells, event, period, before);
+            let version = later_start
+                .filter(|start| lifecycle::is_version(source.context, event, &row, *start));
+            if let Some(start) = version {
+                period = Period::Current(start);
+                cells.shift_remove("start_date");
+            }
+            let current = period.fields(event);
             cells.shift_remove("policy_id");
             is_new = current.is_none();
             if is_new {
@@ -259,23 +302,48 @@ fn import_policy(
             let current = current.unwrap_or_default();
             let selection =
                 Selection::apply(earlier, &mut cells, &current, &row.baseline, &empty, overwrites);
-            // Two offices' registers may use the same number for unrelated policies.
+            // Two registers may use the same number for unrelated policies.
             let is_intended = overwrites || source.context.update_only || !row.baseline.is_empty();
-            if !is_intended
-                && !cells.is_empty()
-                && let Some(office) = other_office(to.tx, &row.uid)
-            {
-                notes.warnings.push(format!(
-                    "skipped: the policy with this ID, {:?}, belongs to {office}; use another ID, edit an exported workbook, or overwrite it",
+            let is_unrelated = match row.amendment {
+                Some(_) => is_foreign,
+                None => {
+                    cells.contains_key("title")
+                        && (version.is_some() && source.context.amends
+                            || cells.contains_key("start_date"))
+                }
+            };
+            let owner = || {
+                let office = other_office(to.tx, &row.uid).filter(|_| !cells.is_empty());
+                office.or(is_unrelated.then(|| "another source".into()))
+            };
+            if let Some(owner) = (!is_intended).then(owner).flatten() {
+                notes.policy = None;
+                source.record(to, &key, SourceRow { is_foreign: true, ..row });
+                return Ok(notes.skip(format!(
+                    "skipped: the policy with this ID, {:?}, belongs to {owner}; keep both with --id-prefix TEXT, or replace it with --overwrite",
                     copy.title()
-                ));
-                return Ok(SourceOutcome::Skipped);
+                )));
+            }
+            match later_start
+                .filter(|_| !overwrites)
+                .and_then(|start| lifecycle::offer(start, &cells, event, today))
+            {
+                Some((true, offer)) => return Ok(notes.skip(offer)),
+                offer => notes.warnings.extend(offer.map(|(_, offer)| offer)),
             }
             notes.kept_edits = selection.keeps_edits();
             notes.warnings.extend(selection.warnings());
             notes.warnings.extend(policy_cells::check_former(source.context, &cells, &original));
             policy_cells::restore_types(&mut cells, &current, event);
             cleared = period.date(&mut cells, &original)?;
+            if let Some(start) = version
+                .filter(|start| cells.is_empty() && !Timeline::of(event).amendments.contains(start))
+            {
+                notes
+                    .warnings
+                    .push(format!("no term changes on {start}, so no amendment is added"));
+            }
+            cells.extend(version.map(|start| (FROM.name.to_owned(), json!(start.to_string()))));
             cells.extend(original.get("policy_id").map(|id| ("policy_id".to_owned(), id.clone())));
             PolicyKind::Update
         }
@@ -283,23 +351,43 @@ fn import_policy(
         None if source.context.update_only => return Err(invalid("policy_id", NOT_FROM_EXPORT)),
         None => {
             cells.retain(|_, cell| !policy::cells::is_unset("", cell));
+            cells.extend(
+                (status == Some(RowStatus::Draft)).then(|| (REVIEW.name.to_owned(), json!(DRAFT))),
+            );
             notes.warnings.extend(spelling_warning(to.tx, &key));
             PolicyKind::Start
         }
     };
+    let id = cells.get("policy_id").cloned().unwrap_or_default();
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
     let periods = to.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
     let has_base = !row.baseline.is_empty() && !source.context.overwrites;
     let change = Change::PolicyRow { publication: &publication, periods, cleared, has_base };
     let written = write(to, &row.uid, change, period::labeled, &mut notes.warnings);
-    let outcome = match written.map_err(without_stored_path)? {
+    let mut outcome = match written.map_err(without_stored_path)? {
         SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,
         other => other,
     };
+    let is_ended = status == Some(RowStatus::Ended);
+    let is_running = |copy: Event| {
+        !copy.is_canceled() && Timeline::of(copy.object()).last.is_none_or(|last| last >= today)
+    };
+    let needs_end = is_ended && to.working_copy(&row.uid).is_some_and(is_running);
+    if needs_end && row.is_canceled {
+        notes
+            .warnings
+            .push("its status says that it has ended, but it was reinstated in Fasti".into());
+    } else if needs_end && cancel_policy(to, source, &row, id, &mut notes.warnings)? {
+        notes.warnings.push(REPEALED.into());
+        row.is_canceled = true;
+        if outcome == SourceOutcome::Unchanged {
+            outcome = SourceOutcome::Changed(vec!["status".into()]);
+        }
+    }
     let is_marked =
         source.context.exported.as_deref().is_some_and(policy::cells::is_marked_canceled);
-    if !(is_marked && outcome == SourceOutcome::Unchanged)
+    if !(is_ended || is_marked && outcome == SourceOutcome::Unchanged)
         && to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled())
     {
         let record = to.tx.policy(&row.uid);
@@ -309,8 +397,41 @@ fn import_policy(
     }
     // A column that is hidden for now keeps its baseline.
     row.baseline.extend(baseline);
-    source.record(to, &key, SourceRow { is_canceled: false, ..row });
+    source.record(
+        to,
+        &key,
+        SourceRow { is_canceled: is_ended && row.is_canceled, is_foreign: false, ..row },
+    );
     Ok(outcome)
+}
+
+/// Cancels a row's policy or removes its amendment, unless another office created the policy.
+fn cancel_policy(
+    to: &mut Destination<'_, '_>,
+    source: &Source<'_>,
+    row: &SourceRow,
+    id: Value,
+    warnings: &mut Vec<String>,
+) -> Result<bool, CommandError> {
+    if let Some(owner) = source.other_owner(to.tx, &row.uid) {
+        warnings.push(format!("not canceled, because {owner} created it"));
+        return Ok(false);
+    }
+    let mut payload = Object::from_iter([("policy_id".to_owned(), id)]);
+    payload
+        .extend(row.amendment.iter().map(|day| (AMENDMENTS.name.to_owned(), json!({ day: null }))));
+    let kind = if row.amendment.is_some() { PolicyKind::Update } else { PolicyKind::Cancel };
+    let publication = PolicyEvent::new(kind, payload)?;
+    write(to, &row.uid, Change::Publish(&publication), Object::clone, warnings).map(|_| true)
+}
+
+/// Whether all of an event's occurrences are over.
+fn is_past(tx: &Transaction<'_>, event: &Object) -> bool {
+    let (event, now) = (Event::new(event.clone()), Timestamp::from_millisecond(tx.time()));
+    let (Ok(series), Ok(now)) = (event.series(), now) else { return false };
+    let rest = now..now.checked_add(jiff::SignedDuration::from_hours(1_000_000)).unwrap_or(now);
+    let found = series.occurrences(rest, &Zone::utc(), 1);
+    found.occurrences.is_empty() && !found.is_partial
 }
 
 /// Names only the field, because a row does not show where the policy stores it.
@@ -339,9 +460,9 @@ fn missing(
     source: &Source<'_>,
     key: &str,
     cancel: bool,
-    warnings: &mut Vec<String>,
+    notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
-    let row = source.missing_row(to.tx, key);
+    let (row, warnings) = (source.missing_row(to.tx, key), &mut notes.warnings);
     let event = row.as_ref().and_then(|(_, row)| to.view(&row.uid));
     let Some(((key, row), mut event)) =
         row.zip(event.filter(|event| Status::of(event) != Status::Canceled))
@@ -349,6 +470,10 @@ fn missing(
         return Ok(SourceOutcome::Unchanged);
     };
     let id = policy::published(&event).and_then(|mut fields| fields.shift_remove("policy_id"));
+    // Rolling lists drop the meetings that were held.
+    if id.is_none() && is_past(to.tx, &event) {
+        return Ok(SourceOutcome::Unchanged);
+    }
     let location =
         event.get("locations").and_then(|all| all.as_object()?.values().next()?.get("name"));
     let names = id
@@ -362,25 +487,19 @@ fn missing(
         }
         label = format!("{label}, amendment from {day}");
     }
-    let other_owner =
-        source.other_owner(to.tx, &row.uid).filter(|_| id.is_some() || row.is_foreign);
-    match (id, other_owner) {
+    match (id, source.other_owner(to.tx, &row.uid).filter(|_| row.is_foreign)) {
         _ if !cancel => {
             return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
         }
-        (_, Some(owner)) => {
+        (Some(id), _) => {
+            notes.policy = Some((row.uid.clone(), lifecycle::standing(to.tx, &row.uid)));
+            if !cancel_policy(to, source, &row, id, warnings)? {
+                return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
+            }
+        }
+        (None, Some(owner)) => {
             warnings.push(format!("not canceled, because {owner} created it"));
             return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
-        }
-        (Some(id), None) => {
-            let mut payload = Object::from_iter([("policy_id".to_owned(), id)]);
-            payload.extend(
-                row.amendment.iter().map(|day| (AMENDMENTS.name.to_owned(), json!({ day: null }))),
-            );
-            let kind =
-                if row.amendment.is_some() { PolicyKind::Update } else { PolicyKind::Cancel };
-            let publication = PolicyEvent::new(kind, payload)?;
-            write(to, &row.uid, Change::Publish(&publication), Object::clone, warnings)?;
         }
         (None, None) => {
             let stored = event.clone();

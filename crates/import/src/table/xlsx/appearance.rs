@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use super::fonts::{Fonts, Run, Runs};
 use super::xml::{self, Node, Tag};
 use crate::archive::Archive;
 use crate::error::Error;
@@ -19,6 +20,10 @@ struct Area(Position, Position);
 pub(super) struct Appearance {
     /// The formulas without a saved value.
     pub(super) unsaved: BTreeSet<Position>,
+    /// The cells whose own strings have runs.
+    inline_runs: BTreeMap<Position, Vec<Run>>,
+    /// The cells whose shared strings have runs, with each string's index.
+    shared_runs: BTreeMap<Position, usize>,
     hidden_rows: BTreeSet<usize>,
     /// The first and last column number of each range.
     hidden_columns: BTreeSet<(usize, usize)>,
@@ -34,11 +39,12 @@ impl Appearance {
         archive: &mut Archive<'_>,
         path: &str,
         needs_calculation: bool,
+        fonts: &Fonts,
     ) -> Result<Self, Error> {
         let mut found = Self { targets: xml::relationships(archive, path)?, ..Self::default() };
         let is_hidden = |tag: &Tag<'_>, size| tag.flag("hidden") || tag.number(size) == Some(0.0);
         let (mut cell, mut next): (Position, Position) = Default::default();
-        let mut is_text = false;
+        let (mut kind, mut runs) = (None, Runs::default());
         let exists = xml::walk(archive, path, |node| match node {
             Node::Open("col", tag) if is_hidden(&tag, "width") => {
                 found.hidden_columns.extend(tag.number("min").zip(tag.number("max")));
@@ -50,10 +56,13 @@ impl Appearance {
             Node::Open("c", tag) => {
                 cell = tag.get("r").and_then(|name| position(&name)).unwrap_or(next);
                 next.1 = cell.1 + 1;
-                is_text = tag.get("t").as_deref() == Some("str");
+                kind = tag.get("t");
             }
             // Extensions below the cells have formulas too. No cell is in row 0.
-            Node::Close("c", _) => cell = (0, 0),
+            Node::Close("c", _) => {
+                found.inline_runs.extend(runs.take().map(|runs| (cell, runs)));
+                cell = (0, 0);
+            }
             Node::Close("f", formula) => {
                 found.unsaved.insert(cell);
                 found
@@ -61,9 +70,13 @@ impl Appearance {
                     .extend(link_in(formula).map(|link| (Area(cell, cell), None, link.into())));
             }
             Node::Close("v" | "is", value)
-                if is_text || !(value.is_empty() || needs_calculation && value == "0") =>
+                if kind.as_deref() == Some("str")
+                    || !(value.is_empty() || needs_calculation && value == "0") =>
             {
                 found.unsaved.remove(&cell);
+                let index = value.parse().ok().filter(|_| kind.as_deref() == Some("s"));
+                let index = index.filter(|index| fonts.shared(*index).is_some());
+                found.shared_runs.extend(index.map(|index| (cell, index)));
             }
             Node::Open("mergeCell", tag) => found.merged.extend(Area::of(&tag)),
             Node::Open("hyperlink", tag) => {
@@ -72,9 +85,14 @@ impl Appearance {
                 let link = Area::of(&tag).zip(tag.get("id"));
                 found.links.extend(link.map(|(area, id)| (area, Some(id), fragment)));
             }
-            _ => {}
+            other => runs.visit(&other),
         })?;
         if exists { Ok(found) } else { Err(Error::damaged(format!("{path} is missing"))) }
+    }
+
+    pub(super) fn runs<'a>(&'a self, cell: Position, fonts: &'a Fonts) -> Option<&'a [Run]> {
+        let inline = self.inline_runs.get(&cell).map(Vec::as_slice);
+        inline.or_else(|| fonts.shared(*self.shared_runs.get(&cell)?))
     }
 
     /// A merged cell applies to each of its rows, in its first column. The values that it covers are dropped.
@@ -92,6 +110,11 @@ impl Appearance {
         }
         for area in &self.merged {
             let ((top, left), mut shown) = (area.0, None);
+            if let Some(markup) = sheet.markup.get(&area.0).copied() {
+                let rows =
+                    Vec::from_iter(area.rows(sheet).iter().map(|row| ((row.number, left), markup)));
+                sheet.markup.extend(rows);
+            }
             for row in area.rows(sheet) {
                 if row.number == top {
                     shown = row.get(left).cloned();

@@ -104,9 +104,18 @@ impl Formats {
             .and_then(|format| format.number(number, &self.options));
         let moment = if shows_time { moment } else { short };
         let lacks_currency = format.is_some_and(|format| format.lacks_currency);
+        let hides_day = !shows_time
+            && format
+                .is_some_and(|format| is_date && !format.has(&[DatePart::Day, DatePart::Day2]));
         Content::new(
             text.as_ref().unwrap_or(&raw),
-            Details { moment, raw: Some(raw.clone()), lacks_currency, ..Details::default() },
+            Details {
+                moment,
+                raw: Some(raw.clone()),
+                lacks_currency,
+                hides_day,
+                ..Details::default()
+            },
         )
     }
 

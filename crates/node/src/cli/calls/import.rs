@@ -46,6 +46,7 @@ pub(crate) fn events(
     options.default_zone = Zone::or_here(None).as_str().to_owned();
     let scope = parameter("calendar", args.calendar.as_deref())
         + &parameter("owner", args.owner.as_deref());
+    options.overwrites = args.overwrite;
     let parameters = format!("&overwrite={}&move={}", args.overwrite, args.moves);
     Job {
         file: &args.file,
@@ -63,8 +64,12 @@ pub(crate) fn policies(
     args: &PolicyImportArgs,
     json: bool,
 ) -> anyhow::Result<String> {
-    let options = options(Subject::Policies, &args.format);
-    let (scope, parameters) = (String::new(), format!("&overwrite={}", args.overwrite));
+    let mut options = options(Subject::Policies, &args.format);
+    options.overwrites = args.overwrite;
+    options.mapping.id_prefix.clone_from(&args.id_prefix);
+    options.mapping.statuses.extend(args.status.iter().cloned());
+    let (scope, parameters) =
+        (String::new(), format!("&overwrite={}&amend={}", args.overwrite, args.amend));
     Job {
         file: &args.file,
         options,
@@ -111,7 +116,8 @@ fn options(subject: Subject, format: &FileFormatArgs) -> Options {
     let mut options = Options::new(subject);
     (options.date_order, options.unpacked_bytes_max) = (format.date_order, FILE_BYTES_MAX);
     options.encoding.clone_from(&format.encoding);
-    options.include_hidden = format.include_hidden;
+    (options.include_hidden, options.mapping.header_row) =
+        (format.include_hidden, format.header_row);
     options.mapping.columns.extend(format.column.iter().cloned());
     for (names, is_read) in [(&format.sheet, true), (&format.skip_sheet, false)] {
         options.mapping.sheets.extend(names.iter().map(|name| (name.clone(), is_read)));
@@ -134,7 +140,10 @@ impl Job<'_> {
             bail!("--cancel-missing needs --source when the file is standard input");
         }
         // Without its remembered choices, an import could publish a skipped column.
-        let node = if has_source && !is_offline { Some(client()?) } else { None };
+        let node = if is_offline { None } else { Some(client()?) };
+        self.options.source = self.source_name();
+        (self.options.is_same_list, self.options.cancels_missing) =
+            (self.source.same_list, self.source.cancel_missing);
         if let Some(client) = &node {
             self.load_source(client)?;
         }
@@ -155,16 +164,17 @@ impl Job<'_> {
         })?;
         let flag = |option: &str| match option {
             "column" => "--column NAME=FIELD".into(),
+            "header_row" => "--header-row NUMBER or none".into(),
             _ => format!("--{}", option.replace('_', "-")),
         };
         let mut summary = summary.map_err(|error| anyhow!("{name}: {}", error.explain(flag)))?;
-        if let Some(client) = node {
+        if let Some(client) = node.filter(|_| has_source) {
             let missing = summary.missing(&self.options.earlier_rows, &report);
             self.finish(&client, &summary.mapping, &missing, &mut report).context(
                 "the rows were imported, but missing ones were not checked; import the file again",
             )?;
         }
-        report.sheets = summary.sheets;
+        (report.sheets, report.continues) = (summary.sheets, summary.continues);
         report.finish(summary.messages);
         let text = if json { self.as_json(&report) } else { self.as_text(&report, is_offline) };
         if report.problems.is_empty() && report.found > 0 {
@@ -191,8 +201,8 @@ impl Job<'_> {
 
     /// The path of a request about this source.
     fn source_path(&self, route: &str) -> String {
-        let (subject, source) =
-            (print::word(self.options.subject), parameter("source", self.source_name().as_deref()));
+        let subject = print::word(self.options.subject);
+        let source = parameter("source", Some(&self.source_name().unwrap_or_default()));
         format!("/v1/import/{route}?subject={subject}{source}{}", self.scope)
     }
 
@@ -208,11 +218,14 @@ impl Job<'_> {
     /// Adopts the remembered choices and the rows of earlier imports.
     fn load_source(&mut self, client: &Client) -> anyhow::Result<()> {
         let mut next = Some(String::new());
-        while next.is_some() {
+        while let Some(after) = next {
             let page =
-                client.get(&(self.source_path("source") + &parameter("after", next.as_deref())))?;
+                client.get(&(self.source_path("source") + &parameter("after", Some(&after))))?;
+            if after.is_empty() {
+                self.options.remembered = read(&page["mapping"])?;
+            }
             self.options.earlier_rows.append(&mut read(&page["rows"])?);
-            (self.options.remembered, next) = (read(&page["mapping"])?, read(&page["next"])?);
+            next = read(&page["next"])?;
         }
         Ok(())
     }
@@ -224,10 +237,8 @@ impl Job<'_> {
         missing: &[String],
         report: &mut Report,
     ) -> anyhow::Result<()> {
-        let mapping = (*mapping != self.options.remembered).then(|| json!({ "mapping": mapping }));
-        for body in
-            mapping.into_iter().chain(missing.chunks(BATCH).map(|keys| json!({ "missing": keys })))
-        {
+        let missing = missing.chunks(BATCH).map(|keys| json!({ "missing": keys }));
+        for body in [json!({ "mapping": mapping })].into_iter().chain(missing) {
             let answer = client.scan("POST", &self.write_path("finish"), &body)?;
             report.add(read(&answer)?);
             if let Some(stop) = answer.get("stopped") {
@@ -344,9 +355,13 @@ impl Job<'_> {
                 "to cancel the items that are no longer in the file, add --cancel-missing"
             );
         }
-        let mut text = String::from_iter(
-            report.sheets.iter().map(|sheet| reading::describe(sheet, self.dry_run)),
-        );
+        if report.pending > 0 {
+            anstream::eprintln!(
+                "to put a pending change into force, run `fasti policy approve ID`"
+            );
+        }
+        let mut text = reading::source(report);
+        text.extend(report.sheets.iter().map(|sheet| reading::describe(sheet, self.dry_run)));
         if is_offline {
             anstream::eprintln!(
                 "{label}no node is running, so the file was not compared with the calendar"
@@ -370,6 +385,7 @@ impl Job<'_> {
         let mut effects = report.effects.clone();
         effects.effects.retain(|effect| new.iter().all(|new| new.policy != effect.policy));
         text.extend((!effects.effects.is_empty()).then(|| print::effect_list(&effects)));
+        text += &reading::effect(report);
         let mut columns = report.sheets.iter().flat_map(|sheet| &sheet.columns);
         let counted =
             match (columns.any(|column| column.meaning == "fasti:from"), created + updated) {

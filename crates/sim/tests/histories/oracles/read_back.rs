@@ -9,7 +9,7 @@ use super::{Fault, Findings, Rule};
 use crate::histories::icalendar::{Calendar, Occurrence};
 use crate::histories::step::{Actor, Fields, Office, POLICIES, policy_uid};
 use crate::histories::views::{self, Snapshot, plain, without_label};
-use crate::histories::world::{World, day, items, text};
+use crate::histories::world::{Response, World, day, items, text};
 
 pub(crate) const fn fault(input: &'static str) -> Fault {
     Fault(Rule::WritesReadBack, input)
@@ -55,6 +55,31 @@ pub(crate) fn working_copy(
         if !value.is_null() && !copy.contains(&value.to_string()) {
             findings.add(fault(input), format!("The working copy lacks {value}: {copy}"));
         }
+    }
+}
+
+/// An import states the policy's standing, and a row that is not active puts no policy into force.
+pub(crate) fn edition(
+    policy: &str,
+    status: &str,
+    response: &Response,
+    snapshots: [&Snapshot; 2],
+    findings: &mut Findings,
+) {
+    let [before, after] = snapshots.map(|snapshot| {
+        snapshot
+            .policies
+            .get(policy)
+            .map_or("draft", |report| text(&report["compliance"]["standing"]))
+    });
+    let stated = response.json["standings"].as_object().and_then(|counts| counts.keys().next());
+    let is_kept_in_force = status == "Repealed" && after == "in_force" && response.is_silent();
+    if stated.is_some_and(|stated| stated != after)
+        || status != "Active" && before == "draft" && after == "in_force"
+        || is_kept_in_force
+    {
+        let evidence = format!("{policy} went from {before} to {after}: {}", response.json);
+        findings.add(fault("an import's status"), evidence);
     }
 }
 

@@ -115,6 +115,22 @@ impl Run {
         });
     }
 
+    /// The row has no title, so it matches the policy with its ID from any source.
+    pub(super) fn import_edition(&mut self, by: Actor, row: &Row, status: &str, query: &str) {
+        let file =
+            format!("ID,Effective,Status,note\n{},{},{status},{}", row.policy, row.start, row.note);
+        let (line, headers) =
+            (format!("POST /v1/import/policies?{query}"), [("content-type", "text/csv")]);
+        self.texts.send(&policy_uid(row.policy), &json!({ "note": row.note }).to_string());
+        let before = Snapshot::take(&mut self.world, by.0);
+        let response = self.world.request(by, &line, &headers, file.clone());
+        let (response, after) = (self.record(response), Snapshot::take(&mut self.world, by.0));
+        read_back::edition(row.policy, status, &response, [&before, &after], &mut self.findings);
+        quiet::echo(&mut self.world, "an unchanged reimport", &file, &mut self.findings, |world| {
+            world.request(by, &line, &headers, file.clone());
+        });
+    }
+
     /// An edit of the working copy changes the original terms.
     pub(super) fn edit_policy_event(
         &mut self,

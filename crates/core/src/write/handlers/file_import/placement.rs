@@ -88,7 +88,13 @@ impl Placement<'_> {
         check_visible(&uid)?;
         let privacy = privacy.unwrap_or(Privacy::Public);
         let is_taken = to.working_copy(&uid).is_some_and(|stored| {
-            merge::is_unrelated(stored.object(), self.incoming, is_list && self.is_numbered())
+            // Programs that count their events can make UIDs that look unique.
+            let sources = to.tx.calendars().imports().sources(&uid);
+            let is_elsewhere = match merge::is_unique(key) {
+                true => !sources.is_empty() && !sources.contains(&self.source.tag),
+                false => is_list && self.is_numbered(),
+            };
+            merge::is_unrelated(stored.object(), self.incoming, is_elsewhere)
         });
         if self.overwrite || !is_taken {
             return Ok((uid, beside.map(|_| own), privacy));

@@ -82,11 +82,11 @@ impl<'a> Source<'a> {
 
     pub(super) fn record(&self, to: &mut Destination<'_, '_>, key: &str, row: SourceRow) {
         if to.predictions.is_none() {
-            let row = SourceRow {
-                sheet: fingerprint(&[&self.context.sheet]),
-                traits: self.context.traits.clone(),
-                ..row
+            let sheet = match (fingerprint(&[&self.context.sheet]), self.context.list) {
+                (sheet, 0) => sheet,
+                (sheet, list) => format!("{sheet} {list}"),
             };
+            let row = SourceRow { sheet, traits: self.context.traits.clone(), ..row };
             to.tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
             if let Some(name) = self.name_tag {
                 to.tx.imports_mut().add_namesake(name, self.tag);

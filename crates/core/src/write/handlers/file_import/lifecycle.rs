@@ -1,0 +1,106 @@
+//! Keeps a row from putting a policy into force, or taking one out of it, unless the user asked for that.
+
+use jiff::civil::Date;
+use serde_json::Value;
+
+use super::period::Period;
+use crate::base::error::Object;
+use crate::base::person::Tag;
+use crate::model::{ImportContext, RowStatus};
+use crate::policy::fields::{END, START};
+use crate::policy::timeline::{Standing, Timeline};
+use crate::policy::{TIMELINES, parse_day};
+use crate::state::calendars::imports::SourceRow;
+use crate::write::transaction::Transaction;
+
+/// A policy's standing today at the office that it binds most. `None` if there is no such policy.
+pub(super) fn standing(tx: &Transaction<'_>, uid: &str) -> Option<Standing> {
+    let (record, roster) = (tx.policy(uid).existing()?, tx.log().roster());
+    let offices = Vec::from_iter(roster.members().keys().map(|key| roster.identity(key)));
+    Some(record.timeline().standing_among(&offices, record.today))
+}
+
+/// The reason to skip a row because of its status. `before` is its policy's standing.
+pub(super) fn refusal(
+    tx: &Transaction<'_>,
+    status: RowStatus,
+    cells: &Object,
+    period: Period,
+    before: Option<Standing>,
+) -> Option<&'static str> {
+    let has_drafts = || tx.log().levels().require(tx.log().graph(), TIMELINES).is_ok();
+    let has_ended = day(cells, END.name).is_some_and(|last| last < tx.calendars().today());
+    match (status, before) {
+        (_, Some(Standing::Draft)) => None,
+        _ if period.amendment().is_some() => Some("this amendment is not in force"),
+        (RowStatus::Draft, Some(_)) => Some("the row is a draft, and the policy is not"),
+        (RowStatus::Ended, Some(_)) => None,
+        (_, None) if !cells.contains_key(START.name) => {
+            Some("the row is not in force, and has no first day")
+        }
+        (RowStatus::Draft, None) => (!has_drafts()).then_some("drafts need feature level 3"),
+        (RowStatus::Ended, None) => (!has_ended).then_some(
+            "the row has ended, but has no past last day; enter one, or choose its column with --column NAME=repealed",
+        ),
+    }
+}
+
+/// A row's first day, if it is later than that of the policy, whose terms have applied.
+pub(super) fn later_start(
+    cells: &Object,
+    event: &Object,
+    period: Period,
+    before: Option<Standing>,
+) -> Option<Date> {
+    let is_running = matches!(before, Some(Standing::InForce | Standing::Suspended));
+    let start = day(cells, START.name).filter(|start| *start > Timeline::of(event).first)?;
+    let is_amended = || Timeline::of(event).amendments.contains(&start);
+    (matches!(period, Period::Current(_)) && (is_running || is_amended())).then_some(start)
+}
+
+/// Whether a row with a [`later_start`] has the terms from that day on. Once they are an amendment, later imports edit that.
+pub(super) fn is_version(
+    context: &ImportContext,
+    event: &Object,
+    row: &SourceRow,
+    start: Date,
+) -> bool {
+    let last = row.baseline.get(&Tag::of(START.name));
+    context.amends
+        || Timeline::of(event).amendments.contains(&start)
+            && last.is_none_or(|last| *last == Tag::of(&start.to_string()))
+}
+
+/// For the changed cells of a row with a [`later_start`]: whether to skip the row, and a warning about amending.
+pub(super) fn offer(
+    start: Date,
+    changes: &Object,
+    event: &Object,
+    today: Date,
+) -> Option<(bool, String)> {
+    let amendments = Timeline::of(event).amendments;
+    let has_terms = changes.keys().any(|name| name != START.name && name != END.name);
+    let offer = format!("--amend keeps the earlier terms until {start}");
+    // Moving only the first day loses no terms, and has the usual warning if the policy goes out of force.
+    if !changes.contains_key(START.name) || !has_terms && amendments.is_empty() {
+        return None;
+    }
+    Some(match start > today {
+        true => (
+            true,
+            format!(
+                "skipped: the new first day would take this policy out of force; {offer}, and --overwrite replaces them"
+            ),
+        ),
+        false => (
+            false,
+            format!(
+                "the new first day replaces this policy's earlier terms; for a new version, {offer} (run `fasti undo` first)"
+            ),
+        ),
+    })
+}
+
+fn day(cells: &Object, name: &str) -> Option<Date> {
+    cells.get(name).and_then(Value::as_str).and_then(parse_day)
+}

@@ -1,0 +1,96 @@
+//! A trial reading of a file, to compare its rows with the samples that the node keeps of each source.
+
+use std::collections::BTreeMap;
+
+use fasti_calendar::ical::fingerprint;
+
+use crate::error::Error;
+use crate::file::read_once;
+use crate::item::{FROM, Item, Subject};
+use crate::mapping::Mapping;
+use crate::options::Options;
+use crate::output::Keys;
+use crate::summary::Summary;
+use crate::twins::Twins;
+
+pub(crate) struct Survey {
+    /// The hashes of each row's title and start, by the hash of its key.
+    rows: BTreeMap<u32, [Option<u32>; 2]>,
+    pub(crate) summary: Summary,
+    pub(crate) is_readable: bool,
+}
+
+/// How a file's rows compare with a source's sample.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Overlap {
+    /// The rows with the same key and title. Without titles, the start decides.
+    pub(crate) shared: usize,
+    /// The rows with the same key, but another title and start.
+    pub(crate) clashing: usize,
+    /// The sampled rows whose keys the file lacks.
+    pub(crate) absent: usize,
+    /// The most rows that could be shared.
+    possible: usize,
+}
+
+impl Survey {
+    /// Reads the file as if its source had these choices.
+    pub(crate) fn take(bytes: &[u8], options: &Options, remembered: Mapping) -> Self {
+        let (options, mut rows) = (Options { remembered, ..options.clone() }, BTreeMap::new());
+        let start = if options.subject == Subject::Policies { "start_date" } else { "start" };
+        let mut take = |item: Item| {
+            let mark = |name: &str| hash(&fingerprint(&[item.content.get(name)?.as_str()?]));
+            let key = hash(&fingerprint(&[item.key(options.subject)]));
+            let key = key.filter(|_| !item.content.contains_key(FROM));
+            rows.extend(key.map(|key| (key, [mark("title"), mark(start)])));
+            true
+        };
+        let keys = Keys::Replace { keys: &BTreeMap::new(), earlier: &Twins::default() };
+        let (mut summary, result) = read_once(bytes, &options, keys, &mut take);
+        let is_readable = result.is_ok();
+        if let Err(Error::Columns { sheets, .. }) = result {
+            summary.sheets = sheets;
+        }
+        Self { rows, summary, is_readable }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// Whether the file has the row with this fingerprint of a key.
+    pub(crate) fn has(&self, key: &str) -> bool {
+        hash(key).is_some_and(|key| self.rows.contains_key(&key))
+    }
+
+    pub(crate) fn compare(&self, sample: &[String]) -> Overlap {
+        let (mut overlap, mut last) = (Overlap::default(), 0);
+        for row in sample {
+            let [Some(key), title, start] = Vec::from_iter(row.split(' ').map(hash))[..] else {
+                continue;
+            };
+            last = last.max(key);
+            let is_same = |old: Option<u32>, new: Option<u32>| Some(old? == new?);
+            match self.rows.get(&key).map(|new| [is_same(title, new[0]), is_same(start, new[1])]) {
+                None => overlap.absent += 1,
+                Some([Some(true), _] | [None, Some(true) | None]) => overlap.shared += 1,
+                Some([Some(false), Some(false)]) => overlap.clashing += 1,
+                Some(_) => {}
+            }
+        }
+        // A sample has all of its source's keys up to the last one.
+        Overlap { possible: sample.len().min(self.rows.range(..=last).count()), ..overlap }
+    }
+}
+
+impl Overlap {
+    /// Whether the file and the source share at least half of the shorter one's rows.
+    pub(crate) fn is_same_list(self) -> bool {
+        self.shared > self.clashing && self.shared * 2 >= self.possible
+    }
+}
+
+/// The first 8 hex digits of a fingerprint.
+fn hash(fingerprint: &str) -> Option<u32> {
+    u32::from_str_radix(fingerprint.get(..8)?, 16).ok()
+}

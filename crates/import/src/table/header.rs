@@ -1,0 +1,111 @@
+//! Tells a sheet's header, headings and footnotes from its records.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::columns::{Layout, TITLE_ROWS_MAX, has_date, has_day};
+use super::sheet::{Cells, Content, Details, Sheet, letters};
+use crate::mapping::{is_same_name, name_key};
+use crate::options::Options;
+
+/// The rows among which a header with known names is looked for.
+const SEARCHED_ROWS: usize = 1000;
+
+/// Removes the header and the rows above it. Returns the header, whose number is 0 if the sheet has none, and whether it
+/// was identified.
+pub(super) fn take(sheet: &mut Sheet, layout: &Layout, options: &Options) -> (Cells, bool) {
+    let at = |number| sheet.rows.iter().position(|row| row.number >= number);
+    let (position, is_identified) = match options.mapping.header_row {
+        Some(0) => (None, true),
+        Some(number) if at(number).is_some() => (at(number), true),
+        _ if options.remembered.header_row == Some(0)
+            && layout.header(sheet, options).is_none() =>
+        {
+            (None, true)
+        }
+        _ => match by_names(sheet, layout, options) {
+            Some(position) => (Some(position), true),
+            None => (by_width(sheet), false),
+        },
+    };
+    let found = position.and_then(|position| sheet.rows.drain(..=position).next_back());
+    let mut header = found.unwrap_or(Cells { number: 0, is_hidden: false, cells: Vec::new() });
+    // Printed reports repeat the header on each page.
+    sheet.rows.retain(|row| !row.texts().eq(header.texts()));
+    name_unnamed(&mut header, sheet, options);
+    (header, is_identified)
+}
+
+/// Everything by which a mapping could name the sheet or one of its columns, in the form of [`name_key`].
+pub(crate) fn names(sheet: &Sheet) -> BTreeSet<String> {
+    let cells = sheet.rows.iter().take(TITLE_ROWS_MAX).flat_map(Cells::texts);
+    let names = cells.flat_map(|(index, text)| [text.to_owned(), letters(index), unnamed(index)]);
+    names.chain([sheet.name.clone()]).map(|name| name_key(&name)).collect()
+}
+
+/// Whether a row is a heading or a footnote: one cell, or a label such as `*`, `Note:` or `Total` and one more.
+pub(super) fn is_remark(row: &Cells) -> bool {
+    let is_label = |text: &str| {
+        text.ends_with(':')
+            || text.eq_ignore_ascii_case("total")
+            || text.chars().all(|c| "*†‡".contains(c))
+    };
+    match &row.cells[..] {
+        [_] => true,
+        [(_, label), _] => is_label(&label.text),
+        _ => false,
+    }
+}
+
+/// The first row with the most column names that the user or the source knows, unless one with the required columns has as many.
+fn by_names(sheet: &Sheet, layout: &Layout, options: &Options) -> Option<usize> {
+    let mut known = &options.mapping.names() | &options.remembered.names();
+    // These may be the letters of columns.
+    known.retain(|name| name.len() > 2);
+    let count = |at: &usize| {
+        sheet.rows[*at].texts().filter(|(_, text)| known.contains(&name_key(text))).count()
+    };
+    let searched = if known.is_empty() { 0 } else { sheet.rows.len().min(SEARCHED_ROWS) };
+    let others = (0..searched).filter(|at| sheet.rows[*at].cells.len() > 1 && count(at) > 0);
+    layout.header(sheet, options).into_iter().chain(others).min_by_key(|at| Reverse(count(at)))
+}
+
+/// The first row that is nearly as wide as any, or a row with blank names above it. `None` if that is a record.
+fn by_width(sheet: &Sheet) -> Option<usize> {
+    let mut widths = sheet.rows.iter().take(TITLE_ROWS_MAX).map(|row| row.cells.len());
+    let max = widths.clone().max().unwrap_or(0);
+    let widest = widths.position(|width| width * 4 >= max * 3).unwrap_or(0);
+    let row = sheet.rows.get(widest)?;
+    let is_header = |above: &Cells| {
+        let spans = above.cells.len() * 2 > max
+            && above.cells.last().is_some_and(|(index, _)| index + 1 >= max);
+        above.cells.len() > 1 && !has_date(above) && (has_date(row) || spans)
+    };
+    // A column can be named after a day, but then it does not hold days.
+    let next = sheet.rows[widest + 1..].iter().find(|next| !is_remark(next));
+    let is_record = row.cells.iter().any(|(index, cell)| {
+        has_day(cell.moment())
+            && next.is_none_or(|next| next.get(*index).is_some_and(|below| has_day(below.moment())))
+    });
+    sheet.rows[..widest].iter().rposition(is_header).or((!is_record).then_some(widest))
+}
+
+/// Names the columns that have no header, if the user chose them or the sheet has no header at all.
+fn name_unnamed(header: &mut Cells, sheet: &Sheet, options: &Options) {
+    let filled = sheet.rows.iter().flat_map(Cells::texts).map(|(index, _)| index);
+    for index in BTreeSet::from_iter(filled.filter(|index| header.get(*index).is_none())) {
+        let (letters, name) = (letters(index), unnamed(index));
+        let by_name = options.mapping.column(&name).or(options.remembered.column(&name));
+        let by_letter = options
+            .mapping
+            .column(&letters)
+            .filter(|_| !header.texts().any(|(_, other)| is_same_name(other, &letters)));
+        if by_letter.or(by_name).is_some() || header.number == 0 {
+            header.set(index, Content::new(&name, Details::default()));
+        }
+    }
+}
+
+fn unnamed(index: usize) -> String {
+    format!("Column {}", letters(index))
+}

@@ -1,0 +1,143 @@
+//! Struck-through text and footnote marks, which are not part of a cell's value (ECMA-376, part 1, sections 18.4 and 18.8.22).
+
+use std::collections::BTreeMap;
+
+use super::xml::{self, Node, Tag};
+use crate::archive::Archive;
+use crate::error::Error;
+use crate::table::sheet::Markup;
+
+/// Raised text that belongs to the word before it.
+const SUFFIXES: [&str; 14] =
+    ["st", "nd", "rd", "th", "er", "re", "e", "ème", "o", "º", "ª", "tm", "™", "®"];
+/// Units whose raised 2 or 3 is a power.
+const UNITS: [&str; 8] = ["m", "cm", "mm", "km", "ft", "in", "yd", "mi"];
+/// Longer raised text is no footnote mark.
+const MARK_CHARS_MAX: usize = 8;
+
+pub(super) struct Fonts {
+    /// Whether each cell style is struck through.
+    styles: Vec<bool>,
+    /// The shared strings that have runs, by index.
+    shared: BTreeMap<usize, Vec<Run>>,
+}
+
+/// A part of a string that has one font.
+#[derive(Default)]
+pub(super) struct Run {
+    text: String,
+    /// `None` if it has the cell's font.
+    is_struck: Option<bool>,
+    is_raised: bool,
+}
+
+/// Collects the runs of one string from its elements.
+#[derive(Default)]
+pub(super) struct Runs {
+    done: Vec<Run>,
+    open: Option<Run>,
+}
+
+impl Fonts {
+    pub(super) fn read(archive: &mut Archive<'_>) -> Result<Self, Error> {
+        let (mut fonts, mut styles, mut list) = (Vec::new(), Vec::new(), String::new());
+        xml::walk(archive, "xl/styles.xml", |node| match node {
+            Node::Open(name @ ("fonts" | "cellXfs"), _) => list = name.into(),
+            Node::Close("fonts" | "cellXfs", _) => list.clear(),
+            Node::Open("font", _) if list == "fonts" => fonts.push(false),
+            Node::Open("strike", tag) if list == "fonts" => {
+                fonts.last_mut().into_iter().for_each(|is_struck| *is_struck = is_on(&tag));
+            }
+            Node::Open("xf", tag) if list == "cellXfs" => {
+                styles.push(fonts.get(tag.number::<usize>("fontId").unwrap_or(0)) == Some(&true));
+            }
+            _ => {}
+        })?;
+        let (mut shared, mut runs, mut index) = (BTreeMap::new(), Runs::default(), 0);
+        xml::walk(archive, "xl/sharedStrings.xml", |node| match node {
+            Node::Close("si", _) => {
+                shared.extend(runs.take().map(|runs| (index, runs)));
+                index += 1;
+            }
+            other => runs.visit(&other),
+        })?;
+        Ok(Self { styles, shared })
+    }
+
+    pub(super) fn shared(&self, index: usize) -> Option<&[Run]> {
+        self.shared.get(&index).map(Vec::as_slice)
+    }
+
+    /// The live text of a cell that is not empty, and the kind of text that it lost. `None` if its font changes nothing.
+    pub(super) fn apply(
+        &self,
+        runs: Option<&[Run]>,
+        style: usize,
+    ) -> Option<(String, Option<Markup>)> {
+        let is_struck = self.styles.get(style) == Some(&true);
+        let Some(runs) = runs else {
+            return is_struck.then(|| (String::new(), Some(Markup::Struck)));
+        };
+        let (mut text, mut markup, mut follows_gap) = (String::new(), None, false);
+        for run in runs {
+            let mark = run.text.trim();
+            let is_mark = run.is_raised
+                && (1..=MARK_CHARS_MAX).contains(&mark.chars().count())
+                && !SUFFIXES.contains(&mark.to_lowercase().as_str());
+            let unit = text.rsplit(|c: char| !c.is_alphabetic()).next().unwrap_or_default();
+            if run.is_struck.unwrap_or(is_struck) && !mark.is_empty() {
+                (markup, follows_gap) = (Some(Markup::PartlyStruck), true);
+            } else if is_mark && ["2", "3"].contains(&mark) && UNITS.contains(&unit) {
+                text += &run.text.replace('2', "²").replace('3', "³");
+            } else if is_mark {
+                markup = markup.or(Some(Markup::Footnote));
+                text += &run.text[run.text.trim_end().len()..];
+            } else {
+                let has_space = std::mem::take(&mut follows_gap) && text.ends_with(' ');
+                text += if has_space { run.text.trim_start_matches(' ') } else { &run.text };
+            }
+        }
+        let is_all = markup == Some(Markup::PartlyStruck) && text.trim().is_empty();
+        (markup.is_some() || is_struck || runs.iter().any(|run| run.is_raised))
+            .then_some((text, if is_all { Some(Markup::Struck) } else { markup }))
+    }
+}
+
+impl Runs {
+    pub(super) fn visit(&mut self, node: &Node<'_>) {
+        match (node, &mut self.open) {
+            (Node::Open("r", _), open) => *open = Some(Run::default()),
+            (Node::Open("rPr", _), Some(run)) => run.is_struck = Some(false),
+            (Node::Open("strike", tag), Some(run)) => run.is_struck = Some(is_on(tag)),
+            (Node::Open("vertAlign", tag), Some(run)) => {
+                run.is_raised = tag.get("val").as_deref() == Some("superscript");
+            }
+            (Node::Close("t", text), Some(run)) => run.text += &unescaped(text),
+            (Node::Close("r", _), open) => self.done.extend(open.take()),
+            _ => {}
+        }
+    }
+
+    /// Ends the string. `None` if it has no runs.
+    pub(super) fn take(&mut self) -> Option<Vec<Run>> {
+        (!self.done.is_empty()).then(|| std::mem::take(&mut self.done))
+    }
+}
+
+fn is_on(tag: &Tag<'_>) -> bool {
+    tag.get("val").is_none() || tag.flag("val")
+}
+
+/// Decodes characters such as `_x000D_` (section 22.9.2.19).
+fn unescaped(mut text: &str) -> String {
+    let mut plain = String::new();
+    while let Some((before, rest)) = text.split_once("_x") {
+        let code =
+            rest.get(..5).and_then(|code| u32::from_str_radix(code.strip_suffix('_')?, 16).ok());
+        let escaped = code.and_then(char::from_u32);
+        plain += before;
+        plain += &escaped.map_or_else(|| "_x".into(), String::from);
+        text = if escaped.is_some() { &rest[5..] } else { rest };
+    }
+    plain + text
+}

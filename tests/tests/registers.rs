@@ -1,0 +1,67 @@
+//! A clerk's imports on the command line, as another office sees them.
+#![allow(missing_docs, clippy::unwrap_used)]
+
+use fasti_tests::{Cluster, fasti, refuses, says, tests_dir};
+
+fn case(name: &str) -> String {
+    tests_dir().join("cases/registers").join(name).display().to_string()
+}
+
+#[test]
+fn a_renamed_list_says_which_source_it_continues_and_stays_private() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let (dir, [jan, feb]) =
+        (cluster.nodes[0].dir(), ["1-hearings-jan.csv", "1-hearings-feb.csv"].map(case));
+    says(
+        dir,
+        &["event", "import", &jan, "--time-zone=America/New_York", "--column=Confidential=private"],
+    );
+    let output = says(dir, &["event", "import", &feb]);
+    assert!(output.starts_with("continues the source \"1-hearings-jan.csv\""), "{output}");
+    assert!(output.ends_with("3 events imported: 1 new, 2 existing\n"), "{output}");
+    let march = cluster.root().join("march.csv");
+    std::fs::write(&march, "Meeting,Date,Time,Confidential\nAppeal C,2027-03-17,10:00,Yes")
+        .unwrap();
+    refuses(dir, &["event", "import", march.to_str().unwrap()], "--source \"1-hearings-feb.csv\"");
+    cluster.wait_until_equal().unwrap();
+    let seen = cluster.nodes[1].api().get("/v1/events").unwrap().to_string();
+    assert!(seen.contains("Board") && !seen.contains("Appeal"), "{seen}");
+}
+
+#[test]
+fn each_run_states_its_effect_and_the_flags_settle_its_doubts() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let import = |name: &str, flags: &[&str], expected: &str| {
+        let output =
+            says(cluster.nodes[0].dir(), &[&["policy", "import", &case(name)], flags].concat());
+        assert!(output.contains(expected), "{output}");
+    };
+    import("3-status.csv", &["--dry-run"], "effect: 1 in force, 1 ended, 1 draft\n");
+    import("3-status.csv", &["--status=draft=skip"], "effect: 1 in force, 1 ended\n");
+    import("3-status.csv", &["--header-row=1"], "continues the source \"3-status.csv\"\n");
+    import("2-finance.csv", &[], "effect: 2 in force\n");
+    import("2-systems.csv", &["--id-prefix=IT-"], "2 new");
+    import("3-version-1.csv", &["--source=meals"], "1 new");
+    import("3-version-2.csv", &["--source=meals", "--amend"], "changes limit from 2037-07-01");
+    import("1-finance/policies.csv", &[], "2 new");
+    import(
+        "1-systems/policies.csv",
+        &["--cancel-missing", "--same-list"],
+        "1 in force, 2 go out of force\n",
+    );
+}
+
+#[test]
+fn text_from_word_keeps_its_tabs_and_line_breaks() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, body) = (&cluster.nodes[0], std::fs::read(case("8-word.json")).unwrap());
+    node.api().send("POST", "/v1/publish", &serde_json::from_slice(&body).unwrap()).unwrap();
+    let shown = says(node.dir(), &["policy", "show", "W-1"]);
+    assert!(
+        !shown.contains('\u{fffd}')
+            && shown.contains("1.\tPurpose\n")
+            && shown.contains("meals.\n"),
+        "{shown}"
+    );
+    assert!(says(node.dir(), &["event", "export"]).replace("\r\n ", "").contains("meals.\\nKeep"));
+}
