@@ -212,7 +212,9 @@ impl Reader {
     fn status<'a>(&self, row: &Row<'a>) -> Result<Status, Cell<'a>> {
         let Some(chosen) = &self.statuses else { return Ok(Status::Current) };
         let read = |field: &str, known: fn(Cell<'a>) -> Option<Status>| {
-            let Some(cell) = row.get(field).filter(|cell| !cell.is_placeholder()) else { return Ok(Status::Current) };
+            let Some(cell) = row.get(field).filter(|cell| !cell.is_placeholder()) else {
+                return Ok(Status::Current);
+            };
             let own = chosen.iter().find(|(value, _)| is_same_name(value, cell.text));
             own.map(|(_, status)| *status).or_else(|| known(cell)).ok_or(cell)
         };
@@ -220,7 +222,9 @@ impl Reader {
             Ok(is_repealed) => Some(if is_repealed { Status::Ended } else { Status::Current }),
             Err(_) if cell.is_any(NO_END) => Some(Status::Current),
             // A day, a year or the number of the repealing act.
-            Err(_) if cell.text.contains(char::is_numeric) => Status::of(&format!("repealed {}", cell.text)),
+            Err(_) if cell.text.contains(char::is_numeric) => {
+                Status::of(&format!("repealed {}", cell.text))
+            }
             Err(_) => Status::of(cell.text),
         });
         match (read(STATUS, |cell| Status::of(cell.text)), repeal) {

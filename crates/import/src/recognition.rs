@@ -148,7 +148,8 @@ impl Recognition {
         let mut doubt = None;
         for Candidate { mapping, columns, overlap } in &candidates {
             let (name, source_flag) = describe(mapping.name.as_ref());
-            let mut open = open_choices(mapping, overlap.shared > 0, &self.options, &survey.summary);
+            let mut open =
+                open_choices(mapping, overlap.shared > 0, &self.options, &survey.summary);
             open.retain(|choice| choice.is_private || !is_lent);
             let flags = Vec::from_iter(open.iter().map(|choice| &*choice.flag)).join(" ");
             let problem = format!(
@@ -216,27 +217,45 @@ fn candidates(
 }
 
 /// A source's choices about this file's columns and sheets that the import has not made for itself.
-fn open_choices(other: &Mapping, shares_rows: bool, options: &Options, file: &Summary) -> Vec<Choice> {
+fn open_choices(
+    other: &Mapping,
+    shares_rows: bool,
+    options: &Options,
+    file: &Summary,
+) -> Vec<Choice> {
     let (chosen, known) = (&options.mapping, &options.remembered);
     let (settled, others_names) = (&chosen.names() | &known.names(), other.names());
     // A list that has lost such a column may have it under a new name.
-    let lost = other.columns.iter().chain(other.last_read.values().flatten()).find(|(name, meaning)| {
-        shares_rows && PRIVACY.contains(&meaning.as_str()) && !file.names.contains(&name_key(name))
-    });
+    let lost =
+        other.columns.iter().chain(other.last_read.values().flatten()).find(|(name, meaning)| {
+            shares_rows
+                && PRIVACY.contains(&meaning.as_str())
+                && !file.names.contains(&name_key(name))
+        });
     let columns = file.sheets.iter().flat_map(|sheet| &sheet.columns).filter_map(|column| {
         let name = name_key(&column.name);
-        let renamed = lost.filter(|_| !others_names.contains(&name)).map(|(_, meaning)| meaning.as_str());
+        let renamed =
+            lost.filter(|_| !others_names.contains(&name)).map(|(_, meaning)| meaning.as_str());
         let meaning = other.column(&column.name).or(renamed)?;
-        let is_made = column.meaning == meaning || settled.contains(&name) || chosen.column(&column.letter).is_some();
+        let is_made = column.meaning == meaning
+            || settled.contains(&name)
+            || chosen.column(&column.letter).is_some();
         let flag = format!("--column \"{}={}\"", column.name, typed_name(meaning));
         (!is_made).then(|| Choice { flag, is_private: PRIVACY.contains(&meaning) })
     });
     let has_sheets = other.sheets.keys().any(|name| file.names.contains(&name_key(name)));
     let sheets = file.sheets.iter().filter(|sheet| {
-        let is_chosen = |own: &Mapping| own.selects_sheets() || own.sheets.keys().any(|own| is_same_name(own, &sheet.name));
-        has_sheets && sheet.skipped.is_none() && !other.reads_sheet(&sheet.name) && !is_chosen(chosen) && !is_chosen(known)
+        let is_chosen = |own: &Mapping| {
+            own.selects_sheets() || own.sheets.keys().any(|own| is_same_name(own, &sheet.name))
+        };
+        has_sheets
+            && sheet.skipped.is_none()
+            && !other.reads_sheet(&sheet.name)
+            && !is_chosen(chosen)
+            && !is_chosen(known)
     });
-    let sheets = sheets.map(|sheet| Choice { flag: format!("--skip-sheet {:?}", sheet.name), is_private: true });
+    let sheets = sheets
+        .map(|sheet| Choice { flag: format!("--skip-sheet {:?}", sheet.name), is_private: true });
     let has_zone =
         options.zone.is_some() || chosen.time_zone.is_some() || known.time_zone.is_some();
     let zone = other.time_zone.iter().filter(|zone| !has_zone && **zone != options.default_zone);

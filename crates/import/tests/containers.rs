@@ -100,7 +100,7 @@ fn a_workbook_has_typed_cells_and_a_distant_cell_takes_no_memory() {
         [&items[0].content["title"], &items[0].content["start"]],
         [&json!("1042"), &json!("2027-06-07T14:10:00")]
     );
-    assert!(messages[0].reason.starts_with("row 1048576, column XFD"), "{messages:?}");
+    assert!(messages[0].reason.ends_with("not imported: 1048576 (x)"), "{messages:?}");
 }
 
 #[test]

@@ -329,11 +329,7 @@ fn a_later_effective_date_offers_an_amendment() {
     for (query, limit) in
         [("meals&amend=true", "75"), ("meals", "75"), ("meals", "80"), ("renamed", "90")]
     {
-        let report = policies(
-            &node,
-            query,
-            &next.replace(",75", &format!(",{limit}")),
-        );
+        let report = policies(&node, query, &next.replace(",75", &format!(",{limit}")));
         // Another source has no base for the amendment's value.
         assert_eq!(messages(&report).len(), usize::from(query == "renamed"), "{report}");
         let terms = &policy(&node, "M-1")["fasti:policy"];

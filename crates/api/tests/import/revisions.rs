@@ -190,7 +190,11 @@ fn a_calendar_is_named_by_its_title_unless_that_is_ambiguous() {
     let (node, file) = (TestNode::start(), b"Title,Date\nFair,2087-06-14");
     import(&node, "events?source=a&calendar=c1", file);
     json(&node, "PATCH /v1/calendars/c1", r#"{"title":"Council"}"#);
-    let report = import(&node, "events?source=a&calendar=council&same_list=true", b"Title,Date\nVote,2087-06-14");
+    let report = import(
+        &node,
+        "events?source=a&calendar=council&same_list=true",
+        b"Title,Date\nVote,2087-06-14",
+    );
     assert_eq!(missing(&report), json!(["Fair, 2087-06-14T00:00:00"]));
     assert_eq!(member(&node, "/fasti:calendar"), json!(["c1", "c1"]));
     assert_warns(&import(&node, "events?calendar=concil", file), "adds a calendar");

@@ -36,6 +36,11 @@ pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Cell {
     Cell { text: clean(text.as_ref()).replace(['\n', '\t'], " "), style }
 }
 
+/// A text for a [`card`], which keeps its tabs and line breaks.
+pub(crate) fn paragraphs(text: &str) -> Cell {
+    Cell { text: clean(text), style: PLAIN }
+}
+
 /// Prints without colour where nobody sees it, and ends quietly where nobody reads on (`| head`).
 pub(crate) fn out(text: &str) -> io::Result<()> {
     let mut out = anstream::stdout().lock();
@@ -72,6 +77,7 @@ pub(crate) fn card(title: &str, facts: Vec<(&str, Cell)>) -> String {
     let mut out = format!("{BOLD}{}{BOLD:#}\n", styled(title, PLAIN).text);
     for (name, Cell { text, style }) in facts {
         let name = styled(name, PLAIN).text;
+        let text = text.replace('\n', &format!("\n  {:width$}  ", ""));
         out.push_str(&format!("  {DIM}{name:width$}{DIM:#}  {style}{text}{style:#}\n"));
     }
     out

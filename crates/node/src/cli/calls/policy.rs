@@ -401,7 +401,7 @@ fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
     let TermsView { standing, office, on, fields, timeline, .. } = terms;
     let style = if *standing == Standing::InForce { GREEN } else { YELLOW };
     let mut facts = vec![("standing", styled(format!("{standing} at {office} on {on}"), style))];
-    facts.extend(fields.iter().map(|field| (field.label.as_str(), cell(&field.text))));
+    facts.extend(fields.iter().map(|field| (field.label.as_str(), print::paragraphs(&field.text))));
     facts.extend(timeline.iter().map(|period| ("timeline", cell(period.to_string()))));
     facts
 }
