@@ -266,3 +266,14 @@ fn the_user_chooses_the_header_row_or_none() {
         assert_eq!(rows(file, &options, "policy_id title"), (expected.into(), String::new()));
     }
 }
+
+#[test]
+fn a_list_without_a_header_keeps_its_first_row_however_it_writes_dates() {
+    for [first, second] in
+        [["2027-01-01", "2027-05-31"], ["1 Jan 2027", "31 May 2027"], ["46388", "46538"]]
+    {
+        let file = format!("{first},New Year\n{second},Memorial Day");
+        let found = rows(file, &options("event", &[("A", "start_date"), ("B", "title")]), "start");
+        assert_eq!(found, ("2027-01-01T00:00:00; 2027-05-31T00:00:00".into(), String::new()));
+    }
+}

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::columns::{Layout, TITLE_ROWS_MAX, has_date, has_day};
 use super::sheet::{Cells, Content, Details, Sheet, letters};
+use crate::dates::SERIAL_DAYS;
 use crate::mapping::{is_same_name, name_key};
 use crate::options::Options;
 
@@ -81,11 +82,14 @@ fn by_width(sheet: &Sheet) -> Option<usize> {
             && above.cells.last().is_some_and(|(index, _)| index + 1 >= max);
         above.cells.len() > 1 && !has_date(above) && (has_date(row) || spans)
     };
+    let is_day = |cell: &Content| {
+        has_day(cell.moment())
+            || cell.text.parse::<i32>().is_ok_and(|days| SERIAL_DAYS.contains(&days))
+    };
     // A column can be named after a day, but then it does not hold days.
     let next = sheet.rows[widest + 1..].iter().find(|next| !is_remark(next));
     let is_record = row.cells.iter().any(|(index, cell)| {
-        has_day(cell.moment())
-            && next.is_none_or(|next| next.get(*index).is_some_and(|below| has_day(below.moment())))
+        is_day(cell) && next.is_none_or(|next| next.get(*index).is_some_and(|below| is_day(below)))
     });
     sheet.rows[..widest].iter().rposition(is_header).or((!is_record).then_some(widest))
 }

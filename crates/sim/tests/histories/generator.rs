@@ -49,8 +49,11 @@ const ACTIVITIES: [(u64, Activity); 19] = [
 ];
 
 /// Activities that only extended histories have.
-const EXTENDED_ACTIVITIES: &[(u64, Activity)] =
-    &[(3, Generator::decide_separately), (5, Generator::send_with_time), (3, Generator::import_edition)];
+const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[
+    (3, Generator::decide_separately),
+    (5, Generator::send_with_time),
+    (3, Generator::import_edition),
+];
 
 /// Seeds whose last six digits are below this number keep their histories when inputs are added, so that the seeds in
 /// `known.rs` still reproduce their faults. The other seeds give extended histories, which have every input.
@@ -289,7 +292,7 @@ impl Generator {
     fn import_edition(&mut self) {
         let (by, policy) = (self.editor(), self.pick(&POLICIES));
         let (start, note) = (self.day(-6, 2), self.text("Note"));
-        let row = Row { policy, title: format!("Policy {policy}"), start, note };
+        let row = Row { policy, title: String::new(), start, note };
         let status = self.pick(&["Active", "Active", "Draft", "Repealed"]);
         let (source, amends) = (self.pick(&["spring.csv", "fall.csv"]), self.rng.chance(0.5));
         self.steps.push(Step::ImportEdition { by, row, status, source, amends });

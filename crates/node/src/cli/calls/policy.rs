@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, PublishArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, Refused, parameters, read, write_path};
 use crate::cli::print::{
-    Cell, DRY_RUN, GREEN, RED, YELLOW, card, cell, clean, effects, pretty, signer, styled, table,
-    time, warning, warnings, word, written,
+    Cell, DRY_RUN, GREEN, RED, YELLOW, card, cell, clean, effects, paragraphs, pretty, signer,
+    styled, table, time, warning, warnings, word, written,
 };
 
 /// The option of `fasti policy publish` that sets each payload field. The first match applies.
@@ -401,7 +401,7 @@ fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
     let TermsView { standing, office, on, fields, timeline, .. } = terms;
     let style = if *standing == Standing::InForce { GREEN } else { YELLOW };
     let mut facts = vec![("standing", styled(format!("{standing} at {office} on {on}"), style))];
-    facts.extend(fields.iter().map(|field| (field.label.as_str(), print::paragraphs(&field.text))));
+    facts.extend(fields.iter().map(|field| (field.label.as_str(), paragraphs(&field.text))));
     facts.extend(timeline.iter().map(|period| ("timeline", cell(period.to_string()))));
     facts
 }
