@@ -6,6 +6,8 @@ use std::net::TcpListener;
 use fasti_tests::{Cluster, Node, fasti};
 use serde_json::{Value, json};
 
+const IN_FORCE: &str = "--option effective=true --option proposals=false";
+
 fn options(node: &Node, name: &str) -> Value {
     node.api().get(&format!("/v1/subscriptions/{name}")).unwrap()["options"].take()
 }
@@ -24,7 +26,7 @@ fn every_kind_shows_and_edits_single_options() {
     let cloud = format!("a@example.org --option api=http://{host} --option oauth={oauth}");
     let mut targets = vec![
         format!(
-            "http://{host}/a.ics --kind webhook --format plain --option effective=true --option headers/Key=hunter2"
+            "http://{host}/a.ics --kind webhook --format plain {IN_FORCE} --option headers/Key=hunter2"
         ),
         format!("http://{host}/feed --kind feed --option busy=true"),
         format!("caldav://ann:hunter2@{host}/calendar/ --direction send"),
@@ -36,8 +38,9 @@ fn every_kind_shows_and_edits_single_options() {
         format!("file://{}", directory.path().display()),
     ];
     if cfg!(feature = "full") {
-        targets.push(format!("amqp://{host}/ --option exchange=events"));
-        targets.extend(["nats", "kafka"].map(|scheme| format!("{scheme}://{host}/events")));
+        targets.push(format!("amqp://{host}/ --option exchange=events {IN_FORCE}"));
+        targets
+            .extend(["nats", "kafka"].map(|scheme| format!("{scheme}://{host}/events {IN_FORCE}")));
     }
     for target in targets {
         system(node, &format!("add Target {target}")).unwrap();

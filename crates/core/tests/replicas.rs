@@ -3,6 +3,7 @@
 
 mod confirmations;
 mod discards;
+mod proposals;
 mod restores;
 mod write_backs;
 

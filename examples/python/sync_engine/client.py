@@ -73,12 +73,16 @@ class SyncEngine:
         kind: Literal["webhook"] | None = None,
         working_copy: bool | None = None,
         two_way: bool | None = None,
+        proposals: bool | None = None,
     ) -> Subscription:
         """Makes the node POST policy changes to `callback_url` as {"type", "payload"}.
 
         A new subscription gets the effective version, which calendars show: a change to
         an approved policy arrives once it is approved. With `working_copy=True`, it
         gets every edit at once, approved or not.
+
+        A new policy that awaits its first approval arrives with "fasti:status" set to
+        "proposed". With `proposals=False`, it arrives only once it is approved.
 
         With `two_way=True`, each payload has "fasti:base". Publishing such a payload
         writes only the fields that differ from that delivery.
@@ -101,6 +105,8 @@ class SyncEngine:
         chosen = {} if working_copy is None else {"effective": not working_copy}
         if two_way is not None:
             chosen["two_way"] = two_way
+        if proposals is not None:
+            chosen["proposals"] = proposals
         options = {"effective": True} | chosen
         try:
             found = self._transport.request(

@@ -142,6 +142,9 @@ class ClientTest(NodeTest):
         switched = options("Old", working_copy=False)
         self.assertEqual((switched["effective"], switched["headers"]), (True, ["k"]))
         self.assertFalse(options("New", working_copy=True).get("effective"))
+        self.assertNotIn("proposals", options("New"))
+        self.assertIs(options("New", proposals=False)["proposals"], False)
+        self.assertIs(options("New")["proposals"], False)
 
     def test_a_feed_is_refused_unless_it_is_declared_a_webhook(self):
         app = Flask("town")

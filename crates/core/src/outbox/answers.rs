@@ -104,8 +104,10 @@ impl Outbox {
         let former = edit.target.map(|target| std::mem::replace(&mut it.target, target));
         let filter = edit.filter.unwrap_or_else(|| it.filter.clone());
         let filter = filter.with_defaults_for(&it.target);
-        let mode =
-            |target: &Target| (target.shows_effective(), target.format(), target.is_import_only());
+        let mode = |target: &Target| {
+            let version = (target.shows_effective(), target.omits_proposals());
+            (version, target.format(), target.is_import_only())
+        };
         let has_new_view = former.as_ref().is_some_and(|former| mode(former) != mode(&it.target));
         let told_anew = has_new_view
             || filter.approved != it.filter.approved
@@ -236,10 +238,11 @@ impl Outbox {
                         }
                     };
                     let current = Current::of(log, calendars, &uid, state);
-                    let filter = &self.lines[&id].subscription.filter;
-                    let facts = current.facts(filter, true);
-                    if filter.approved && !facts.approved && !facts.gone
+                    let subscription = &*self.lines[&id].subscription;
+                    let facts = current.facts(&subscription.filter, true);
+                    if subscription.filter.approved && !facts.approved && !facts.gone
                         || calendars.projection().is_draft(&uid)
+                        || current.is_unadopted(subscription.into())
                     {
                         return Ok(0);
                     }

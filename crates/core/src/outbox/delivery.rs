@@ -82,6 +82,7 @@ pub(super) struct Current<'a> {
 pub(super) struct Interest<'a> {
     pub(super) filter: &'a Filter,
     pub(super) shows_effective: bool,
+    omits_proposals: bool,
     is_local: bool,
     /// `None` if only the filter is known.
     subscription: Option<&'a Subscription>,
@@ -92,6 +93,7 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
         Self {
             filter: &subscription.filter,
             shows_effective: subscription.target.shows_effective(),
+            omits_proposals: subscription.target.omits_proposals(),
             is_local: true,
             subscription: Some(subscription),
         }
@@ -100,7 +102,13 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
 
 impl<'a> From<&'a Filter> for Interest<'a> {
     fn from(filter: &'a Filter) -> Self {
-        Self { filter, shows_effective: false, is_local: true, subscription: None }
+        Self {
+            filter,
+            shows_effective: false,
+            omits_proposals: false,
+            is_local: true,
+            subscription: None,
+        }
     }
 }
 
@@ -338,10 +346,12 @@ impl<'a> Current<'a> {
         Ruling { status, decision }
     }
 
-    /// Whether the policy first reaches this office later than its publication: as a former draft, or by an amendment.
+    /// Whether the policy first reaches this office later than its publication: as a former draft or proposal, or by
+    /// an amendment.
     pub(super) fn arrives_late(&self, interest: Interest<'_>) -> bool {
         self.timeline(interest)
             .is_some_and(|timeline| !timeline.covers(&self.log.origin(), timeline.first))
+            || interest.omits_proposals && self.has_approval()
             || self
                 .calendars
                 .dated()
@@ -623,13 +633,21 @@ impl<'a> Current<'a> {
         Some(if filter.approved { self.approved() } else { &self.event })
     }
 
-    /// Whether the policy is a draft, or this office is outside its audience today.
+    /// Whether the policy is a draft, or a first proposal that the subscription omits, even a rejected one.
+    pub(super) fn is_unadopted(&self, interest: Interest<'_>) -> bool {
+        self.record.as_ref().is_some_and(|record| {
+            record.shown_timeline().is_draft
+                || interest.omits_proposals && (record.is_proposal() || !record.basis.is_adopted())
+        })
+    }
+
+    /// Whether the policy is not adopted, or this office is outside its audience today.
     fn is_withheld(&self, interest: Interest<'_>) -> bool {
         let is_outside = |timeline: &Timeline| match interest.is_calendar() {
             true => !timeline.ever_covers(&self.log.origin()),
             false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
         };
-        self.record.as_ref().is_some_and(|record| record.shown_timeline().is_draft)
+        self.is_unadopted(interest)
             || interest.is_local
                 && self.source == self.uid
                 && self.timeline(interest).is_some_and(is_outside)

@@ -64,11 +64,14 @@ impl TargetKind {
     pub fn capabilities(self) -> Capabilities {
         use Direction::{Both, Receive, Send};
         let (direction, is_calendar, has_secret_url, options): (_, _, _, &[&str]) = match self {
-            Self::Webhook => {
-                (Send, false, true, &["private", "effective", "format", "kind", "two_way", "token"])
-            }
+            Self::Webhook => (
+                Send,
+                false,
+                true,
+                &["private", "effective", "proposals", "format", "kind", "two_way", "token"],
+            ),
             Self::RabbitMq | Self::Nats | Self::Kafka => {
-                (Send, false, false, &["private", "two_way", "token"])
+                (Send, false, false, &["private", "effective", "proposals", "two_way", "token"])
             }
             Self::CalDav | Self::Microsoft | Self::Google => {
                 (Both, true, false, &["private", "direction"])

@@ -66,6 +66,7 @@ pub enum Format {
 pub struct CommonOptions {
     private: bool,
     effective: bool,
+    proposals: Option<bool>,
     two_way: bool,
     format: Format,
     direction: Option<Direction>,
@@ -126,6 +127,11 @@ impl Target {
     /// Whether the system gets effective versions, because of its kind or the `effective` option.
     pub fn shows_effective(&self) -> bool {
         self.is_calendar() || self.common().effective
+    }
+
+    /// Whether the `proposals` option is off, so that the system gets a policy only once it is adopted.
+    pub(crate) fn omits_proposals(&self) -> bool {
+        self.common().proposals == Some(false)
     }
 
     /// Whether the system gets users' private events in full: through the `private` option, or because it mails only
