@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use fasti_tests::{Node, System, fasti, says, tests_dir, wait_for};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::upgrade;
 use interface::Interface;
@@ -102,6 +102,51 @@ fn policies_evidence_holds_and_the_journal_open() {
     }
 }
 
+/// The deliveries of [`policies::POLICIES`] that wait in a fixture's paused subscriptions.
+fn queued(node: &Node) -> Vec<String> {
+    let mut queued = Vec::new();
+    for system in ["Approved", "CRM", "Effective", "ERP", "Plain"] {
+        let list = node.api().get(&format!("/v1/deliveries?system={system}")).unwrap();
+        for delivery in list["deliveries"].as_array().unwrap() {
+            let [uid, kind] = ["uid", "type"].map(|name| delivery[name].as_str().unwrap());
+            if policies::POLICIES.iter().any(|(id, _)| uid.ends_with(id)) {
+                queued.push(format!("{system} {uid} {kind}"));
+            }
+        }
+    }
+    queued
+}
+
+/// Without its converted rows, a subscription would get an unchanged policy again, or a change as a second start.
+#[test]
+fn subscriptions_still_know_what_their_systems_hold() {
+    for release in ["0.3.0", "9dd289c2"] {
+        let home = tempfile::tempdir().unwrap();
+        upgrade::tar("-xozf", &Release(release.into()).fixture("tar.gz"), home.path(), &[]);
+        let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
+        for _ in 0..2 {
+            node.start().unwrap();
+            assert_eq!(queued(&node), [""; 0], "{release}");
+            node.stop().unwrap();
+        }
+        node.start().unwrap();
+        for (id, title) in [("PUBLISHED", "PUBLISHED"), ("APPROVED", "Pending")] {
+            let payload = json!({ "policy_id": id, "title": title });
+            let update = json!({ "type": "policy_update", "payload": payload });
+            node.api().send("POST", "/v1/publish", &update).unwrap();
+        }
+        let mut queued = queued(&node);
+        // It is newer than these policies.
+        queued.retain(|delivery| !delivery.starts_with("CRM"));
+        let expected = [
+            "Effective policy-APPROVED policy_start",
+            "ERP policy-APPROVED policy_update",
+            "Plain policy-APPROVED policy_update",
+        ];
+        assert_eq!(queued, expected, "{release}");
+    }
+}
+
 /// Fasti 0.2 sent no withdrawal in the plain format, and canceled an approved policy before its successor's first day.
 #[test]
 fn only_deliveries_that_0_2_got_wrong_are_corrected() {
@@ -109,19 +154,7 @@ fn only_deliveries_that_0_2_got_wrong_are_corrected() {
     upgrade::tar("-xozf", &Release("0347fd25".into()).fixture("tar.gz"), home.path(), &[]);
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
-    let queued = || {
-        let mut queued = Vec::new();
-        for system in ["Approved", "CRM", "Effective", "ERP", "Plain"] {
-            let list = node.api().get(&format!("/v1/deliveries?system={system}")).unwrap();
-            for delivery in list["deliveries"].as_array().unwrap() {
-                let [uid, kind] = ["uid", "type"].map(|name| delivery[name].as_str().unwrap());
-                if policies::POLICIES.iter().any(|(id, _)| uid.ends_with(id)) {
-                    queued.push(format!("{system} {uid} {kind}"));
-                }
-            }
-        }
-        queued
-    };
+    let queued = || queued(&node);
     wait_for("the corrections", || Ok(queued().len() >= 2)).unwrap();
     assert_eq!(
         queued(),
@@ -185,8 +218,7 @@ fn the_interface_fixtures_match_the_previous_releases() {
 #[test]
 #[ignore = "needs the releases' binaries; run .ci/compat"]
 fn previous_releases_refuse_a_directory_that_this_one_has_run() {
-    // Later releases may share this format.
-    for release in [Release::first(), Release("0347fd25".into())] {
+    for release in Release::all() {
         let (home, old) = (tempfile::tempdir().unwrap(), release.binary());
         let dir = &home.path().join("node");
         let [before, after] =

@@ -43,7 +43,7 @@ use crate::model::command::CommandError;
 use crate::model::command::compat::{Answer, Command, Reply};
 use crate::model::systems::Tried;
 use crate::model::{Appended, PrivateVisibility};
-use crate::outbox::{self, Outbox};
+use crate::outbox::{Outbox, StepContext};
 use crate::query::views;
 use crate::replication::bodies::receipts::Claim;
 use crate::replication::gossip::message::Message;
@@ -53,6 +53,7 @@ use crate::replication::replica::{Limits, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::rows::NUMBERING;
 use crate::state::derive::{self, preview};
+use crate::state::rules::history;
 use crate::write::transaction::Notes;
 
 /// What can happen to a node.
@@ -128,7 +129,6 @@ impl Core {
             .fold(0, |sum, part| sum ^ u64::from_le_bytes(part.try_into().unwrap_or_default())));
         // A separate stream, so that deliveries do not change the rest of a simulated run.
         let outbox_seed = !rng.0;
-        let stored_outbox = outbox::Stored::read(&*disk)?;
         let limits = Limits { rules, cached_entries: room, level, ..Limits::default() };
         let mut log = Replica::new(network, signer, verifier, Arc::clone(&disk), seed, limits);
         let mut calendars = CalendarState::open(network, &disk);
@@ -150,13 +150,7 @@ impl Core {
             }
         }
         let core = Self {
-            outbox: Outbox::new(
-                stored_outbox,
-                Pages::new(disk),
-                log.graph().len(),
-                outbox_seed,
-                now,
-            ),
+            outbox: Outbox::open(&disk, log.graph().len(), outbox_seed, now)?,
             recovery: Recovery::open(&pages),
             receipts: ReceiptQueue::open(&pages, outbox_seed.rotate_left(16), now.monotonic),
             audit: AuditQueue::open(&pages),
@@ -425,21 +419,19 @@ impl Core {
             now,
             has_new_notices || !appended.is_empty(),
         );
-        let decided = calendars.approvals_mut().take_decided();
         let is_paused = self.recovery.is_catching_up();
         self.notes.alarms.extend(outbox.track_catch_up(log, calendars, is_paused));
-        let changes = outbox::StepChanges { appended: &appended, decided: &decided, redisplayed };
-        let attempts = outbox.advance(log, calendars, gossip, now, changes, is_paused);
+        let cx = StepContext { log, calendars, gossip, now };
+        let attempts = outbox.advance(cx, &appended, redisplayed, is_paused);
         if !is_paused {
             for (at, uid) in outbox.review(log, calendars, now) {
                 let stored = (Claim::Stored, uid.as_str(), at);
                 self.receipts.push(log, calendars, &mut self.pages, stored, now.monotonic);
             }
         }
-        if outbox.forget_erased(log, calendars) {
+        if outbox.erase_content(|uid| history::is_destroyed(log, calendars, uid)) {
             calendars.cleanup_mut().note_destroyed();
         }
-        outbox.save();
         self.notes.alarms.extend(outbox.take_alarms());
         // This effect starts imports and mailed notices.
         if !is_paused {

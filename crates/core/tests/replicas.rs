@@ -3,14 +3,19 @@
 
 mod confirmations;
 mod discards;
+mod erasures;
+mod marks;
 mod proposals;
 mod restores;
 mod write_backs;
 
 use fasti_core::command::{Approve, Condition, Propose, Reject, Withdraw};
-use fasti_core::outbox::{Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target};
+use fasti_core::outbox::{
+    Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target, confirmed_after,
+    subscriptions,
+};
 use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, Disk as _, OfficeId, Table, Write};
+use fasti_core::{Command, OfficeId, Table, Write};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -255,14 +260,14 @@ fn a_policy_that_an_earlier_release_canceled_returns_as_a_start() {
     network.run([start(), approve()]);
     network.run(supersede("2021-01-01"));
     // Earlier releases did not record which version a system holds.
-    let (disk, mut writes) = (&network.world.offices[&network.branch].disk.0, Vec::new());
-    let mut each = |key: &[u8], _: &[u8]| {
-        if key.strip_prefix(b"progress/").is_some_and(|rest| rest[8] == b'h') {
-            writes.push(Write { table: Table::Meta, key: key.to_vec(), value: None });
-        }
-        true
-    };
-    disk.range(Table::Meta, &[], &mut each).unwrap();
+    let disk = &network.world.offices[&network.branch].disk.0;
+    let id = subscriptions(&**disk).unwrap()[0].id;
+    let rows = confirmed_after(&**disk, id, "", 10).unwrap();
+    let writes = Vec::from_iter(rows.into_iter().map(|(uid, confirmed)| Write {
+        table: Table::Confirmed,
+        key: [&id.0.to_be_bytes(), uid.as_bytes()].concat(),
+        value: postcard::to_stdvec(&confirmed).ok(),
+    }));
     assert_eq!(writes.len(), 2);
     disk.commit(&writes);
     network.world.restart(network.branch);

@@ -21,7 +21,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use fasti_calendar::ical;
 use fasti_core::command::CopyOwner;
 use fasti_core::domain::Status;
-use fasti_core::outbox::{self, Attempt, Delivery, DeliveryState, Direction, SubscriptionId};
+use fasti_core::outbox::{
+    self, Attempt, Delivery, DeliveryState, Direction, SplitReceipt, SubscriptionId, TargetKind,
+};
 use fasti_core::scheduling::LocalFields;
 use fasti_core::{Disk, EntryHash};
 use serde::{Deserialize, Serialize};
@@ -90,6 +92,7 @@ struct Receipt {
     /// None if it was deleted there.
     etag: Option<String>,
     /// As it was written or read there; cancelled if it was deleted. The core empties it when the event is erased.
+    #[serde(skip)]
     text: String,
     /// Of what was sent, where the server made another text of it: whose changes nobody asked for, and that is not sent again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -166,7 +169,13 @@ impl Receipt {
     }
 
     fn encode(&self) -> Vec<u8> {
-        serde_json::to_vec(self).unwrap_or_default()
+        SplitReceipt { state: self, content: Some(&self.text).filter(|text| !text.is_empty()) }
+            .encode()
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let SplitReceipt { state, content } = SplitReceipt::decode(TargetKind::CalDav, bytes)?;
+        Some(Self { text: content.unwrap_or_default(), ..state })
     }
 }
 
@@ -263,8 +272,14 @@ impl Mirror {
         if is_gone && before.text.is_empty() {
             return Ok(skipped(before.released()));
         }
-        let text =
-            if is_gone { cancelled(&before.text) } else { self.written_over(&before, delivery) };
+        if delivery.is_erased && before.etag.is_none() {
+            before.text = blanked(&before.text);
+        }
+        let text = match is_gone {
+            true if delivery.is_erased => cancelled(&blanked(&before.text)),
+            true => cancelled(&before.text),
+            false => self.written_over(&before, delivery),
+        };
         let text = fasti_core::attachments::restore_copy(text, &before.text);
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
@@ -450,6 +465,9 @@ impl Mirror {
                 let local = before.map(|before| before.local).unwrap_or_default();
                 Some(Receipt { sent, trail, origin, local, ..new })
             }
+            Written::Absent if attempt.delivery.is_erased => {
+                before.map(|before| Receipt { text: blanked(&before.text), ..before }.deleted())
+            }
             Written::Absent => before.map(Receipt::deleted),
         })
     }
@@ -458,7 +476,7 @@ impl Mirror {
         let find = || async {
             let mut before: Option<Receipt> = None;
             outbox::all_agreed(&*self.disk, id, |_, it| {
-                before = before.take().or_else(|| serde_json::from_slice(&it.receipt).ok());
+                before = before.take().or_else(|| Receipt::decode(&it.receipt));
             })?;
             self.remote.open(before.as_ref().map(|it| it.calendar.as_str())).await
         };
@@ -491,7 +509,7 @@ impl Mirror {
 
     /// Unless it is of another calendar, where the subscription led before.
     fn receipt(&self, bytes: &[u8]) -> Option<Receipt> {
-        let receipt: Receipt = serde_json::from_slice(bytes).ok()?;
+        let receipt = Receipt::decode(bytes)?;
         (Some(&receipt.calendar) == self.name.get()).then_some(receipt)
     }
 
@@ -548,6 +566,25 @@ fn cancelled(text: &str) -> String {
         }
         Err(_) => text.to_owned(),
     }
+}
+
+/// The same event with only its times and status.
+fn blanked(text: &str) -> String {
+    const KEPT: [&str; 10] = [
+        "@type",
+        "uid",
+        "status",
+        "sequence",
+        "start",
+        "due",
+        "duration",
+        "timeZone",
+        "showWithoutTime",
+        "recurrenceRules",
+    ];
+    let Ok(mut event) = event_in(text) else { return String::new() };
+    event.retain(|name, _| KEPT.contains(&name.as_str()));
+    ical::write(&[event])
 }
 
 /// The calendar has the delivered state. Without a receipt, the stored one stays.

@@ -11,7 +11,10 @@ use fasti_calendar::{Object, Series, Zone, encoding};
 use fasti_core::collection::uid_beside;
 use fasti_core::command::ImportEdit;
 use fasti_core::domain::Status;
-use fasti_core::outbox::{Agreed, ERASED, Subscription, Target, all_agreed, feed_identity};
+use fasti_core::outbox::{
+    Agreed, ERASED, IDENTITY, SplitReceipt, Subscription, Target, TargetKind, all_agreed,
+    feed_identity,
+};
 use fasti_core::query::Reader;
 use fasti_core::{Disk, EntryHash};
 use fasti_proxy::Proxy;
@@ -242,6 +245,14 @@ fn adopt_known_uids(events: &mut [Object], known: &BTreeMap<String, Known>) {
     }
 }
 
+/// What an erasure leaves of an event: enough to recognize one without a UID of its own.
+fn remainder(event: &Object) -> Value {
+    match event.get("fasti:uid").and_then(Value::as_str).filter(|uid| uid.ends_with(NO_UID)) {
+        Some(uid) => json!({ "fasti:uid": uid, IDENTITY: feed_identity(event), ERASED: true }),
+        None => json!({ ERASED: true }),
+    }
+}
+
 /// Whether the series or one of its occurrences has participants.
 fn has_guests(event: &Object) -> bool {
     let overrides =
@@ -358,8 +369,10 @@ impl Follower {
         let mut known = BTreeMap::new();
         all_agreed(&*self.published.disk, self.subscription.id, |uid, agreed| {
             let Agreed { heads, receipt } = agreed;
-            if let Ok(event) = serde_json::from_slice(&receipt) {
-                known.insert(uid.to_owned(), Known { event, heads });
+            if let Some(SplitReceipt { state, content }) =
+                SplitReceipt::decode(TargetKind::Feed, &receipt)
+            {
+                known.insert(uid.to_owned(), Known { event: content.unwrap_or(state), heads });
             }
         })?;
         // A legal hold can undo an erasure. The stored event then stands in for the feed's last version.
@@ -418,7 +431,7 @@ impl Follower {
             event,
             before: known.map(|it| (it.event.clone(), it.heads.clone())),
             calendar: None,
-            receipt: serde_json::to_vec(&receipt).unwrap_or_default(),
+            receipt: SplitReceipt { state: remainder(&receipt), content: Some(receipt) }.encode(),
             owner: Default::default(),
         };
         import(&self.reports, said).await

@@ -10,9 +10,9 @@ use crate::pages::{META_FORMAT, PageFile, Tables};
 use crate::sealed::{seal, unseal};
 
 /// The format that this program writes. It rises whenever an older release would misread the rows or leave them inconsistent.
-pub const FORMAT: u32 = 8;
+pub const FORMAT: u32 = 9;
 
-/// The format of Fasti 0.1 and 0.2. It has the same tables, and the first write raises it to [`FORMAT`].
+/// The format of Fasti 0.1 and 0.2. All formats since have the same tables, and the first write raises them to [`FORMAT`].
 pub(crate) const OLDEST_FORMAT: u32 = 7;
 
 /// Set in the stored format while the file has a [`Mark`].

@@ -23,7 +23,7 @@ impl PolicyKind {
     pub(crate) const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
 
     /// As publishers write it.
-    pub fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Start => "policy_start",
             Self::Update => "policy_update",

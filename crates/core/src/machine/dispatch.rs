@@ -16,7 +16,7 @@ use crate::model::{
     AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, PrivateVisibility,
     StatusView,
 };
-use crate::outbox::{self, Outbox};
+use crate::outbox::{self, Outbox, StepContext};
 use crate::query::viewer::Context;
 use crate::query::{report, views};
 use crate::replication::gossip::Gossip;
@@ -386,7 +386,7 @@ impl Dispatcher<'_> {
                 Ok(())
             }),
             Command::SaveRefreshToken(request) => request.reply(|request| {
-                self.outbox.save_refresh_token(&request.configured, request.latest);
+                self.outbox.save_refresh_token(&request.configured, &request.latest);
                 Ok(())
             }),
             Command::Unsubscribe(request) => {
@@ -395,8 +395,9 @@ impl Dispatcher<'_> {
             Command::Subscriptions(query) => query.reply(|_| Ok(self.outbox.subscriptions())),
             Command::SyncLoops(query) => query.reply(|_| Ok(self.outbox.loops(cx, now))),
             Command::Target(query) => query.reply(|query| self.outbox.subscription(&query.system)),
-            Command::Replay(request) => request
-                .reply(|request| self.outbox.replay(log, calendars, gossip, now, request, true)),
+            Command::Replay(request) => request.reply(|request| {
+                self.outbox.replay(StepContext { log, calendars, gossip, now }, request)
+            }),
             Command::CancelUnknown(request) => request.reply(|request| {
                 self.outbox.cancel_unknown(log, calendars, now, &request.system, &request.uid)
             }),

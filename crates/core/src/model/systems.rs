@@ -5,6 +5,7 @@ pub(crate) mod attempt;
 pub(crate) mod delivery;
 mod kind;
 pub(crate) mod owed;
+pub(crate) mod receipt;
 pub(crate) mod status;
 pub(crate) mod subscription;
 

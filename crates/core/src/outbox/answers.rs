@@ -1,13 +1,14 @@
 //! What people ask of subscriptions and deliveries.
 
-use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use super::row::key;
 use super::{
-    Current, DeliveryState, Line, Outbox, Owed, Progress, Row, SUBSCRIPTIONS_MAX, Selector, Slot,
-    Subscription, SubscriptionId,
+    Current, DeliveryState, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext, Subscription,
+    SubscriptionId, TargetKind, origin, progress,
 };
+use crate::base::disk::Table;
 use crate::base::error::{CommandError, invalid};
 use crate::base::time::{Instant, Now};
 use crate::model::lists::Page;
@@ -65,13 +66,9 @@ impl Outbox {
         while self.lines.contains_key(&id) {
             id = SubscriptionId(self.rng.next() >> 16);
         }
-        let subscription = new.into_subscription(id, now.wall);
-        self.writes.push(Row::Subscription(Box::new(subscription.clone())));
-        let line = Line::new(subscription);
-        let view = view(&line);
-        self.lines.insert(id, line);
-        self.changed = true;
-        Ok(view)
+        self.lines.insert(id, Line::new(new.into_subscription(id, now.wall)));
+        self.change(id, |_| {});
+        Ok(view(&self.lines[&id]))
     }
 
     fn check_is_free(&self, name: &str) -> Result<(), CommandError> {
@@ -88,88 +85,70 @@ impl Outbox {
         edit: SubscriptionEdit,
     ) -> Result<SubscriptionView, CommandError> {
         let id = self.find(system)?;
-        let before = &self.lines[&id].subscription;
-        let name = edit.name.as_ref().unwrap_or(&before.name);
-        subscription::check(name, edit.filter.as_ref().unwrap_or(&before.filter))?;
-        if *name != before.name {
-            self.check_is_free(name)?;
+        let before = Arc::clone(&self.lines[&id].subscription);
+        let name = edit.name.unwrap_or_else(|| before.name.clone());
+        let filter = edit.filter.unwrap_or_else(|| before.filter.clone());
+        subscription::check(&name, &filter)?;
+        if name != before.name {
+            self.check_is_free(&name)?;
         }
-        let Some(line) = self.lines.get_mut(&id) else {
-            return Err(CommandError::UnknownSystem(system.to_owned()));
-        };
-        let it = Arc::make_mut(&mut line.subscription);
         // Whatever is different, it is worth a new try.
         let anew = edit.target.is_some() || edit.paused == Some(false);
-        it.name = edit.name.unwrap_or_else(|| it.name.clone());
-        let former = edit.target.map(|target| std::mem::replace(&mut it.target, target));
-        let filter = edit.filter.unwrap_or_else(|| it.filter.clone());
-        let filter = filter.with_defaults_for(&it.target);
+        let target = edit.target.unwrap_or_else(|| before.target.clone());
+        let filter = filter.with_defaults_for(&target);
         let mode = |target: &Target| {
             let version = (target.shows_effective(), target.omits_proposals());
             (version, target.format(), target.is_import_only())
         };
-        let has_new_view = former.as_ref().is_some_and(|former| mode(former) != mode(&it.target));
-        let told_anew = has_new_view
-            || filter.approved != it.filter.approved
-            || filter.room != it.filter.room
-            || filter.calendars != it.filter.calendars;
-        if has_new_view || filter != it.filter {
-            Progress(id).set_filtered_since(&mut self.pages, now.wall);
+        let has_new_view = mode(&target) != mode(&before.target);
+        if has_new_view || filter != before.filter {
+            progress::FILTERED_SINCE.set(&mut self.pages, id, &now.wall);
         }
-        it.filter = filter;
-        it.pause = match edit.paused {
-            Some(paused) => paused.then_some(Pause::Asked),
-            None => it.pause.take(),
-        };
-        if let Some((secret, until)) = edit.secret {
-            it.secrets.insert(0, secret);
-            it.secrets.truncate(2);
-            it.rotation_ends = until;
+        if has_new_view
+            || filter.approved != before.filter.approved
+            || filter.room != before.filter.room
+            || filter.calendars != before.filter.calendars
+        {
+            for uid in Vec::from_iter(self.lines[&id].slots.keys().cloned()) {
+                self.renew(id, &uid, now);
+            }
         }
-        self.writes.push(Row::Subscription(Box::new(it.clone())));
-        if let Some(former) = former {
-            self.release_refresh_token(&former);
-        }
-        if told_anew {
-            self.version_anew(now, id);
-        }
-        let Some(line) = self.lines.get_mut(&id) else {
-            return Err(CommandError::UnknownSystem(system.to_owned()));
-        };
-        if anew {
+        self.change(id, |it| {
+            (it.name, it.target, it.filter) = (name, target, filter);
+            if let Some(paused) = edit.paused {
+                it.pause = paused.then_some(Pause::Asked);
+            }
+            if let Some((secret, until)) = edit.secret {
+                it.secrets.insert(0, secret);
+                it.secrets.truncate(2);
+                it.rotation_ends = until;
+            }
+        });
+        self.release_refresh_token(&before.target);
+        if let Some(line) = self.lines.get_mut(&id).filter(|_| anew) {
             line.breaker.succeeded();
             line.rests_until = Instant::default();
             line.problem.clear();
             line.hurry(now);
         }
-        Ok(view(line))
-    }
-
-    /// What a system is owed says something else from now on: under another version, as it may know this one.
-    fn version_anew(&mut self, now: Now, id: SubscriptionId) {
-        let Some(line) = self.lines.get(&id) else { return };
-        let uids: Vec<String> = line.slots.keys().cloned().collect();
-        for uid in uids {
-            self.version = self.next_version(now);
-            let Some(line) = self.lines.get_mut(&id) else { return };
-            let Some(slot) = line.slots.get(&uid) else { continue };
-            let (owed, due) = (Owed { version: self.version, ..slot.owed.clone() }, slot.due);
-            self.writes.push(Row::Version(self.version));
-            self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
-            line.put(&uid, owed, due);
-        }
+        Ok(view(&self.lines[&id]))
     }
 
     pub(crate) fn unsubscribe(&mut self, system: &str) -> Result<(), CommandError> {
         let id = self.find(system)?;
         if let Some(line) = self.lines.remove(&id) {
             // Its outstanding deliveries may have held back confirmations.
-            line.slots.keys().for_each(|uid| self.confirmations.recheck(uid));
+            self.rechecks.extend(line.slots.into_keys());
             self.release_refresh_token(&line.subscription.target);
             self.has_dropped_text |=
-                line.subscription.target.kind().is_some_and(super::erased::stores_text);
+                line.subscription.target.kind().is_some_and(TargetKind::stores_text);
         }
-        self.writes.push(Row::Unsubscribed(id));
+        progress::delete(&mut self.pages, id);
+        origin::delete(&mut self.pages, id);
+        for table in [Table::Subscriptions, Table::Owed, Table::Confirmed, Table::Agreed] {
+            self.pages.remove_all(table, &key(id, ""));
+        }
+        (self.changed, self.news) = (true, true);
         Ok(())
     }
 
@@ -184,72 +163,67 @@ impl Outbox {
     ) -> Result<(), CommandError> {
         let current = Current::of(log, calendars, &said.uid, DeliveryState::Tentative);
         let wants = |line: &Line| {
-            !line.slots.contains_key(&said.uid)
-                && Selector::new(&current, true).select(&self.pages, &line.subscription).is_some()
+            !line.slots.contains_key(&said.uid) && self.select(line, &current, None).is_some()
         };
         if self.lines.get(&said.subscription).is_some_and(wants) {
-            let (system, what) = (said.subscription.to_string(), Replayed::Event(said.uid.clone()));
-            self.replay(log, calendars, gossip, now, Replay { system, what }, false)?;
+            self.replay_event(
+                StepContext { log, calendars, gossip, now },
+                said.subscription,
+                &said.uid,
+            )?;
         }
         Ok(())
     }
 
-    /// Delivers again; gives how many are owed by that at once.
-    /// With `is_requested`, mail also goes to guests who are up to date.
+    /// Queues an event that is not queued. Returns false if the subscription may not have it.
+    fn replay_event(
+        &mut self,
+        cx: StepContext<'_>,
+        id: SubscriptionId,
+        uid: &str,
+    ) -> Result<bool, CommandError> {
+        let StepContext { log, calendars, now, .. } = cx;
+        // A policy's former meeting or marker has no history.
+        if is_unknown(log, calendars, uid)
+            && !history::was_erased(log, calendars, uid)
+            && !origin::is_synced(&self.pages, id, uid)
+        {
+            return Err(CommandError::UnknownEvent(uid.to_owned()));
+        }
+        let subscription = Arc::clone(&self.lines[&id].subscription);
+        let is_allowed = |current: &Current<'_>| {
+            let facts = current.facts(&subscription.filter);
+            (!subscription.filter.approved || facts.approved || facts.gone)
+                && !calendars.projection().is_draft(uid)
+                && !current.is_unadopted(subscription.as_ref().into())
+        };
+        let Some(current) = self.as_told(cx, &[uid.to_owned()].into()).find(is_allowed) else {
+            return Ok(false);
+        };
+        self.owe(id, &current, i64::MIN, now);
+        self.acknowledged(now);
+        Ok(true)
+    }
+
+    /// Delivers again; gives how many are owed by that at once. Mail also goes to guests who are up to date.
     pub(crate) fn replay(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        gossip: &Gossip,
-        now: Now,
+        cx: StepContext<'_>,
         replay: Replay,
-        is_requested: bool,
     ) -> Result<u64, CommandError> {
-        let id = self.find(&replay.system)?;
-        let next_version = self.next_version(now);
-        let Some(line) = self.lines.get_mut(&id) else { return Ok(0) };
-        let resends = is_requested && line.subscription.target.is_mail();
+        let (id, now) = (self.find(&replay.system)?, cx.now);
+        let line = &self.lines[&id];
+        let resends = line.subscription.target.is_mail();
         match replay.what {
             Replayed::Event(uid) => {
                 if let Some(slot) = line.slots.get(&uid) {
-                    let mut owed = revived(&slot.owed, now);
-                    if resends {
-                        // An attempt in flight must not complete the replay.
-                        (owed.version, self.version) = (next_version, next_version);
-                        self.writes.push(Row::Version(next_version));
-                    }
-                    self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
-                    line.put(&uid, owed, now.monotonic);
-                } else if calendars.event(log, &uid).is_none()
-                    && history::edits(log, calendars, &uid).is_empty()
-                    && !history::was_erased(log, calendars, &uid)
-                    // A policy's former meeting or marker has no history.
-                    && !super::origin::is_synced(&self.pages, id, &uid)
-                {
-                    return Err(CommandError::UnknownEvent(uid));
-                } else {
-                    let uids = BTreeSet::from([uid.clone()]);
-                    // As others were told, until all are told that it is more final now.
-                    let state = self.watched.get(&uid).copied();
-                    let state = match state {
-                        Some(state) => state,
-                        None => {
-                            self.look_at(log, calendars, gossip, &uids).of(log, calendars, &uid)
-                        }
-                    };
-                    let current = Current::of(log, calendars, &uid, state);
-                    let subscription = &*self.lines[&id].subscription;
-                    let facts = current.facts(&subscription.filter, true);
-                    if subscription.filter.approved && !facts.approved && !facts.gone
-                        || calendars.projection().is_draft(&uid)
-                        || current.is_unadopted(subscription.into())
-                    {
-                        return Ok(0);
-                    }
-                    self.owe(id, &current, i64::MIN, now);
-                    self.acknowledged(now);
+                    self.enqueue(id, &uid, revived(&slot.owed, now), now.monotonic);
+                } else if !self.replay_event(cx, id, &uid)? {
+                    return Ok(0);
                 }
                 if resends {
+                    // An attempt in flight must not complete the replay.
+                    self.renew(id, &uid, now);
                     self.mark_mail_replay(id, &uid);
                 }
                 Ok(1)
@@ -261,22 +235,22 @@ impl Outbox {
                     dead.map(|it| (it.0.clone(), revived(&it.1.owed, now))).collect();
                 let count = dead.len() as u64;
                 for (uid, owed) in dead {
-                    self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
-                    line.put(&uid, owed, now.monotonic);
+                    self.enqueue(id, &uid, owed, now.monotonic);
                 }
                 Ok(count)
             }
             Replayed::Since(since) => {
-                let it = Arc::make_mut(&mut line.subscription);
-                // What was asked for before, and not looked at yet, is still wanted.
-                let before = it.backlog.as_ref().map_or(since, |before| before.since);
-                it.backlog = Some(Backlog { after: String::new(), since: since.min(before) });
-                it.since = it.since.min(since);
-                let filtered_since = Progress(id).filtered_since(&self.pages).min(since);
-                Progress(id).set_filtered_since(&mut self.pages, filtered_since);
-                self.writes.push(Row::Subscription(Box::new(it.clone())));
+                self.change(id, |it| {
+                    // What was asked for before, and not looked at yet, is still wanted.
+                    let before = it.backlog.as_ref().map_or(since, |before| before.since);
+                    it.backlog = Some(Backlog { after: String::new(), since: since.min(before) });
+                    it.since = it.since.min(since);
+                });
+                if let Some(before) = progress::FILTERED_SINCE.get(&self.pages, id) {
+                    progress::FILTERED_SINCE.set(&mut self.pages, id, &before.min(since));
+                }
                 if resends {
-                    self.mark_mail_replay(id, "");
+                    progress::MAIL_REPLAY.set(&mut self.pages, id, &self.version);
                 }
                 Ok(0)
             }
@@ -300,7 +274,7 @@ impl Outbox {
                 "calendars and mail need the lost event's details; cancel it there by hand";
             return Err(invalid("cancel_unknown", problem));
         }
-        if calendars.event(log, uid).is_some() || !history::edits(log, calendars, uid).is_empty() {
+        if !is_unknown(log, calendars, uid) {
             return Err(invalid("uid", "this node has the event; replay or cancel it instead"));
         }
         let current = Current::of(log, calendars, uid, DeliveryState::Cancelled);
@@ -354,10 +328,8 @@ impl Outbox {
         let line = &self.lines[&self.find(system)?];
         let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
-        let state = self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled);
-        let current = Current::of(log, calendars, uid, state);
-        let (selected, _) = Selector::new(&current, true).next(&self.pages, &line.subscription);
-        let mut delivery = current.delivery(&line.subscription, owed, selected);
+        let mut current = self.current(log, calendars, uid);
+        let (mut delivery, _) = self.prepare(line, &mut current, owed);
         super::bases::issue(&current, &line.subscription, &mut delivery);
         Ok((Arc::clone(&line.subscription), delivery))
     }
@@ -376,7 +348,7 @@ impl Outbox {
                 Some(_) => DeliveryStatus::Behind,
                 None => DeliveryStatus::Pending,
             },
-            state: self.watched.get(uid).copied().unwrap_or(DeliveryState::Settled),
+            state: self.finality(uid),
             attempts: *attempts,
             since: Some(*since),
             next: (!is_dead).then_some(*next),
@@ -395,6 +367,10 @@ impl Outbox {
         }
         count
     }
+}
+
+fn is_unknown(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+    calendars.event(log, uid).is_none() && history::edits(log, calendars, uid).is_empty()
 }
 
 /// To be tried at once.

@@ -6,7 +6,6 @@ use fasti_calendar::Series;
 
 use super::delivery::{Current, Interest};
 use super::finality;
-use super::selection::Selector;
 use crate::base::ids::OfficeId;
 use crate::model::systems::{DeliveryState, System};
 use crate::replication::bodies::receipts::Claim;
@@ -87,14 +86,13 @@ impl<'a> Concern<'a> {
         }
         let interest = Interest::anywhere(filter);
         let changed = current.changed_at(filter);
-        if changed >= system.since && filter.matches(&current.facts(interest, true)) {
+        if changed >= system.since && filter.matches(&current.facts(interest)) {
             return Coverage::Newest;
         }
         if !current.tracks_history(filter) {
             return Coverage::None;
         }
-        let selector = Selector::new(current, true);
-        match selector.matching(interest).map(|found| log.graph().node(found.at).time).max() {
+        match current.transitions(interest).map(|found| log.graph().node(found.at).time).max() {
             Some(time) if time < system.since => Coverage::None,
             // Edits of one step are delivered together.
             Some(time) if time == changed => Coverage::Newest,

@@ -6,55 +6,41 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use super::Outbox;
 use super::delivery::Current;
-use super::holding::Holding;
-use super::line::Line;
-use super::progress::Progress;
-use crate::base::disk::Pages;
+use super::row::{Holding, Row};
 use crate::base::mutation::{Mutation, is};
-use crate::model::systems::{DeliveryState, SubscriptionId};
+use crate::model::systems::DeliveryState;
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::rules::effective;
 
-#[derive(Clone, Default)]
-pub(super) struct Confirmations {
-    /// The policies to check at the end of this step, by [`parts::family`].
-    stale: BTreeSet<String>,
-}
-
-impl Confirmations {
-    /// Checks a policy, or a part's policy, at the end of this step.
-    pub(super) fn recheck(&mut self, uid: &str) {
-        self.stale.insert(parts::family(uid));
-    }
-
-    /// Records that a system accepted a policy.
-    pub(super) fn accept(&mut self, pages: &mut Pages, id: SubscriptionId, mut holding: Holding) {
-        let family = parts::family(&holding.uid);
-        if let Some(before) = Progress(id).holding(pages, &family)
-            && before.content == holding.content
-        {
-            holding.kinds.extend(before.kinds);
-        }
-        Progress(id).set_holding(pages, &family, &holding);
-        self.stale.insert(family);
-    }
-
-    /// The confirmed entries of the stale policies, with their UIDs. This step's changes must be queued.
-    pub(super) fn take<'a>(
+impl Outbox {
+    /// The confirmed entries of the policies that this step affected, with their UIDs. Its changes must be queued.
+    pub(crate) fn take_confirmed(
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
-        pages: &Pages,
-        lines: impl Iterator<Item = &'a Line> + Clone,
     ) -> Vec<(Index, String)> {
+        let (uids, pages, lines) =
+            (std::mem::take(&mut self.rechecks), &self.pages, self.lines.values());
         let mut confirmed = Vec::new();
-        for family in std::mem::take(&mut self.stale) {
-            let read = |line: &Line| Progress(line.subscription.id).holding(pages, &family);
-            let holdings: Vec<Option<Holding>> = lines.clone().map(read).collect();
-            let Some(Holding { uid, .. }) = holdings.iter().flatten().next() else { continue };
+        let rows = |uid: String| {
+            lines.clone().map(move |line| Row::load(pages, line.subscription.id, &uid))
+        };
+        let policy = |uid: String| match effective::source(calendars, &uid) {
+            // The part was removed.
+            part if parts::is_part(&part) => rows(part).find_map(|row| row.sent.policy),
+            policy => Some(policy),
+        };
+        for uid in &BTreeSet::from_iter(uids.into_iter().filter_map(policy)) {
+            let holdings: Vec<Option<Holding>> = rows(uid.clone()).map(|row| row.holding).collect();
+            if holdings.iter().all(Option::is_none) {
+                continue;
+            }
+            let family = parts::family(uid);
             let current =
                 LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled));
             let mut systems = Vec::new();

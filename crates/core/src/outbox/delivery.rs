@@ -8,9 +8,8 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::finality;
-use super::holding::{Holding, Ruling, Standing};
-use super::progress::Revision;
-use super::transitions::{is_canceled, kind_of};
+use super::row::{Holding, Ruling, Standing};
+use super::transitions::{self, Transition, is_canceled, kind_of};
 use crate::base::error::Object;
 use crate::base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use crate::events::event;
@@ -43,7 +42,7 @@ pub(super) struct Current<'a> {
     pub(super) calendars: &'a CalendarState,
     pub(super) uid: String,
     /// The UID whose entries it comes from: for a policy's meeting or deadline, the policy's.
-    source: String,
+    pub(super) source: String,
     /// The working copy, with today's terms.
     event: Event,
     /// `None` inside if the event is not in this office's calendars.
@@ -73,6 +72,8 @@ pub(super) struct Current<'a> {
     approved: OnceCell<Event>,
     /// Whether subscribers may have received an approval, even one that is void now.
     was_approved: bool,
+    /// Of the working copy, the approved version and the effective version.
+    transitions: [OnceCell<Vec<Transition>>; 3],
     /// Whether the system at hand must drop the event, and gets none of its content.
     pub(super) is_recalled: bool,
 }
@@ -82,6 +83,8 @@ pub(super) struct Current<'a> {
 pub(super) struct Interest<'a> {
     pub(super) filter: &'a Filter,
     pub(super) shows_effective: bool,
+    pub(super) is_plain: bool,
+    is_calendar: bool,
     omits_proposals: bool,
     is_local: bool,
     /// `None` if only the filter is known.
@@ -93,6 +96,8 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
         Self {
             filter: &subscription.filter,
             shows_effective: subscription.target.shows_effective(),
+            is_plain: subscription.target.format() == Format::Plain,
+            is_calendar: subscription.target.is_calendar(),
             omits_proposals: subscription.target.omits_proposals(),
             is_local: true,
             subscription: Some(subscription),
@@ -105,6 +110,8 @@ impl<'a> From<&'a Filter> for Interest<'a> {
         Self {
             filter,
             shows_effective: false,
+            is_plain: false,
+            is_calendar: false,
             omits_proposals: false,
             is_local: true,
             subscription: None,
@@ -120,14 +127,6 @@ impl<'a> Interest<'a> {
 
     fn gets_working_copy(self) -> bool {
         !self.shows_effective && !self.filter.approved
-    }
-
-    fn is_plain(self) -> bool {
-        self.subscription.is_some_and(|subscription| subscription.target.format() == Format::Plain)
-    }
-
-    fn is_calendar(self) -> bool {
-        self.subscription.is_some_and(|subscription| subscription.target.is_calendar())
     }
 }
 
@@ -199,27 +198,26 @@ impl<'a> Current<'a> {
             record,
             adopted: OnceCell::new(),
             is_retyped: OnceCell::new(),
+            transitions: Default::default(),
             is_recalled: false,
             approved: OnceCell::new(),
             was_approved,
         }
     }
 
-    pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>, decided: bool) -> Facts<'_> {
+    pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>) -> Facts<'_> {
         let interest = interest.into();
         // A stand-in does not name its calendar.
         let is_private = self.restricted.is_some() || self.is_kept_from_token(interest);
         let event = if is_private { &self.event } else { self.event_for(interest) };
         // Nor does a tombstone, which must not count as part of the default calendar.
         let calendar = (*event.object() != tombstone(&self.uid)).then(|| event.calendar());
-        // A part changes only when its policy's effective version does.
-        let decided = decided || self.source != self.uid || self.is_retyped_approval();
         Facts {
             kind: self.kind_for(interest),
             calendar: calendar.unwrap_or_default(),
             office: self.office,
             roster: self.log.roster(),
-            approved: decided && self.was_approved,
+            approved: self.was_approved,
             gone: self.gone,
             rooms: &self.rooms,
         }
@@ -240,6 +238,42 @@ impl<'a> Current<'a> {
     /// Whether the filter may match an earlier version of this event and not the newest.
     pub(super) fn tracks_history(&self, filter: &Filter) -> bool {
         self.is_policy() && !(filter.types.is_empty() && filter.offices.is_empty())
+    }
+
+    /// The transitions that match a filter. The history is read at most once.
+    pub(super) fn transitions<'b>(
+        &'b self,
+        interest: Interest<'b>,
+    ) -> impl Iterator<Item = &'b Transition> {
+        let [edits, decisions, effective] = &self.transitions;
+        let edits =
+            edits.get_or_init(|| transitions::of_edits(self.log, self.calendars, &self.uid));
+        let all = match &self.record {
+            Some(record) if interest.filter.approved => {
+                decisions.get_or_init(|| transitions::of_decisions(record, edits))
+            }
+            Some(record) if interest.shows_effective => {
+                effective.get_or_init(|| transitions::of_effective(record, edits))
+            }
+            _ => edits,
+        };
+        let facts = self.facts(interest);
+        all.iter().filter(move |found| {
+            interest.filter.matches(&Facts {
+                kind: found.kind.as_str(),
+                office: found.office,
+                ..facts
+            })
+        })
+    }
+
+    /// The last approval, withdrawal or supersession.
+    pub(super) fn last_decision(&self) -> Option<Index> {
+        let mut said = self.record.as_ref()?.statements.said.iter();
+        let last = said.rfind(|(_, said)| {
+            matches!(said.what, What::Approved(_) | What::Withdrawn | What::Superseded(_))
+        });
+        last.map(|(at, _)| *at)
     }
 
     /// The time of the last edit or, for approved content, of a later decision.
@@ -310,12 +344,12 @@ impl<'a> Current<'a> {
     fn standing(&self, interest: Interest<'_>) -> Option<Standing> {
         if interest.gets_working_copy() {
             let is_revoked = self.own_record().is_some_and(PolicyRecord::is_withdrawn);
-            return (is_revoked && interest.is_plain()).then_some(Standing::Cancelled);
+            return (is_revoked && interest.is_plain).then_some(Standing::Cancelled);
         }
         let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
         let is_canceled = is_canceled(event) || interest.filter.approved && !self.has_approval();
         // A calendar keeps the days on which the policy did bind.
-        let follows_days = is_canceled || interest.is_local && !interest.is_calendar();
+        let follows_days = is_canceled || interest.is_local && !interest.is_calendar;
         let (office, today) = (self.log.origin(), self.calendars.today());
         let timeline = self.followed(interest).filter(|_| follows_days);
         match timeline.map(|timeline| timeline.nearest_standing(&office, today)) {
@@ -368,7 +402,6 @@ impl<'a> Current<'a> {
     /// What a system holds after it accepts this version under a type. `None` for events without versions.
     pub(super) fn holding(&self, interest: Interest<'_>, kind: &str) -> Option<Holding> {
         self.has_versions().then(|| Holding {
-            uid: self.uid.clone(),
             content: self.content(interest),
             ruling: self.ruling(interest),
             is_tentative: self.state_for(interest) == DeliveryState::Tentative,
@@ -408,18 +441,18 @@ impl<'a> Current<'a> {
 
     /// Changes with the content, the approval and the conflict that a system sees. It stays the same when the event
     /// settles, and when a publication changes no field.
-    pub(super) fn revision(&self, interest: Interest<'_>) -> Revision {
+    pub(super) fn revision(&self, interest: Interest<'_>) -> [u8; 32] {
         // Tentative and settled count as one state.
         let state = self.state_for(interest).max(DeliveryState::Settled);
         let has_conflict = !interest.filter.approved && self.has_conflict();
         let revision = if self.has_versions() {
-            let sees_pending = interest.gets_working_copy() || !interest.is_plain();
+            let sees_pending = interest.gets_working_copy() || !interest.is_plain;
             // Approval alone is an update, which a plain callback may not want.
             let sees_approval =
-                !interest.is_plain() || interest.filter.accepts(PolicyKind::Update.as_str());
+                !interest.is_plain || interest.filter.accepts(PolicyKind::Update.as_str());
             let approval =
                 self.review().filter(|_| sees_approval).and_then(|view| match sees_pending {
-                    true => Some(summary(view)),
+                    true => Some(summary(view, view.changed && !interest.filter.approved)),
                     // A proposal to change a published policy changes nothing yet.
                     false => (self.record.as_ref()?.basis == Basis::Approved)
                         .then(|| json!([view.state, view.disputed])),
@@ -429,8 +462,17 @@ impl<'a> Current<'a> {
             let heads = history::heads(self.log, self.calendars, &self.uid);
             json!([[heads, has_conflict], state, event::etag(self.event_for(interest).object())])
         };
-        let rooms = self.room_notes(interest);
-        let revision = if rooms.is_empty() { revision } else { json!([revision, rooms]) };
+        // The further parts are absent in the usual case, so that stored revisions stay comparable.
+        let rooms = Some(self.room_notes(interest)).filter(|rooms| !rooms.is_empty());
+        let span =
+            |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
+        let days = (interest.is_plain && interest.shows_effective)
+            .then(|| span(self.event_for(interest)))
+            .filter(|days| *days != span(self.terms_for(interest)));
+        let booking = self.awaits_booking && interest.filter.approved && !interest.is_plain;
+        let further = [rooms.map(|rooms| json!(rooms)), days, booking.then(|| json!("booking"))];
+        let revision =
+            further.into_iter().flatten().fold(revision, |revision, part| json!([revision, part]));
         Sha256::digest(revision.to_string()).into()
     }
 
@@ -452,9 +494,14 @@ impl<'a> Current<'a> {
         let (filter, uid) = (&subscription.filter, &self.uid);
         let (Self { log, calendars, .. }, interest) = (self, Interest::from(subscription));
         let mut event = self.event_for(interest).object().clone();
-        if filter.approved && interest.shows_effective {
-            let description = readable::description(&event, &[]);
-            event.extend(description.map(|text| ("description".to_owned(), json!(text))));
+        let terms = self.terms_for(interest).object();
+        // These systems are not sent a change of the notes alone, so notes would become outdated.
+        if interest.shows_effective && (filter.approved || interest.is_plain && self.is_policy()) {
+            let text = readable::description(terms, &[]).map(Value::from);
+            match text.or_else(|| terms.get("description").cloned()) {
+                Some(text) => event.insert("description".into(), text),
+                None => event.shift_remove("description"),
+            };
         }
         self.room_notes(interest).apply(&mut event);
         // A room's own calendar responds itself.
@@ -476,7 +523,6 @@ impl<'a> Current<'a> {
             let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
             Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))
         };
-        let terms = self.terms_for(interest).object();
         text::refresh_copy(&mut event, terms);
         let [policy, payload] = [policy::published(terms), policy::payload(terms)].map(|fields| {
             let mut fields = fields.or_else(id_only)?;
@@ -498,11 +544,12 @@ impl<'a> Current<'a> {
             made: owed.made,
             attempt: owed.attempts + 1,
             policy,
-            approval: self.review().map(summary),
+            approval: self.review().map(|view| summary(view, view.changed)),
             payload,
             event,
             conflict: self.has_conflict(),
             base: None,
+            is_erased: false,
         }
     }
 
@@ -643,7 +690,7 @@ impl<'a> Current<'a> {
 
     /// Whether the policy is not adopted, or this office is outside its audience today.
     fn is_withheld(&self, interest: Interest<'_>) -> bool {
-        let is_outside = |timeline: &Timeline| match interest.is_calendar() {
+        let is_outside = |timeline: &Timeline| match interest.is_calendar {
             true => !timeline.ever_covers(&self.log.origin()),
             false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
         };
@@ -686,8 +733,8 @@ fn with_todays_terms(record: &PolicyRecord<'_>, content: &Object, timeline: &Tim
 }
 
 /// A delivery's `approval` member.
-fn summary(view: &PolicyView) -> Value {
-    let mut summary = json!({ "state": view.state, "changed": view.changed });
+fn summary(view: &PolicyView, changed: bool) -> Value {
+    let mut summary = json!({ "state": view.state, "changed": changed });
     if view.disputed {
         summary["disputed"] = json!(true);
     }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::holding::Holding;
+use super::row::Holding;
 use crate::base::mutation::{Mutation, is};
 use crate::base::time::{Instant, Now};
 use crate::model::systems::owed::Breaker;
-use crate::model::systems::{Delivery, DeliveryState, Owed, Subscription};
+use crate::model::systems::{DeliveryState, Owed, Subscription};
 use crate::replication::log::graph::Index;
 
 /// Attempts of a line that are under way at once: enough to keep a fast receiver busy while the disk syncs, and few
@@ -101,42 +101,25 @@ impl Line {
     }
 
     /// What is to be tried next.
-    pub(super) fn next(&mut self, now: Now) -> Option<String> {
-        let most = if self.breaker.is_open() { 1 } else { FLYING_MAX };
-        if self.subscription.pause.is_some()
-            || now.monotonic < self.rests_until
-            || self.flying >= most
-        {
-            return None;
-        }
-        let uid = self.ready.first().filter(|(due, _)| *due <= now.monotonic)?.1.clone();
-        self.ready.pop_first();
-        Some(uid)
+    pub(super) fn next(&mut self, now: Now) -> Option<(String, Owed)> {
+        self.next_due().filter(|due| *due <= now.monotonic)?;
+        let (_, uid) = self.ready.pop_first()?;
+        let owed = self.slots.get(&uid)?.owed.clone();
+        Some((uid, owed))
     }
 
     /// An event's state is on its way.
-    pub(super) fn launch(
-        &mut self,
-        number: u64,
-        delivery: &Delivery,
-        cursor: Option<Index>,
-        end_follows: bool,
-        holding: Option<Holding>,
-    ) {
-        if let Some(slot) = self.slots.get_mut(&delivery.uid) {
-            let Delivery { version, kind, state, .. } = delivery;
-            let (version, kind, state) = (*version, kind.clone(), *state);
-            slot.flying = Some(Flight {
-                number,
-                version,
-                covers: version,
-                kind,
-                state,
-                cursor,
-                end_follows,
-                holding,
-            });
+    pub(super) fn launch(&mut self, uid: &str, flight: Flight) {
+        if let Some(slot) = self.slots.get_mut(uid) {
+            slot.flying = Some(flight);
             self.flying += 1;
+        }
+    }
+
+    /// Lets the attempt in flight complete a newer version.
+    pub(super) fn cover(&mut self, uid: &str, version: u64) {
+        if let Some(flight) = self.slots.get_mut(uid).and_then(|slot| slot.flying.as_mut()) {
+            flight.covers = version;
         }
     }
 

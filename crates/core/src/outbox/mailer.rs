@@ -196,7 +196,7 @@ impl Mailers {
         let keys = hidden_by.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
         let has_mailer = self.0.iter().any(|candidate| {
             keys.contains(&candidate.office)
-                && candidate.filter.matches(&current.facts(&candidate.filter, true))
+                && candidate.filter.matches(&current.facts(&candidate.filter))
         });
         if has_mailer { Turn::Skip } else { Turn::Unmailed }
     }
@@ -205,7 +205,7 @@ impl Mailers {
 impl Candidate {
     fn is_eligible(&self, current: &Current<'_>) -> bool {
         (self.office == current.log.office() || !current.calendars.private().contains(&current.uid))
-            && self.filter.matches(&current.facts(&self.filter, true))
+            && self.filter.matches(&current.facts(&self.filter))
     }
 }
 

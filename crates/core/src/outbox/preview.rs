@@ -1,6 +1,6 @@
 //! The deliveries that a subscription would start with, computed without adding it.
 
-use super::{BACKLOG_STEP, Current, Outbox, Selector};
+use super::{BACKLOG_STEP, Current, Line, Outbox};
 use crate::base::error::CommandError;
 use crate::model::systems::subscription::check;
 use crate::model::systems::{
@@ -23,20 +23,15 @@ impl Outbox {
         after: &str,
     ) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
         check(&new.name, &new.filter)?;
-        let subscription = new.into_subscription(UNUSED_ID, wall);
-        let Some(Backlog { since, .. }) = subscription.backlog else {
+        let line = Line::new(new.into_subscription(UNUSED_ID, wall));
+        let Some(Backlog { since, .. }) = line.subscription.backlog else {
             return Ok((Vec::new(), None));
         };
         let uids = calendars.projection().events_after(after, BACKLOG_STEP);
         let deliveries = uids.iter().filter_map(|uid| {
             let current = Current::of(log, calendars, uid, DeliveryState::Settled);
-            if current.changed_at(&subscription.filter) < since {
-                return None;
-            }
-            let cursor = || current.cursor_at(since);
-            let kind =
-                Selector::new(&current, true).select_from(&self.pages, &subscription, cursor)?;
-            Some(current.delivery(&subscription, &Owed::new(0, kind, wall), Some(kind)))
+            let kind = self.select(&line, &current, Some(since))?;
+            Some(current.delivery(&line.subscription, &Owed::new(0, kind, wall), Some(kind)))
         });
         Ok((deliveries.collect(), uids.last().cloned()))
     }

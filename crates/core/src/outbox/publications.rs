@@ -1,17 +1,13 @@
 //! Publications, as far as they concern deliveries: write-backs, the deliveries that correct their senders, and loops.
 
 use super::bases::Token;
-use super::keys::key;
 use super::loops::WINDOW;
 use super::{Current, DeliveryState, Outbox, Owed, Row, SubscriptionId};
-use crate::base::disk::Table;
 use crate::base::error::{CommandError, Object, Written};
 use crate::base::time::{MILLISECOND, Now};
 use crate::policy::write_back::Base;
 use crate::policy::{self, PolicyEvent, PolicyKind};
 use crate::query::viewer::Context;
-use crate::replication::replica::Replica;
-use crate::state::CalendarState;
 use crate::state::rules::{history, meetings};
 use crate::write::handlers::{timed, write_back};
 use crate::write::transaction::Transaction;
@@ -49,27 +45,18 @@ impl Outbox {
         uids.filter_map(|uid| policy::candidate_id(uid)).map(str::to_owned).collect()
     }
 
-    /// Queues the deliveries that this step's write-backs call for, after those for its changes.
-    pub(super) fn correct_senders(&mut self, log: &Replica, calendars: &CalendarState, now: Now) {
-        for ((id, uid), delay) in std::mem::take(&mut self.corrections) {
-            // A new version gives the delivery a new base.
-            let version = self.next_version(now);
-            let Some(line) = self.lines.get_mut(&id) else { continue };
-            let queued = line.slots.get(&uid).filter(|slot| slot.flying.is_none());
-            let current = Current::of(log, calendars, &uid, DeliveryState::Settled);
-            let kind = match current.kind_for(line.subscription.as_ref().into()) {
-                kind if kind == PolicyKind::Cancel.as_str() => kind,
-                _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
-            };
-            let is_due = queued.is_some_and(|slot| slot.due <= now.monotonic);
-            let delay = if is_due { 0 } else { delay };
-            let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
-            let owed = Owed { next, ..Owed::new(version, kind, now.wall) };
-            self.version = version;
-            self.writes.push(Row::Version(version));
-            self.writes.push(Row::Owed(id, uid.clone(), Some(owed.clone())));
-            line.put(&uid, owed, now.monotonic.after(delay));
-        }
+    /// Sends a system the policy again, because its record differs. A new version gives the delivery a new base.
+    fn correct(&mut self, id: SubscriptionId, current: &Current<'_>, delay: u64, now: Now) {
+        let line = &self.lines[&id];
+        let queued = line.slots.get(&current.uid).filter(|slot| slot.flying.is_none());
+        let kind = match current.kind_for(line.subscription.as_ref().into()) {
+            kind if kind == PolicyKind::Cancel.as_str() => kind,
+            _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
+        };
+        let delay = if queued.is_some_and(|slot| slot.due <= now.monotonic) { 0 } else { delay };
+        let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
+        let owed = Owed { next, ..Owed::new(self.next_version(now), kind, now.wall) };
+        self.enqueue(id, &current.uid, owed, now.monotonic.after(delay));
     }
 
     fn write_back(
@@ -85,7 +72,7 @@ impl Outbox {
         // After a restore, so may the record of an erased policy, whose cancellation the system never got.
         let mut differs = tx.event(&uid).is_ok()
             || history::was_erased(tx.log(), tx.calendars(), &uid)
-                && self.pages.read(Table::Confirmed, &key(token.subscription, &uid)).is_none();
+                && Row::load(&self.pages, token.subscription, &uid).confirmed.is_none();
         let loaded = token.load(tx.log(), tx.calendars(), &self.pages, &uid);
         let mut result = loaded.and_then(|(salt, bases)| {
             let (before, origin) = (&bases[1], (salt, token.version));
@@ -113,7 +100,8 @@ impl Outbox {
             if let (true, Ok(written)) = (is_loop, &mut result) {
                 written.warnings.push(WRITE_BACK_LOOP.into());
             }
-            self.corrections.insert((token.subscription, uid), if is_loop { WINDOW } else { 0 });
+            let current = self.current(tx.log(), tx.calendars(), &uid);
+            self.correct(token.subscription, &current, if is_loop { WINDOW } else { 0 }, now);
         }
         result
     }

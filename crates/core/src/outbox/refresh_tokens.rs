@@ -5,7 +5,7 @@
 
 use sha2::{Digest as _, Sha256};
 
-use super::{Outbox, Row};
+use super::Outbox;
 use crate::base::disk::{Disk, DiskError, Table, read};
 use crate::model::systems::{Secret, Target};
 
@@ -25,16 +25,16 @@ pub fn rotated_refresh_token(
 
 impl Outbox {
     /// Stores nothing if no subscription has the configured token, as during a preview.
-    pub(crate) fn save_refresh_token(&mut self, configured: &Secret, latest: Secret) {
+    pub(crate) fn save_refresh_token(&mut self, configured: &Secret, latest: &Secret) {
         if self.has_refresh_token(configured) {
-            self.writes.push(Row::RefreshToken(row(configured), Some(latest)));
+            self.pages.put_as(Table::Meta, &row(configured), latest);
         }
     }
 
     /// Deletes the successor of a former target's refresh token, unless it is still in use.
     pub(super) fn release_refresh_token(&mut self, former: &Target) {
         if let Some(token) = configured(former).filter(|token| !self.has_refresh_token(token)) {
-            self.writes.push(Row::RefreshToken(row(&token), None));
+            self.pages.remove(Table::Meta, &row(&token));
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Outbox;
 use super::delivery::{Current, Interest};
-use super::progress::Progress;
+use super::progress::CATCH_UP;
 use crate::base::disk::Pages;
 use crate::events::event::unflatten;
 use crate::model::systems::Subscription;
@@ -18,7 +18,7 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::{effective, history};
+use crate::state::rules::history;
 
 impl Outbox {
     /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
@@ -31,7 +31,7 @@ impl Outbox {
         let mut first_fetched = Index::MAX;
         // `changed` stays set from the start until the node has caught up.
         for id in self.lines.keys().filter(|_| self.changed) {
-            let range = match (Progress(*id).catch_up(&self.pages), is_catching_up) {
+            let range = match (CATCH_UP.get(&self.pages, *id), is_catching_up) {
                 (None, true) => (self.entries, Index::MAX),
                 (Some((first, Index::MAX)), false) => {
                     first_fetched = first_fetched.min(first);
@@ -39,7 +39,7 @@ impl Outbox {
                 }
                 _ => continue,
             };
-            Progress(*id).set_catch_up(&mut self.pages, range);
+            CATCH_UP.set(&mut self.pages, *id, &range);
         }
         let count = count_erased_since(log, calendars, first_fetched);
         (count > 0).then(|| format!(
@@ -51,18 +51,18 @@ impl Outbox {
 
 /// Whether a system may have received, before a restore, a policy that was erased or no longer applies to this office.
 pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Current<'_>) -> bool {
-    let Some((_, end)) = Progress(subscription.id).catch_up(pages) else { return false };
+    let Some((_, end)) = CATCH_UP.get(pages, subscription.id) else { return false };
     let (Current { log, calendars, .. }, filter) = (current, &subscription.filter);
-    let (uid, documents) = (effective::source(calendars, &current.uid), calendars.documents());
-    let (graph, entries) = (log.graph(), documents.past(&documents.about(&uid)));
+    let (uid, documents) = (&current.source, calendars.documents());
+    let (graph, entries) = (log.graph(), documents.past(&documents.about(uid)));
     if subscription.target.is_mail()
-        || policy::candidate_id(&uid).is_none()
+        || policy::candidate_id(uid).is_none()
         || entries.first().is_none_or(|first| *first >= end)
     {
         return false;
     }
-    let facts = current.facts(Interest::anywhere(filter), true);
-    let kinds = if uid == current.uid {
+    let facts = current.facts(Interest::anywhere(filter));
+    let kinds = if *uid == current.uid {
         PolicyKind::ALL.map(PolicyKind::as_str).to_vec()
     } else {
         vec!["event_update"]
@@ -89,10 +89,10 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
             || fields.any(|(path, _)| Term::at(&path).is_some_and(|term| term.name == OFFICES.name))
     };
     let covered = |version: &Index| {
-        history::fields_at(log, calendars, &uid, |at| graph.is_ancestor(at, &[*version]))
+        history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &[*version]))
             .is_some_and(|fields| Timeline::of(&unflatten(&fields)).ever_covers(&log.origin()))
     };
-    !calendars.projection().is_draft(&uid) && entries.iter().filter(sets_audience).any(covered)
+    !calendars.projection().is_draft(uid) && entries.iter().filter(sets_audience).any(covered)
 }
 
 /// Counts the events whose entries all lie at or after `first`, and have lost their content.

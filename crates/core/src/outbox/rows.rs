@@ -1,107 +1,25 @@
 //! How subscriptions and deliveries lie on the disk, for the core and for whoever delivers.
 
+use std::collections::BTreeMap;
+
 use serde::de::DeserializeOwned;
 
-use super::keys::key;
-use super::progress::Progress;
-use crate::base::codec::exactly;
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, read, scan};
-use crate::base::ids::LogId;
-use crate::model::systems::{
-    Agreed, Confirmed, DeliveryState, Owed, Secret, Subscription, SubscriptionId,
-};
-
-/// The name in [`Table::Meta`] of the last version that a delivery was given.
-const VERSION: &str = "version";
-
-/// Something to be stored.
-#[derive(Clone, Debug)]
-pub(crate) enum Row {
-    /// In place of the one before with its id.
-    Subscription(Box<Subscription>),
-    /// It is no more, nor what was owed to it, confirmed by it and agreed with it.
-    Unsubscribed(SubscriptionId),
-    /// Nothing any more (`None`).
-    Owed(SubscriptionId, String, Option<Owed>),
-    Confirmed(SubscriptionId, String, Confirmed),
-    Agreed(SubscriptionId, String, Agreed),
-    /// How final an event was told to be; nothing is kept once it is final (`None`).
-    Watched(String, Option<DeliveryState>),
-    /// How far all offices are known to have held a log once.
-    Held(LogId, u64),
-    Version(u64),
-    /// By its key in [`Table::Meta`].
-    RefreshToken(Vec<u8>, Option<Secret>),
-}
-
-impl Row {
-    pub(crate) fn put(self, pages: &mut Pages) {
-        match self {
-            Self::Subscription(it) => {
-                pages.put_as(Table::Subscriptions, &it.id.0.to_be_bytes(), &*it);
-            }
-            Self::Unsubscribed(id) => {
-                let of_it = id.0.to_be_bytes();
-                Progress(id).delete(pages);
-                super::origin::delete(pages, id);
-                pages.remove(Table::Subscriptions, &of_it);
-                for table in [Table::Owed, Table::Confirmed, Table::Agreed] {
-                    pages.remove_all(table, &of_it);
-                }
-            }
-            Self::Owed(id, uid, Some(owed)) => pages.put_as(Table::Owed, &key(id, &uid), &owed),
-            Self::Owed(id, uid, None) => pages.remove(Table::Owed, &key(id, &uid)),
-            Self::Confirmed(id, uid, row) => pages.put_as(Table::Confirmed, &key(id, &uid), &row),
-            Self::Agreed(id, uid, row) => pages.put_as(Table::Agreed, &key(id, &uid), &row),
-            Self::Watched(uid, Some(state)) => pages.put_as(Table::Watched, uid.as_bytes(), &state),
-            Self::Watched(uid, None) => pages.remove(Table::Watched, uid.as_bytes()),
-            Self::Held(log, seq) => {
-                let log = postcard::to_stdvec(&log).unwrap_or_default();
-                pages.put_as(Table::Held, &log, &seq);
-            }
-            Self::Version(version) => pages.put_as(Table::Meta, VERSION.as_bytes(), &version),
-            Self::RefreshToken(key, Some(token)) => pages.put_as(Table::Meta, &key, &token),
-            Self::RefreshToken(key, None) => pages.remove(Table::Meta, &key),
-        }
-    }
-}
+use super::row::{Row, key};
+use crate::base::disk::{Disk, DiskError, Table, decoded, key_text, read, scan};
+use crate::model::systems::{Agreed, Confirmed, Owed, Subscription, SubscriptionId};
 
 /// Decodes a whole table.
-fn all<T: DeserializeOwned, U>(
+pub(super) fn all<K: Ord, T: DeserializeOwned>(
     disk: &dyn Disk,
     table: Table,
-    item: impl Fn(&[u8], T) -> Option<U>,
-) -> Result<Vec<U>, DiskError> {
-    let mut items = Vec::new();
+    decode_key: impl Fn(&[u8]) -> Option<K>,
+) -> Result<BTreeMap<K, T>, DiskError> {
+    let mut items = BTreeMap::new();
     scan(disk, table, &[], &[], |key, row| {
-        items.extend(item(key, decoded(table, row)?));
+        items.extend(decode_key(key).zip(Some(decoded(table, row)?)));
         Ok(true)
     })?;
     Ok(items)
-}
-
-/// What a node finds on its disk.
-pub(crate) struct Stored {
-    pub(crate) subscriptions: Vec<Subscription>,
-    pub(crate) owed: Vec<(SubscriptionId, String, Owed)>,
-    pub(crate) watched: Vec<(String, DeliveryState)>,
-    pub(crate) held: Vec<(LogId, u64)>,
-    pub(crate) version: u64,
-}
-
-impl Stored {
-    pub(crate) fn read(disk: &dyn Disk) -> Result<Self, DiskError> {
-        Ok(Self {
-            subscriptions: subscriptions(disk)?,
-            owed: all(disk, Table::Owed, |key, owed| {
-                let (id, uid) = key.split_first_chunk()?;
-                Some((SubscriptionId(u64::from_be_bytes(*id)), key_text(uid), owed))
-            })?,
-            watched: all(disk, Table::Watched, |uid, state| Some((key_text(uid), state)))?,
-            held: all(disk, Table::Held, |log, seq| Some((exactly(log).ok()?, seq)))?,
-            version: read(disk, Table::Meta, VERSION.as_bytes())?.unwrap_or_default(),
-        })
-    }
 }
 
 /// All subscriptions.
@@ -109,7 +27,7 @@ impl Stored {
 /// # Errors
 /// [`DiskError`]; likewise for all that follow.
 pub fn subscriptions(disk: &dyn Disk) -> Result<Vec<Subscription>, DiskError> {
-    all(disk, Table::Subscriptions, |_, subscription| Some(subscription))
+    Ok(all(disk, Table::Subscriptions, |key| Some(key.to_vec()))?.into_values().collect())
 }
 
 /// What is owed to a system of an event.
@@ -123,7 +41,7 @@ pub fn confirmed(
     id: SubscriptionId,
     uid: &str,
 ) -> Result<Option<Confirmed>, DiskError> {
-    read(disk, Table::Confirmed, &key(id, uid))
+    Ok(Row::read(disk, id, uid)?.confirmed)
 }
 
 /// What a system confirmed, by event, after this one; at most so many.
@@ -136,7 +54,7 @@ pub fn confirmed_after(
     let mut found = Vec::new();
     scan(disk, Table::Confirmed, &id.0.to_be_bytes(), after.as_bytes(), |uid, row| {
         if uid > after.as_bytes() {
-            found.push((key_text(uid), decoded(Table::Confirmed, row)?));
+            found.extend(Row::decode(row)?.confirmed.map(|last| (key_text(uid), last)));
         }
         Ok(found.len() < limit)
     })?;

@@ -1,7 +1,7 @@
 //! What an office says of its external systems: signed, latest-only, and no part of the calendar. Whoever holds it and
 //! the entries knows of every event whether those systems confirmed it.
 
-use super::{Line, Outbox, Progress};
+use super::{Line, Outbox, progress};
 use crate::base::disk::Pages;
 use crate::model::systems::status::name_of;
 use crate::model::systems::{Pause, System, SystemState, Systems};
@@ -41,7 +41,9 @@ impl Line {
             // Other offices take every matching change since this time as confirmed.
             since: match it.target.is_import_only() {
                 true => i64::MAX,
-                false => it.since.max(Progress(it.id).filtered_since(pages)),
+                false => {
+                    it.since.max(progress::FILTERED_SINCE.get(pages, it.id).unwrap_or(it.since))
+                }
             },
             state: self.state(),
             pending: self.slots.len() as u64 - self.dead + backlog,

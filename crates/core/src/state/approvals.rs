@@ -113,8 +113,6 @@ pub(crate) struct Approvals {
     policies: BTreeMap<String, Policy>,
     /// All that was said of that, whether it counts or not.
     four_eyes: BTreeMap<Index, FourEyes>,
-    /// Policies that were decided on since that was asked, or of which something else stands.
-    decided: BTreeSet<String>,
     /// By successor, the policies that any of its approvals names.
     predecessors: BTreeMap<String, BTreeSet<String>>,
     /// The size of the quoted content that is in memory.
@@ -209,17 +207,6 @@ impl Approvals {
         latest.into_iter().min_by_key(|at| (graph.node(*at).time, graph.node(*at).hash))
     }
 
-    /// An event is there again or no longer, or was folded anew: what was decided on it may stand again, or fall.
-    pub(crate) fn note_found_anew(&mut self, uid: &str) {
-        if self.knows(uid) {
-            self.decided.insert(uid.to_owned());
-        }
-    }
-
-    pub(crate) fn take_decided(&mut self) -> BTreeSet<String> {
-        std::mem::take(&mut self.decided)
-    }
-
     /// The last entry that said something of this policy.
     pub(crate) fn last(&self, uid: &str) -> Option<Index> {
         self.policies.get(uid)?.said.last_key_value().map(|it| *it.0)
@@ -285,9 +272,6 @@ impl Approvals {
         let policy = self.policies.entry(uid.to_owned()).or_default();
         policy.all.insert(at, said.clone());
         if graph.node(at).verdict == Verdict::Accepted {
-            if !matches!(said.what, What::Proposed(_) | What::TakenBack | What::Rejected { .. }) {
-                self.decided.insert(uid.to_owned());
-            }
             policy.add(graph, said, at);
         }
     }

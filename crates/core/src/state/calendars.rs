@@ -139,12 +139,15 @@ impl CalendarState {
         }
     }
 
+    pub(crate) fn approvals(&self) -> &Approvals {
+        &self.approvals
+    }
+
     components! {
         documents, documents_mut: Documents;
         document_index, document_index_mut: DocumentIndex;
         private, private_mut: PrivateDetails;
         merge_queue, merge_queue_mut: MergeQueue;
-        approvals, approvals_mut: Approvals;
         bookings, bookings_mut: Bookings;
         retention, retention_mut: Retention;
         cleanup, cleanup_mut: Cleanup;

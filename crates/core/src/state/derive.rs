@@ -50,7 +50,6 @@ pub(crate) fn merge_now(log: &mut Replica, calendars: &mut CalendarState, uid: &
 fn merge(log: &mut Replica, calendars: &mut CalendarState, uid: String, job: Job) {
     if job.from_scratch {
         log.revalidate_edits(calendars, &calendars.documents().about(&uid));
-        calendars.approvals_mut().note_found_anew(&uid);
         calendars.documents_mut().rebuild(log.graph(), &uid);
     } else {
         calendars.documents_mut().catch_up(log.graph(), &uid);
@@ -281,9 +280,7 @@ fn store(
         calendars.dated_mut().set_validity(uid, validity);
     }
     let rsvps = responses(log, calendars, &versions);
-    if calendars.projection_mut().store(uid, number, versions, rsvps) {
-        calendars.approvals_mut().note_found_anew(uid);
-    }
+    calendars.projection_mut().store(uid, number, versions, rsvps);
 }
 
 fn responses(log: &Replica, calendars: &CalendarState, versions: &Projected) -> Vec<Rsvp> {

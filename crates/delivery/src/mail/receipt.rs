@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::SaveMailReceipt;
-use fasti_core::outbox::Attempt;
+use fasti_core::outbox::{Attempt, SplitReceipt, TargetKind};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 
@@ -76,7 +76,9 @@ pub(super) struct SentSchedule {
 
 impl Receipt {
     pub(super) fn decode(bytes: &[u8]) -> Self {
-        let mut receipt: Self = serde_json::from_slice(bytes).unwrap_or_default();
+        let split = SplitReceipt::<Self, Self>::decode(TargetKind::Mail, bytes);
+        let mut receipt =
+            split.map(|split| split.content.unwrap_or(split.state)).unwrap_or_default();
         if let Some(addresses) = receipt.to.take() {
             let sequence = receipt.sequence;
             let invited = |address: String| {
@@ -90,7 +92,15 @@ impl Receipt {
 
     /// Empty if no message was sent.
     pub(super) fn encode(&self) -> Vec<u8> {
-        if self.is_unused() { Vec::new() } else { serde_json::to_vec(self).unwrap_or_default() }
+        // These order later messages about the same UID.
+        let Self { sequence, stamp, canceled_at, replay, .. } = *self;
+        let state =
+            Self { sequence, stamp, canceled_at, replay, is_erased: true, ..Self::default() };
+        if self.is_unused() {
+            Vec::new()
+        } else {
+            SplitReceipt { state, content: Some(self) }.encode()
+        }
     }
 
     /// Stores the receipt of an incomplete delivery, and waits until it is durable.

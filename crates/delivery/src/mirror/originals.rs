@@ -88,7 +88,7 @@ impl Mirror {
         for other in outbox::subscriptions(&*self.disk)? {
             if other.id != id
                 && let Some(agreed) = outbox::agreed(&*self.disk, other.id, uid)?
-                && let Ok(receipt) = serde_json::from_slice::<Receipt>(&agreed.receipt)
+                && let Some(receipt) = Receipt::decode(&agreed.receipt)
                 && (receipt.etag.is_some() || receipt.is_held())
                 && receipt.origin != Some(Origin::Copy)
             {

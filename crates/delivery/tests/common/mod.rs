@@ -249,6 +249,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         awaits_booking: false,
         is_mailed: false,
         base: None,
+        is_erased: false,
         room_taken: None,
         payload: None,
         conflict: false,

@@ -31,6 +31,7 @@ pub(crate) fn delivery(version: u64) -> Delivery {
         awaits_booking: false,
         is_mailed: false,
         base: None,
+        is_erased: false,
         room_taken: None,
         payload: None,
         conflict: false,

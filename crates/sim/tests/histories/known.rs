@@ -5,13 +5,7 @@ use super::oracles::Fault;
 use super::oracles::Rule::*;
 
 /// Frequent faults, which any seed may show.
-pub(crate) const KNOWN: &[(Fault, u64)] = &[
-    // The note about a pending change stays as it was at the last delivery.
-    (Fault(HistoryDoesNotMatter, "the notes in a webhook's events"), 19),
-    // A CalDAV copy is canceled with its text, and an erasure of history skips copies that were already canceled or deleted.
-    (Fault(HiddenTextStaysHidden, "erased text in a system's canceled copy"), 4),
-    (Fault(HiddenTextStaysHidden, "erased text in a calendar's sync state"), 22),
-];
+pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
@@ -32,8 +26,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     (Fault(OutputsAgree, "a policy's title in calendars"), &[1409]),
     // An edit that applies beside a pending change takes the pending length along.
     (Fault(OutputsAgree, "a policy's days in calendars"), &[2092, 2197]),
-    // A suspended successor changes its predecessor's event, but not its payload, and nothing is sent.
-    (Fault(HistoryDoesNotMatter, "a webhook's records"), &[2793]),
     // Stays before a policy's first day, or on it, act on other days than the writer sees.
     (Fault(WritesReadBack, "a publication"), &[2278]),
     (Fault(WritesReadBack, "a policy in a synced calendar"), &[2057]),

@@ -54,7 +54,7 @@ pub(super) struct Block {
 
 impl<R: Read> Unpacker<R> {
     pub(super) fn open(source: R) -> Result<Self, BackupError> {
-        let formats = [FORMAT, OLDEST_FORMAT];
+        let formats = [FORMAT, 8, OLDEST_FORMAT];
         let (mut blocks, found) = BlockReader::open_any(source, &formats.map(opening))?;
         let head = blocks.next()?.ok_or_else(|| unsound("it has no header"))?;
         let head = postcard::from_bytes(&head).map_err(|_| unsound("its header is unreadable"))?;

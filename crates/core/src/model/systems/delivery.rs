@@ -46,6 +46,8 @@ pub struct Delivery {
     pub conflict: bool,
     /// For a policy: the opaque name of this delivery, which a write-back returns.
     pub base: Option<String>,
+    /// For a cancellation: whether the event or its history was erased, so that a copy must not keep earlier text.
+    pub is_erased: bool,
 }
 
 /// Others hold a room when an event wants it. Moments are in seconds since 1970.

@@ -60,6 +60,11 @@ impl TargetKind {
         })
     }
 
+    /// Whether its receipts have events' text or addresses.
+    pub(crate) fn stores_text(self) -> bool {
+        self == Self::Feed || self.capabilities().is_calendar
+    }
+
     /// This kind's capabilities.
     pub fn capabilities(self) -> Capabilities {
         use Direction::{Both, Receive, Send};

@@ -117,7 +117,7 @@ pub struct Agreed {
     /// The latest entries that had changed it.
     pub heads: Vec<EntryHash>,
     /// For whoever delivers: where it is there, and how it was.
-    /// If it is a JSON object, the core removes its text and addresses once the event is erased.
+    /// If it is a [`SplitReceipt`](super::receipt::SplitReceipt), the core removes its content once the event is erased.
     #[serde(with = "serde_bytes")]
     pub receipt: Vec<u8>,
 }

@@ -296,14 +296,14 @@ impl Projection {
         self.moves.clear();
     }
 
-    /// Stores or removes an event under a change's number. Returns whether it appeared or disappeared.
+    /// Stores or removes an event under a change's number.
     pub(crate) fn store(
         &mut self,
         uid: &str,
         number: u64,
         versions: Option<(WorkingCopy, Effective)>,
         rsvps: Vec<Rsvp>,
-    ) -> bool {
+    ) {
         let exists = versions.is_some();
         if policy::candidate_id(uid).is_some() {
             let is_draft = versions.as_ref().is_some_and(|(_, effective)| effective.is_draft);
@@ -311,11 +311,10 @@ impl Projection {
         }
         let existed = rows::show(&mut self.pages, uid, number, versions, rsvps);
         if is_calendar(uid) || exists == existed {
-            return false;
+            return;
         }
         self.count = if exists { self.count + 1 } else { self.count - 1 };
         self.pages.put_as(Table::Meta, EVENT_COUNT.as_bytes(), &self.count);
-        true
     }
 
     /// Adds the index rows that release 0.1 did not write for an event.

@@ -198,6 +198,12 @@ pub(crate) fn has_expired(log: &Replica, calendars: &CalendarState, uid: &str) -
     author.as_deref() == Some(actor::RETENTION) && calendars.event(log, uid).is_none()
 }
 
+/// Whether the event was erased or has expired, and nothing of it remains.
+pub(crate) fn is_destroyed(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+    (was_erased(log, calendars, uid) || has_expired(log, calendars, uid))
+        && calendars.event(log, uid).is_none()
+}
+
 /// Whether an edit is a publication that changed nothing but the type.
 pub(crate) fn only_sets_type(log: &Replica, at: Index) -> bool {
     edit_of(log.graph(), at)

@@ -1,0 +1,186 @@
+//! The one row about a system's copy of an event: what may have arrived, and what was confirmed.
+//!
+//! ```text
+//! Table::Confirmed   subscription (8) uid  ->  0, version (1), Row
+//! ```
+//!
+//! Up to store format 8, the value was a bare [`Confirmed`], which never starts with 0. `upgrade` adds the other fields.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text};
+use crate::model::systems::{Confirmed, DeliveryState, SubscriptionId};
+use crate::policy::PolicyKind;
+use crate::replication::log::graph::Index;
+
+const HEADER: [u8; 2] = [0, 1];
+
+/// Stored by position, like its parts: any change needs a new version.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Row {
+    pub(super) sent: Sent,
+    pub(super) confirmed: Option<Confirmed>,
+    /// The confirmed version of a policy.
+    pub(super) holding: Option<Holding>,
+    /// A local entry index: transitions before it need no delivery.
+    pub(super) cursor: Option<Index>,
+    pub(super) mailing: Mailing,
+}
+
+/// The newest state that was queued. Even an attempt that fails may reach the system.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Sent {
+    /// Identifies the content, apart from whether it is settled.
+    pub(super) revision: Option<[u8; 32]>,
+    /// The policy's last approval, withdrawal or supersession.
+    pub(super) decision: Option<Index>,
+    /// The event's last entry, and the number of discarded entries up to it.
+    pub(super) history: Option<(Index, usize)>,
+    /// For a cancellation without content: the number of erasures that it follows.
+    pub(super) erasures: usize,
+    /// For a part: its policy's UID, which no other row has once the part is removed.
+    pub(super) policy: Option<String>,
+}
+
+/// The version of a policy that a system holds once it accepts a delivery.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct Holding {
+    /// A digest of the content, without the publication type.
+    pub(super) content: [u8; 32],
+    pub(super) ruling: Ruling,
+    /// Whether the system still expects to hear that it has settled.
+    pub(super) is_tentative: bool,
+    /// The types under which the system accepted this content.
+    pub(super) kinds: BTreeSet<String>,
+    /// The entries that stay confirmed after the policy changes again. Empty for a policy with a meeting or deadlines,
+    /// because those may arrive from another version.
+    pub(super) entries: Vec<Index>,
+}
+
+/// The facts about a policy that a system that holds it must learn, whatever its filter.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Ruling {
+    /// The payload's `fasti:status`.
+    pub(super) status: Option<Standing>,
+    /// Describes a withdrawal, a rejection, a supersession, or the amendment that applies. Empty without one.
+    pub(super) decision: String,
+}
+
+/// Why a policy does not simply apply.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Standing {
+    Proposed,
+    Cancelled,
+    Superseded,
+    NotApplicable,
+    Suspended,
+}
+
+/// The state of an incomplete mail delivery.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Mailing {
+    /// The receipt of the attempts so far.
+    pub receipt: Option<Vec<u8>>,
+    /// The version that a replay queued. It is sent even to guests who are up to date.
+    pub replay: Option<u64>,
+}
+
+impl Mailing {
+    /// Reads the state for one event.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn read(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Self, DiskError> {
+        Ok(Row::read(disk, id, uid)?.mailing)
+    }
+
+    /// Drops the state that a completed version supersedes.
+    pub(super) fn complete(&mut self, version: u64) {
+        *self = Self { receipt: None, replay: self.replay.filter(|replay| *replay > version) };
+    }
+}
+
+impl Standing {
+    /// Whether systems must drop the policy.
+    pub(super) fn is_ended(self) -> bool {
+        self != Self::Proposed
+    }
+}
+
+impl Row {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, DiskError> {
+        match bytes.strip_prefix(&HEADER) {
+            Some(row) => decoded(Table::Confirmed, row),
+            None => {
+                Ok(Self { confirmed: Some(decoded(Table::Confirmed, bytes)?), ..Self::default() })
+            }
+        }
+    }
+
+    pub(super) fn read(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Self, DiskError> {
+        disk.get(Table::Confirmed, &key(id, uid))?
+            .map_or(Ok(Self::default()), |row| Self::decode(&row))
+    }
+
+    pub(super) fn load(pages: &Pages, id: SubscriptionId, uid: &str) -> Self {
+        let bytes = pages.read(Table::Confirmed, &key(id, uid));
+        bytes.and_then(|bytes| pages.noted(Self::decode(&bytes))).unwrap_or_default()
+    }
+
+    pub(super) fn store(&self, pages: &mut Pages, id: SubscriptionId, uid: &str) {
+        pages.put_as(Table::Confirmed, &key(id, uid), &(HEADER, self));
+    }
+
+    /// Writes the row only if `change` changes it.
+    pub(super) fn update(
+        pages: &mut Pages,
+        id: SubscriptionId,
+        uid: &str,
+        change: impl FnOnce(&mut Self),
+    ) {
+        let before = Self::load(pages, id, uid);
+        let mut row = before.clone();
+        change(&mut row);
+        if row != before {
+            row.store(pages, id, uid);
+        }
+    }
+
+    /// Records that the system accepted a version of a policy.
+    pub(super) fn hold(&mut self, mut holding: Holding) {
+        let before = self.holding.take().filter(|before| before.content == holding.content);
+        holding.kinds.extend(before.into_iter().flat_map(|before| before.kinds));
+        self.holding = Some(holding);
+    }
+
+    /// What the system last learned of the policy. `None` if it never accepted it.
+    pub(super) fn ruling(&self) -> Option<Ruling> {
+        // Releases 0.1 and 0.2 recorded only the confirmation.
+        let inferred = |last: &Confirmed| Ruling {
+            status: (last.kind == PolicyKind::Cancel.as_str()).then_some(Standing::Cancelled),
+            ..Ruling::default()
+        };
+        let held = self.holding.as_ref().map(|holding| holding.ruling.clone());
+        held.or_else(|| self.confirmed.as_ref().map(inferred))
+    }
+
+    /// Whether the confirmed copy is not canceled. `None` without one.
+    pub(super) fn is_live(&self) -> Option<bool> {
+        self.confirmed.as_ref().map(|last| last.state != DeliveryState::Cancelled)
+    }
+}
+
+/// The key of the rows that belong to one subscription and one event.
+pub(super) fn key(id: SubscriptionId, uid: &str) -> Vec<u8> {
+    [&id.0.to_be_bytes()[..], uid.as_bytes()].concat()
+}
+
+/// The reverse of [`key`].
+pub(super) fn split(key: &[u8]) -> Option<(SubscriptionId, String)> {
+    let (id, uid) = key.split_first_chunk()?;
+    Some((SubscriptionId(u64::from_be_bytes(*id)), key_text(uid)))
+}
