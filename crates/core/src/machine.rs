@@ -12,6 +12,8 @@ pub(crate) mod faults;
 mod following;
 pub(crate) mod idempotency;
 mod introductions;
+mod loops;
+mod publishing;
 mod receipt_queue;
 mod recovery;
 pub mod repair;
@@ -29,6 +31,7 @@ use self::audit_queue::AuditQueue;
 pub use self::config::Config;
 use self::directory::DirectorySync;
 use self::dispatch::Dispatcher;
+use self::loops::Loops;
 use self::receipt_queue::ReceiptQueue;
 use self::recovery::Recovery;
 use self::topology::Topology;
@@ -94,6 +97,7 @@ pub struct Core {
     calendars: CalendarState,
     gossip: Gossip,
     outbox: Outbox,
+    loops: Loops,
     /// The node's own rows: notices, idempotency keys, and facts for readers.
     pages: Pages,
     gate: WriteGate,
@@ -151,6 +155,7 @@ impl Core {
         }
         let core = Self {
             outbox: Outbox::open(&disk, log.graph().len(), outbox_seed, now)?,
+            loops: Loops::default(),
             recovery: Recovery::open(&pages),
             receipts: ReceiptQueue::open(&pages, outbox_seed.rotate_left(16), now.monotonic),
             audit: AuditQueue::open(&pages),
@@ -364,6 +369,7 @@ impl Core {
             calendars,
             gossip,
             outbox,
+            loops,
             pages,
             recovery,
             upkeep,
@@ -378,6 +384,7 @@ impl Core {
             calendars,
             gossip,
             outbox,
+            loops,
             pages,
             recovery,
             upkeep,

@@ -10,7 +10,7 @@
 
 mod answers;
 mod attempts;
-mod bases;
+pub(crate) mod bases;
 mod concern;
 mod confirmations;
 mod delivered;
@@ -18,14 +18,12 @@ mod delivery;
 mod desired;
 mod finality;
 mod line;
-mod loops;
 mod mailer;
 mod marks;
 mod origin;
 mod plan;
 mod preview;
 mod progress;
-mod publications;
 pub(crate) mod reach;
 mod receipts;
 mod refresh_tokens;
@@ -109,7 +107,6 @@ pub(crate) struct Outbox {
     changed: bool,
     /// The policies and parts whose confirmations are checked at the end of this step.
     rechecks: BTreeSet<String>,
-    loops: loops::Loops,
     /// Where [`Outbox::review`] continues. `None` once it is done.
     review_after: Option<String>,
     /// The events whose delivery or import ended in this step.
@@ -132,7 +129,6 @@ impl Outbox {
             exchanged: upgrade::unchecked_receipts(&mut pages),
             has_dropped_text: false,
             rechecks: BTreeSet::new(),
-            loops: loops::Loops::default(),
             pages,
             lines: subscriptions(disk)?.into_iter().map(|it| (it.id, Line::new(it))).collect(),
             entries,
@@ -335,6 +331,10 @@ impl Outbox {
 
     pub(crate) fn pages(&self) -> &Pages {
         &self.pages
+    }
+
+    pub(crate) fn pages_mut(&mut self) -> &mut Pages {
+        &mut self.pages
     }
 
     /// The rows to commit.

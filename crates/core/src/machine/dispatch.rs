@@ -1,6 +1,8 @@
 //! Routes each command to its handler or view.
 
 use super::introductions::{self, Introductions};
+use super::loops::Loops;
+use super::publishing::Publisher;
 use super::recovery::Recovery;
 use super::upkeep::Upkeep;
 use crate::base::actor::Actor;
@@ -40,6 +42,7 @@ pub(super) struct Dispatcher<'a> {
     pub(super) calendars: &'a mut CalendarState,
     pub(super) gossip: &'a Gossip,
     pub(super) outbox: &'a mut Outbox,
+    pub(super) loops: &'a mut Loops,
     pub(super) pages: &'a mut Pages,
     pub(super) recovery: &'a mut Recovery,
     pub(super) upkeep: &'a Upkeep,
@@ -139,10 +142,10 @@ impl Dispatcher<'_> {
 
             Command::Publish(request) => request.reply(|request| {
                 let (actor, is_catching_up) = (actor.clone(), self.recovery.is_catching_up());
-                let Self { log, calendars, notes, outbox, .. } = self;
+                let Self { log, calendars, notes, outbox, loops, .. } = self;
                 let mut tx =
                     Transaction::new(log, calendars, notes, actor, now.wall, is_catching_up);
-                outbox.publish(&mut tx, now, &request)
+                Publisher { outbox, loops }.publish(&mut tx, now, &request)
             }),
             Command::Put(put) => self.write(actor, put, |tx, put| {
                 crate::write::handlers::attachments::retry_without(
@@ -393,7 +396,9 @@ impl Dispatcher<'_> {
                 request.reply(|request| self.outbox.unsubscribe(&request.system))
             }
             Command::Subscriptions(query) => query.reply(|_| Ok(self.outbox.subscriptions())),
-            Command::SyncLoops(query) => query.reply(|_| Ok(self.outbox.loops(cx, now))),
+            Command::SyncLoops(query) => {
+                query.reply(|_| Ok(self.loops.policies(cx, now.monotonic)))
+            }
             Command::Target(query) => query.reply(|query| self.outbox.subscription(&query.system)),
             Command::Replay(request) => request.reply(|request| {
                 self.outbox.replay(StepContext { log, calendars, gossip, now }, request)
@@ -564,6 +569,7 @@ impl Dispatcher<'_> {
             log: &mut self.log.clone(),
             calendars: &mut self.calendars.clone(),
             outbox: &mut self.outbox.clone(),
+            loops: &mut self.loops.clone(),
             pages: &mut self.pages.clone(),
             recovery: &mut self.recovery.clone(),
             notes: &mut Notes::default(),

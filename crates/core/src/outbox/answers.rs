@@ -3,14 +3,14 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
-use super::row::key;
+use super::row::{Row, key};
 use super::{
     Current, DeliveryState, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext, Subscription,
     SubscriptionId, TargetKind, origin, progress,
 };
 use crate::base::disk::Table;
 use crate::base::error::{CommandError, invalid};
-use crate::base::time::{Instant, Now};
+use crate::base::time::{Instant, MILLISECOND, Now};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::systems::subscription::{
@@ -20,12 +20,15 @@ use crate::model::{
     Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, Replay, Replayed,
     SubscriptionView,
 };
+use crate::policy::PolicyKind;
+use crate::policy::write_back::{Base, Salt};
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::history;
 use crate::write::interpret::check_uid;
+use crate::write::transaction::Transaction;
 
 /// Most deliveries on one page.
 const PAGE_MAX: usize = 1000;
@@ -255,6 +258,45 @@ impl Outbox {
                 Ok(0)
             }
         }
+    }
+
+    /// Whether a system ever confirmed an event.
+    pub(crate) fn has_confirmed(&self, id: SubscriptionId, uid: &str) -> bool {
+        Row::load(&self.pages, id, uid).confirmed.is_some()
+    }
+
+    /// The record that a system would have after a delivery of a policy now.
+    pub(crate) fn expected_record(
+        &self,
+        tx: &Transaction<'_>,
+        id: SubscriptionId,
+        uid: &str,
+        salt: Salt,
+    ) -> Option<Base> {
+        let interest = self.lines.get(&id)?.subscription.as_ref().into();
+        let current = Current::of(tx.log(), tx.calendars(), uid, DeliveryState::Settled);
+        Some(Base::new(salt, current.delivered(interest, "")))
+    }
+
+    /// Sends a policy again after `delay` microseconds, whatever the filter. A new version gives the delivery a new base.
+    pub(crate) fn resend(
+        &mut self,
+        tx: &Transaction<'_>,
+        id: SubscriptionId,
+        uid: &str,
+        delay: u64,
+        now: Now,
+    ) {
+        let (line, current) = (&self.lines[&id], self.current(tx.log(), tx.calendars(), uid));
+        let queued = line.slots.get(uid).filter(|slot| slot.flying.is_none());
+        let kind = match current.kind_for(line.subscription.as_ref().into()) {
+            kind if kind == PolicyKind::Cancel.as_str() => kind,
+            _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
+        };
+        let delay = if queued.is_some_and(|slot| slot.due <= now.monotonic) { 0 } else { delay };
+        let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
+        let owed = Owed { next, ..Owed::new(self.next_version(now), kind, now.wall) };
+        self.enqueue(id, uid, owed, now.monotonic.after(delay));
     }
 
     /// Queues the cancellation of an event that this node does not have. Returns the number of deliveries.

@@ -27,10 +27,10 @@ const ROWS: &[u8] = b"base/";
 
 /// Names one delivery of a policy. A delivery with the same content has another token, and so no earlier write-backs.
 #[derive(Clone, Copy)]
-pub(super) struct Token {
+pub(crate) struct Token {
     row: [u8; 16],
-    pub(super) subscription: SubscriptionId,
-    pub(super) version: u64,
+    pub(crate) subscription: SubscriptionId,
+    pub(crate) version: u64,
 }
 
 /// The row that a delivery's token refers to.
@@ -80,7 +80,7 @@ impl Issued {
 }
 
 impl Token {
-    pub(super) fn parse(text: &str, uid: &str) -> Result<Self, CommandError> {
+    pub(crate) fn parse(text: &str, uid: &str) -> Result<Self, CommandError> {
         let read = || {
             let bytes = hex::decode(text).ok()?;
             let (row, rest) = bytes.split_first_chunk()?;
@@ -94,7 +94,7 @@ impl Token {
     }
 
     /// The delivered record, and the system's record after its write-backs.
-    pub(super) fn load(
+    pub(crate) fn load(
         self,
         log: &Replica,
         calendars: &CalendarState,
@@ -132,13 +132,13 @@ impl Token {
     }
 
     /// `None` if the row ends after the record.
-    pub(super) fn copies(self, pages: &Pages) -> Option<Copies> {
+    pub(crate) fn copies(self, pages: &Pages) -> Option<Copies> {
         let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
         let (_, _, copies): (EntryHash, Base, Copies) = postcard::from_bytes(&row).ok()?;
         Some(copies)
     }
 
-    pub(super) fn store_held(self, pages: &mut Pages, held: &Base) {
+    pub(crate) fn store_held(self, pages: &mut Pages, held: &Base) {
         pages.put_as(Table::Meta, &self.key(), held);
         pages.put_as(Table::Meta, &self.schedule_key(), &(&held.schedule, &held.listed));
     }

@@ -7,7 +7,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::base::time::{Instant, SECOND};
 use crate::events::event;
-use crate::policy::{PolicyEvent, PolicyKind, sender_time};
+use crate::policy::{self, PolicyEvent, PolicyKind, sender_time};
+use crate::query::viewer::Context;
 
 /// How long a publication is remembered.
 pub(super) const WINDOW: u64 = 3600 * SECOND;
@@ -39,9 +40,12 @@ impl Loops {
         is_repeat && is_loop(recent, now)
     }
 
-    /// The UIDs of the policies with a recent loop.
-    pub(super) fn policies(&self, now: Instant) -> impl Iterator<Item = &String> {
-        self.0.iter().filter(move |(_, recent)| is_loop(recent, now)).map(|(uid, _)| uid)
+    /// The IDs of the policies with a recent loop.
+    pub(super) fn policies(&self, cx: Context<'_>, now: Instant) -> Vec<String> {
+        let is_listable = cx.listable();
+        let uids = self.0.iter().filter(|(_, recent)| is_loop(recent, now)).map(|(uid, _)| uid);
+        let uids = uids.filter(|uid| is_listable(uid) && cx.calendars.event(cx.log, uid).is_some());
+        uids.filter_map(|uid| policy::candidate_id(uid)).map(str::to_owned).collect()
     }
 }
 

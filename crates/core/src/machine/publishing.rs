@@ -1,13 +1,12 @@
-//! Publications, as far as they concern deliveries: write-backs, the deliveries that correct their senders, and loops.
+//! Applies publications and write-backs, and has the policy sent again to a system whose record then differs.
 
-use super::bases::Token;
-use super::loops::WINDOW;
-use super::{Current, DeliveryState, Outbox, Owed, Row, SubscriptionId};
+use super::loops::{Loops, WINDOW};
 use crate::base::error::{CommandError, Object, Written};
-use crate::base::time::{MILLISECOND, Now};
-use crate::policy::write_back::Base;
-use crate::policy::{self, PolicyEvent, PolicyKind};
-use crate::query::viewer::Context;
+use crate::base::time::Now;
+use crate::model::systems::SubscriptionId;
+use crate::outbox::Outbox;
+use crate::outbox::bases::Token;
+use crate::policy::PolicyEvent;
 use crate::state::rules::{history, meetings};
 use crate::write::handlers::{timed, write_back};
 use crate::write::transaction::Transaction;
@@ -16,8 +15,13 @@ const LOOP: &str = "probable sync loop: this policy keeps being published with v
 const WRITE_BACK_LOOP: &str = "probable sync loop: this system keeps writing back changes that do not take effect. The delivery that corrects its record waits for an hour, or until the policy changes";
 const NOT_REINSTATED: &str = "this policy_start did not reinstate the policy for this system; see its standing with `fasti policy show`";
 
-impl Outbox {
-    pub(crate) fn publish(
+pub(super) struct Publisher<'a> {
+    pub(super) outbox: &'a mut Outbox,
+    pub(super) loops: &'a mut Loops,
+}
+
+impl Publisher<'_> {
+    pub(super) fn publish(
         &mut self,
         tx: &mut Transaction<'_>,
         now: Now,
@@ -37,28 +41,6 @@ impl Outbox {
         Ok(written)
     }
 
-    /// The IDs of the policies with a recent loop.
-    pub(crate) fn loops(&self, cx: Context<'_>, now: Now) -> Vec<String> {
-        let is_listable = cx.listable();
-        let uids = self.loops.policies(now.monotonic);
-        let uids = uids.filter(|uid| is_listable(uid) && cx.calendars.event(cx.log, uid).is_some());
-        uids.filter_map(|uid| policy::candidate_id(uid)).map(str::to_owned).collect()
-    }
-
-    /// Sends a system the policy again, because its record differs. A new version gives the delivery a new base.
-    fn correct(&mut self, id: SubscriptionId, current: &Current<'_>, delay: u64, now: Now) {
-        let line = &self.lines[&id];
-        let queued = line.slots.get(&current.uid).filter(|slot| slot.flying.is_none());
-        let kind = match current.kind_for(line.subscription.as_ref().into()) {
-            kind if kind == PolicyKind::Cancel.as_str() => kind,
-            _ => queued.map_or(PolicyKind::Update.as_str(), |slot| &slot.owed.kind),
-        };
-        let delay = if queued.is_some_and(|slot| slot.due <= now.monotonic) { 0 } else { delay };
-        let next = now.wall.saturating_add((delay / MILLISECOND) as i64);
-        let owed = Owed { next, ..Owed::new(self.next_version(now), kind, now.wall) };
-        self.enqueue(id, &current.uid, owed, now.monotonic.after(delay));
-    }
-
     fn write_back(
         &mut self,
         tx: &mut Transaction<'_>,
@@ -72,19 +54,17 @@ impl Outbox {
         // After a restore, so may the record of an erased policy, whose cancellation the system never got.
         let mut differs = tx.event(&uid).is_ok()
             || history::was_erased(tx.log(), tx.calendars(), &uid)
-                && Row::load(&self.pages, token.subscription, &uid).confirmed.is_none();
-        let loaded = token.load(tx.log(), tx.calendars(), &self.pages, &uid);
+                && !self.outbox.has_confirmed(token.subscription, &uid);
+        let loaded = token.load(tx.log(), tx.calendars(), self.outbox.pages(), &uid);
         let mut result = loaded.and_then(|(salt, bases)| {
             let (before, origin) = (&bases[1], (salt, token.version));
             let (mut written, held, is_unexpected) =
                 write_back::write_back(tx, request, origin, bases.each_ref())?;
-            held.iter().for_each(|held| token.store_held(&mut self.pages, held));
-            let copies = token.copies(&self.pages);
+            held.iter().for_each(|held| token.store_held(self.outbox.pages_mut(), held));
+            let copies = token.copies(self.outbox.pages());
             let mut ignored = copies.map(|copies| copies.edited(salt, request)).unwrap_or_default();
-            differs = held.zip(self.lines.get(&token.subscription)).is_some_and(|(held, line)| {
-                let current = Current::of(tx.log(), tx.calendars(), &uid, DeliveryState::Settled);
-                let subscribed = current.delivered(line.subscription.as_ref().into(), "");
-                let subscribed = Base::new(salt, subscribed);
+            let subscribed = self.outbox.expected_record(tx, token.subscription, &uid, salt);
+            differs = held.zip(subscribed).is_some_and(|(held, subscribed)| {
                 if !written.pending && held.failed_to_reinstate(before, &subscribed) {
                     ignored.push(NOT_REINSTATED.into());
                 }
@@ -94,14 +74,13 @@ impl Outbox {
             written.warnings.extend(ignored);
             Ok(written)
         });
-        if differs && self.lines.contains_key(&token.subscription) {
+        if differs && self.outbox.subscription(&token.subscription.to_string()).is_ok() {
             let is_loop = tx.log().graph().len() == first_new
                 && self.note_futile(token.subscription, request, now);
             if let (true, Ok(written)) = (is_loop, &mut result) {
                 written.warnings.push(WRITE_BACK_LOOP.into());
             }
-            let current = self.current(tx.log(), tx.calendars(), &uid);
-            self.correct(token.subscription, &current, if is_loop { WINDOW } else { 0 }, now);
+            self.outbox.resend(tx, token.subscription, &uid, if is_loop { WINDOW } else { 0 }, now);
         }
         result
     }
