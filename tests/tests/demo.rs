@@ -9,6 +9,8 @@ fn a_meeting_moves_only_after_approval_and_is_reported() {
     let words = output.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut rest = words.as_str();
     for expected in [
+        "Denver moves the first one to Wednesday",
+        "Seattle Wednesday at 11:00 Monday at 09:00 ✔ every calendar follows",
         "✔ every calendar shows Mondays at 09:00",
         "moves the meeting to Thursdays at 14:00",
         "✔ the change is pending, so every calendar keeps Mondays at 09:00",

@@ -36,6 +36,7 @@ pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     acts::heal(&mut show, &cluster)?;
     systems.stop_one(&mut show, &cluster)?;
     acts::kill_in_a_burst(&mut show, &mut cluster)?;
+    meeting::move_one(&mut show, &cluster)?;
     meeting::play(&mut show, &cluster)?;
     let equal = acts::compare(&mut show, &cluster)?;
     let complete = systems.compare(&mut show, &cluster)?;

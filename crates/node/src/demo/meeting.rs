@@ -1,6 +1,9 @@
-//! A policy with a weekly meeting is approved, changed during a partition, approved again and reported.
+//! A policy with a weekly meeting is approved, changed during a partition, approved again and reported. One office moves a
+//! single meeting of another policy.
 
 use anyhow::{Context as _, ensure};
+use jiff::ToSpan as _;
+use jiff::civil::{Date, Weekday};
 use serde_json::{Value, json};
 
 use super::acts::text;
@@ -21,6 +24,41 @@ struct Slot {
 const MONDAYS: Slot = Slot { weekday: "MO", time: "09:00", shown: "Mondays at 09:00" };
 const THURSDAYS: Slot = Slot { weekday: "TH", time: "14:00", shown: "Thursdays at 14:00" };
 
+/// Edits the meeting's event, as a calendar does. The policy needs no approval, so all offices follow at once.
+pub(crate) fn move_one(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
+    let (core, office) = (&cluster.nodes[0], &cluster.nodes[1]);
+    show.act(&format!("Move one of a policy's weekly meetings at {}", office.name));
+    let today = jiff::tz::TimeZone::UTC.to_datetime(jiff::Timestamp::now()).date();
+    let monday = (today + 1.week()).nth_weekday(1, Weekday::Monday)?;
+    let (start, end) = (monday.to_string(), (monday + 13.days()).to_string());
+    let policy = json!({"policy_id": "SAFETY", "title": "Safety Briefing", "start_date": start, "end_date": end});
+    publish(core, "policy_start", policy, &MONDAYS)?;
+    cluster.wait_until_equal()?;
+    show.say("The core platform publishes \"Safety Briefing\", with a meeting on two Mondays.");
+
+    let first = meetings(office, monday, 14)?.into_iter().next().context("no meeting")?;
+    let wednesday = (monday + 2.days()).at(11, 0, 0, 0).to_string();
+    let patch =
+        json!({"recurrenceOverrides": {text(&first, "recurrence_id"): {"start": wednesday}}});
+    office.api().send("PATCH", &format!("/v1/events/{}", text(&first, "uid")), &patch)?;
+    show.say(&format!("{} moves the first one to Wednesday in its calendar.", office.name));
+    cluster.wait_until_equal()?;
+
+    let mut rows = vec![["office", "first week", "second week"].map(String::from).to_vec()];
+    for node in &cluster.nodes {
+        let shown = times(&meetings(node, monday, 14)?, "%A at %H:%M")?;
+        ensure!(
+            shown == ["Wednesday at 11:00", "Monday at 09:00"],
+            "{} shows {shown:?}",
+            node.name
+        );
+        rows.push([vec![node.name.clone()], shown].concat());
+    }
+    show.table(&rows);
+    show.verdict(true, "every calendar follows");
+    Ok(())
+}
+
 /// Plays both acts. The core platform approves, and the last office writes.
 pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let (core, author) = (&cluster.nodes[0], cluster.nodes.last().context("no nodes")?);
@@ -29,7 +67,7 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let name = &author.name;
 
     show.act("Move a weekly meeting, which takes effect only after approval");
-    let dates = json!({"title": TITLE, "start_date": "2024-04-01", "end_date": "2024-06-30"});
+    let dates = json!({"policy_id": POLICY, "title": TITLE, "start_date": "2024-04-01", "end_date": "2024-06-30"});
     publish(author, "policy_start", dates, &MONDAYS)?;
     act_on_policy(author, "propose")?;
     cluster.wait_until_equal()?;
@@ -40,7 +78,7 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
 
     cluster.divide(&[others, isolated])?;
     wait_for("the partition", || Ok(author.api().get("/v1/status")?["peers"] == json!([])))?;
-    publish(author, "policy_update", json!({}), &THURSDAYS)?;
+    publish(author, "policy_update", json!({"policy_id": POLICY}), &THURSDAYS)?;
     show.say(&format!("{name} loses its connection and moves the meeting to {}.", THURSDAYS.shown));
     expect_everywhere(show, cluster, "the change is pending, so every calendar keeps", &MONDAYS)?;
 
@@ -56,7 +94,6 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 fn publish(node: &Node, kind: &str, mut payload: Value, slot: &Slot) -> anyhow::Result<()> {
-    payload["policy_id"] = json!(POLICY);
     payload["fasti:meeting"] = json!({
         "rule": format!("FREQ=WEEKLY;BYDAY={}", slot.weekday),
         "time": slot.time,
@@ -78,25 +115,28 @@ fn expect_everywhere(
     slot: &Slot,
 ) -> anyhow::Result<()> {
     for node in &cluster.nodes {
-        let shown = first_week(node)?;
+        let shown = times(&meetings(node, jiff::civil::date(2024, 4, 1), 6)?, "%As at %H:%M")?;
         ensure!(shown == [slot.shown], "{} shows {shown:?} instead of {}", node.name, slot.shown);
     }
     show.verdict(true, &format!("{lead_in} {}", slot.shown));
     Ok(())
 }
 
-/// The meetings in the policy's first week, as an office's calendars show them.
-fn first_week(node: &Node) -> anyhow::Result<Vec<String>> {
-    let range = "from=2024-04-01&to=2024-04-07&zone=America/Denver";
+/// The meetings in so many days, as an office's calendars show them.
+fn meetings(node: &Node, from: Date, days: i64) -> anyhow::Result<Vec<Value>> {
+    let range = format!("from={from}&to={}&zone=America/Denver", from + days.days());
     let agenda = node.api().get(&format!("/v1/events?expand=true&version=effective&{range}"))?;
     let occurrences = agenda["occurrences"].as_array().context("an agenda without occurrences")?;
     let meetings = occurrences.iter().filter(|occurrence| !occurrence["recurrence_id"].is_null());
-    meetings
-        .map(|meeting| {
-            let start: jiff::civil::DateTime = text(meeting, "start").parse()?;
-            Ok(start.strftime("%As at %H:%M").to_string())
-        })
-        .collect()
+    Ok(meetings.cloned().collect())
+}
+
+fn times(meetings: &[Value], format: &str) -> anyhow::Result<Vec<String>> {
+    let time = |meeting| {
+        let start: jiff::civil::DateTime = text(meeting, "start").parse()?;
+        Ok(start.strftime(format).to_string())
+    };
+    meetings.iter().map(time).collect()
 }
 
 fn report(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
