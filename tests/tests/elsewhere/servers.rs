@@ -93,9 +93,10 @@ fn cyrus_and_a_mail_subscription_send_one_invitation() {
         .unwrap();
     let invite = |uid: &str| {
         let guest = json!({ "sendTo": { "imip": format!("mailto:{uid}@partner.example") }, "roles": { "attendee": true } });
+        let owner = json!({ "sendTo": { "imip": "mailto:denver@example.org" }, "roles": { "owner": true } });
         let meeting = json!({
             "title": uid, "start": format!("{}T09:00:00", day(0)), "timeZone": "Etc/UTC", "duration": "PT1H",
-            "replyTo": { "imip": "mailto:denver@example.org" }, "participants": { "guest": guest },
+            "replyTo": { "imip": "mailto:denver@example.org" }, "participants": { "guest": guest, "owner": owner },
         });
         write(denver, "PUT", uid, meeting);
         delivers_all(denver);
@@ -125,4 +126,30 @@ fn cyrus_and_a_mail_subscription_send_one_invitation() {
     delivers_all(denver);
     let sent = server.sent_mail();
     assert!(!sent.contains("late@partner.example") && !sent.contains("CANCEL"), "{sent}");
+}
+
+#[test]
+#[ignore = "needs Radicale from PyPI: .ci/test has it"]
+fn a_busy_copy_of_a_policy_is_freed_at_the_next_start() {
+    let home = tempfile::tempdir().unwrap();
+    let radicale = Radicale::start(home.path(), tmp()).unwrap();
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &mut cluster.nodes[0];
+    node.call(&[&["system", "add", "Calendar", &radicale.target()][..], &OFTEN].concat()).unwrap();
+    node.api().publish("YSP", &day(0).to_string(), "Youth sports").unwrap();
+    delivers_all(node);
+    let text = || radicale.read("policy-YSP.ics").unwrap().unwrap().1;
+    assert!(text().contains("TRANSP:TRANSPARENT\n"));
+
+    // This is how earlier releases wrote it. The second event shows that the change was read.
+    radicale.write("policy-YSP.ics", &text().replace("TRANSP:TRANSPARENT\n", "")).unwrap();
+    radicale.write("round.ics", &text_of("round", "Round", hour(0, 9), "")).unwrap();
+    becomes(node, || event(node, "round")["title"].take(), "Round");
+    delivers_all(node);
+    assert!(!text().contains("TRANSP"));
+    let before = event(node, "policy-YSP");
+    node.stop().unwrap();
+    node.start().unwrap();
+    becomes(node, || text().contains("TRANSP:TRANSPARENT"), true);
+    assert_eq!(event(node, "policy-YSP"), before);
 }

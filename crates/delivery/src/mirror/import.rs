@@ -1,6 +1,7 @@
 //! Polls what was changed in a calendar elsewhere. The core takes it over, and keeps what was agreed in the same transaction. Where
 //! an import was interrupted nothing is lost: after a start all etags are compared.
 
+mod busy;
 mod deletions;
 mod held;
 mod items;
@@ -86,6 +87,8 @@ pub(crate) struct Importer {
     rereads: BTreeSet<String>,
     /// Marked copies that are yet to be imported, by href.
     found_copies: BTreeMap<String, FoundCopy>,
+    /// The UIDs of the policies whose copies may still block time.
+    busy_policies: BTreeSet<String>,
     burst: Burst,
     /// Whether only the burst's deletions are pending.
     is_waiting: bool,
@@ -115,6 +118,7 @@ impl Importer {
             listed: BTreeMap::new(),
             rereads: BTreeSet::new(),
             found_copies: BTreeMap::new(),
+            busy_policies: BTreeSet::new(),
             burst: Burst::default(),
             is_waiting: false,
             blocked: None,
@@ -162,6 +166,9 @@ impl Importer {
             if let Some(receipt) = self.mirror.receipt(&agreed.receipt) {
                 if receipt.is_held() {
                     held.insert(uid.to_owned());
+                }
+                if busy::may_be_busy_policy(uid, &receipt) {
+                    self.busy_policies.insert(uid.to_owned());
                 }
                 let Receipt { href, etag, .. } = receipt;
                 // Another event may have come in the place of one that was deleted.
@@ -233,6 +240,7 @@ impl Importer {
         }
         let _turn = mirror.turn.write().await;
         self.take_gone(gone).await?;
+        self.free_policies().await?;
         self.delete_absorbed().await
     }
 
