@@ -241,7 +241,10 @@ fn any_office_moves_the_weekly_meeting_and_all_follow() {
     network.assert_all_follow(&meetings, &terms);
     assert_eq!(network.get(CORE, "/v1/conflicts")["conflicts"], json!([]));
     assert_eq!(network.status("following"), Value::Null, "no second series reached the network");
-    assert!(OFFICES.iter().enumerate().all(|(office, _)| network.problem(office).is_empty()));
+    network.becomes(
+        || [CORE, DENVER, BOSTON].map(|office| network.problem(office)).concat(),
+        String::new(),
+    );
 
     // With approval required, a move waits, and the editor's copy says so.
     network.run(CORE, "policy approve A");

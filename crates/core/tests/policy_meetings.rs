@@ -135,7 +135,7 @@ impl Meeting {
             self.offices.world.ask(office, ImportCopy { edit, observed: Observation::default() });
         self.offices.world.settle();
         match outcome.unwrap() {
-            CopyOutcome::Decided(note) | CopyOutcome::Absorbed(note) => {
+            CopyOutcome::Decided(note) | CopyOutcome::Absorbed { note, .. } => {
                 note.map(|note| note.text).unwrap_or_default()
             }
             other => panic!("{other:?}"),

@@ -79,5 +79,10 @@ pub enum CopyOutcome {
     /// Nothing was recorded, because it needs an operator's decision.
     Held,
     /// The item became part of a policy's meeting, and must be deleted.
-    Absorbed(Option<EditNote>),
+    Absorbed {
+        /// The UID of the meeting's series, whose earlier note no longer applies.
+        series: String,
+        /// Its new note.
+        note: Option<EditNote>,
+    },
 }

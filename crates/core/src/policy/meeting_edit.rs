@@ -290,7 +290,7 @@ impl Days {
         };
         let length =
             |one: &Schedule| one.local_span().map(|(start, end)| end.duration_since(start));
-        let dropped = overrides::dropped(event);
+        let (dropped, shared) = (overrides::dropped(event), details(event));
         let added = overrides::not_in_rules(event, overrides::all(event).map(|(id, _)| &**id));
         for (id, _) in overrides::all(event) {
             let Ok(regular) = id.parse::<DateTime>() else { continue };
@@ -301,7 +301,9 @@ impl Days {
                 continue;
             }
             days.has_additions |= added.contains(id);
-            days.has_details |= own.is_all_day() || details(&instance) != details(event);
+            // Some apps leave the series' other properties out of an exception.
+            let is_own = |(name, value): (&str, Value)| shared.get(name) != Some(&value);
+            days.has_details |= own.is_all_day() || details(&instance).into_iter().any(is_own);
             days.has_lengths |= length(&own) != length(&schedule);
             let start = own.local_span().map(|(start, _)| local(&own, start));
             let start = start.filter(|start| *start != regular && !own.is_all_day());

@@ -140,7 +140,7 @@ fn change_meeting(
     }
     let note = outcome.note(tx);
     Ok(Some(if home == Home::Here {
-        CopyOutcome::Absorbed(note)
+        CopyOutcome::Absorbed { series: outcome.uid, note }
     } else {
         CopyOutcome::Decided(note)
     }))

@@ -31,7 +31,7 @@ const HALVES_MAX: usize = 100;
 /// What became of an edit.
 pub(super) struct Outcome {
     /// The UID of the edited series.
-    uid: String,
+    pub(super) uid: String,
     /// The UID of its policy.
     policy: String,
     edit: MeetingEdit,

@@ -70,7 +70,8 @@ impl Importer {
             }
             _ if mirror.options.direction != Direction::Both => {}
             CopyOutcome::Decided(Some(note)) => lock(&mirror.notes).add(note.clone()),
-            CopyOutcome::Absorbed(note) => {
+            CopyOutcome::Absorbed { series, note } => {
+                lock(&mirror.notes).remove(series);
                 lock(&mirror.absorbed).insert(receipt.href);
                 note.iter().for_each(|note| lock(&mirror.notes).add(note.clone()));
             }
