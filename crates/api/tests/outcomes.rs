@@ -167,6 +167,19 @@ fn an_undo_names_what_it_cannot_undo() {
 }
 
 #[test]
+fn a_pending_change_to_a_revoked_policy_leaves_its_past_alone() {
+    let node = TestNode::start();
+    json(&node, "PUT /v1/level", r#"{"level":3,"force":true}"#);
+    let first = json!({ "start_date": "2020-01-01", "limit": 1 });
+    post(&node, "/v1/publish", &publication("policy_start", first));
+    post(&node, "/v1/policies/A/revoke", &json!({}));
+    let change = publication("policy_update", json!({ "limit": 2 }));
+    assert_eq!(post(&node, "/v1/publish", &change)["pending"], true);
+    let terms = json(&node, "GET /v1/policies/A/terms?on=2020-06-01", "").json();
+    assert_eq!(terms["payload"]["limit"], 1);
+}
+
+#[test]
 fn another_spelling_of_a_value_is_no_change() {
     let node =
         with_policy(json!({ "budget": 12000, "rates": [1, 2.5], "description": "One\nTwo" }));

@@ -186,6 +186,9 @@ class TwoWayTest(unittest.TestCase):
             uid = f"policy-{policy_id}"
             listed = str([one["choices"] for one in conflicts if one["uid"] == uid])
             history = core.api(f"/v1/events/{uid}/history")["edits"]
+            for one in history:
+                then = core.api(f"/v1/policies/{policy_id}/terms?as_of={one['entry']}")
+                one["days"] = [then["payload"][field] for field in FIELDS]
             own = [edit for edit in edits if edit.policy_id == policy_id]
             with self.subTest(edits=own, final=days, listed=listed, history=history):
                 self.check_policy(own, days, listed, history)
@@ -197,7 +200,7 @@ class TwoWayTest(unittest.TestCase):
 
         def entry(edit: Edit) -> Any:
             own = [one for one in history if one["office"] == edit.office]
-            found = [one for one in own if edit.value in json.dumps(one["fields"])]
+            found = [one for one in own if edit.value in one["days"]]
             return min(found, key=lambda one: one["time"], default=None)
 
         def written(edit: Edit) -> int:

@@ -328,6 +328,7 @@ fn edit_current_version(
         if let Some(copy) = target.current().filter(|copy| copy.event.policy().is_some()) {
             warnings.extend(conflicts::outdated::warnings(Scope::now(log, calendars), uid, &edits));
             warnings.extend(advice::on_edit(copy.event.object(), &after, &edits));
+            terms::keep_revoked_past(log, calendars, uid, &mut edits);
         }
         mark_amendments(log, calendars, &target, &mut edits)?;
     }

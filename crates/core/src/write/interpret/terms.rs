@@ -18,6 +18,7 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
 use crate::state::CalendarState;
 use crate::state::rules::conflicts::outdated;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{adoption, bookings, names};
 
 const NAME_BYTES_MAX: usize = 100;
@@ -130,6 +131,23 @@ pub(super) fn check_stay(
             log.current_name(&creator.first_key())
         ))),
         _ => Ok(()),
+    }
+}
+
+/// Makes edits of a revoked policy await approval. If it was never approved, they would otherwise change its past terms.
+pub(super) fn keep_revoked_past(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    edits: &mut FieldEdits,
+) {
+    if calendars.approvals().knows(uid)
+        && log.levels().active() >= TIMELINES.level
+        && edits.keys().any(|path| amendments::is_substantive(path))
+        && let PolicyRecord { is_revoked: true, basis: adoption::Basis::Published, .. } =
+            PolicyRecord::now(log, calendars, uid)
+    {
+        edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
     }
 }
 
