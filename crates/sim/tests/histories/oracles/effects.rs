@@ -67,7 +67,11 @@ pub(crate) fn check(response: &Value, [before, after]: [&Snapshot; 2], findings:
             let subject = format!("{policy} at {office}: the list of effects");
             findings.compare_sets(fault("a standing"), &subject, &(&old ^ &new), &listed);
         }
-        let has_begun = |side: &Snapshot| side.is_adopted(policy) && !side.is_upcoming(policy);
+        // A revoked first proposal never applied, so its approval lists every term as new.
+        let has_begun = |side: &Snapshot| {
+            let binds = |office| !side.periods(policy, office).in_force().is_empty();
+            Office::ALL.into_iter().any(binds) && !side.is_upcoming(policy)
+        };
         if has_begun(before) && has_begun(after) {
             let [old, new] = [before, after].map(|side| terms(side, policy));
             let changed = (&old ^ &new).into_iter().map(|(name, _)| name).collect();
