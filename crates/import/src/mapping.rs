@@ -46,6 +46,9 @@ pub struct Mapping {
     /// The source's name. Imports set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
+    /// The calendar of a source of events. Imports set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub calendar: Option<String>,
     /// The source that lent this one its first choices. Imports set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lender: Option<String>,
@@ -81,9 +84,13 @@ pub struct OtherSource {
 }
 
 impl OtherSource {
-    /// From a stored [`Mapping`] and a sample of the source's rows.
-    pub fn new(json: String, sample: Vec<String>) -> Self {
-        let mut mapping: Mapping = serde_json::from_str(&json).unwrap_or_default();
+    /// From a stored [`Mapping`] and a sample of the source's rows, for an import into `calendar`.
+    pub fn new(json: &str, sample: Vec<String>, calendar: Option<&str>) -> Self {
+        let mut mapping: Mapping = serde_json::from_str(json).unwrap_or_default();
+        // Two towns' calendars can list the same meetings at the same local times.
+        if calendar.zip(mapping.calendar.as_deref()).is_some_and(|(own, other)| own != other) {
+            mapping.time_zone = None;
+        }
         // Earlier releases stored these with the mappings of iCalendar files.
         mapping.other_sources.clear();
         let json = serde_json::json!(mapping).to_string();
@@ -100,7 +107,7 @@ impl OtherSource {
 
     /// Reads a stored [`Mapping`]. `None` if it skips nothing.
     pub fn parse(json: &str) -> Option<Self> {
-        let source = Self::new(json.into(), Vec::new());
+        let source = Self::new(json, Vec::new(), None);
         (!source.columns.is_empty() || !source.sheets.is_empty()).then_some(source)
     }
 }

@@ -7,7 +7,9 @@ use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
 use fasti_core::command::RowStatus;
 use fasti_core::policy::TERMS;
+use jiff::Timestamp;
 use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
 use crate::item::{FROM, Item};
@@ -216,16 +218,19 @@ impl Reader {
                 return Ok(Status::Current);
             };
             let own = chosen.iter().find(|(value, _)| is_same_name(value, cell.text));
-            own.map(|(_, status)| *status).or_else(|| known(cell)).ok_or(cell)
+            let known =
+                known(cell).filter(|status| *status != Status::Ended || !may_end_later(cell));
+            own.map(|(_, status)| *status).or(known).ok_or(cell)
         };
         let repeal = read(REPEALED, |cell| match cell.flag() {
             Ok(is_repealed) => Some(if is_repealed { Status::Ended } else { Status::Current }),
             Err(_) if cell.is_any(NO_END) => Some(Status::Current),
-            // A day, a year or the number of the repealing act.
-            Err(_) if cell.text.contains(char::is_numeric) => {
-                Status::of(&format!("repealed {}", cell.text))
-            }
-            Err(_) => Status::of(cell.text),
+            Err(_) => match (Status::of(cell.text), cell.text.contains(char::is_numeric)) {
+                // A day, a year or the number of the repealing act.
+                (None, true) => Status::of(&format!("repealed {}", cell.text)),
+                (Some(Status::Current), true) => None,
+                (status, _) => status,
+            },
         });
         match (read(STATUS, |cell| Status::of(cell.text)), repeal) {
             (Ok(Status::Current), _) | (Err(_), Ok(Status::Ended)) => repeal,
@@ -340,6 +345,16 @@ impl Reader {
             ..Item::default()
         }))
     }
+}
+
+/// Whether a cell names a coming year without being a date, as "Repealed effective July 2090" does.
+fn may_end_later(cell: Cell<'_>) -> bool {
+    let now = Timestamp::now().to_zoned(TimeZone::UTC).year();
+    let mut numbers = cell
+        .text
+        .split(|c: char| !c.is_ascii_digit())
+        .filter_map(|digits| digits.parse::<i16>().ok());
+    cell.date().is_err() && numbers.any(|year| (now + 1..now + 100).contains(&year))
 }
 
 /// See [`Item::former_fields`].

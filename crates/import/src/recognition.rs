@@ -28,11 +28,10 @@ pub(crate) struct Recognition {
     warnings: Vec<String>,
 }
 
-/// Another source, of whose columns the file has at least half.
+/// Another source, of which the file has a row or at least half of the columns.
 struct Candidate {
     mapping: Mapping,
-    /// The number of its columns that the file has, and the number that it lacks.
-    columns: (usize, usize),
+    has_all_columns: bool,
     overlap: Overlap,
 }
 
@@ -57,13 +56,11 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         return Ok(found);
     }
     let mut survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
-    let checked = found.check_own(&survey, &sample).and_then(|is_settled| {
-        if is_settled || survey.summary.is_export {
-            Ok(())
-        } else {
-            found.check_others(bytes, &survey, &others)
-        }
-    });
+    let checked =
+        found.check_own(&survey, &sample).and_then(|is_certain| match survey.summary.is_export {
+            true => Ok(()),
+            false => found.check_others(bytes, &survey, &others, is_certain),
+        });
     if let Err(problem) = checked {
         return Err(Error::Unsure { problem, sheets: std::mem::take(&mut survey.summary.sheets) });
     }
@@ -128,8 +125,16 @@ impl Recognition {
         bytes: &[u8],
         survey: &Survey,
         others: &[Mapping],
+        is_certain: bool,
     ) -> Result<(), String> {
-        let mut candidates = candidates(bytes, &self.options, survey, others);
+        // A file that continues its own source can still have a column that another edition keeps private.
+        let matters = |other: &&Mapping| {
+            let open = || open_choices(other, true, &self.options, &survey.summary);
+            !is_certain || open().iter().any(|choice| choice.is_private)
+        };
+        let mut candidates =
+            candidates(bytes, &self.options, survey, others.iter().filter(matters));
+        candidates.retain(|other| !is_certain || other.overlap.shared > 0);
         let lender = candidates.iter().position(|other| other.overlap.is_same_list());
         if let Some(at) = lender.filter(|_| self.continues.is_none()) {
             let Candidate { mut mapping, overlap, .. } = candidates.remove(at);
@@ -144,13 +149,14 @@ impl Recognition {
             self.options.remembered =
                 Mapping { lender: mapping.name.clone(), sample: Vec::new(), ..mapping };
         }
-        let is_lent = self.continues.as_ref().is_some_and(|source| source.by_content);
+        let is_certain =
+            is_certain || self.continues.as_ref().is_some_and(|source| source.by_content);
         let mut doubt = None;
-        for Candidate { mapping, columns, overlap } in &candidates {
+        for Candidate { mapping, has_all_columns, overlap } in &candidates {
             let (name, source_flag) = describe(mapping.name.as_ref());
             let mut open =
                 open_choices(mapping, overlap.shared > 0, &self.options, &survey.summary);
-            open.retain(|choice| choice.is_private || !is_lent);
+            open.retain(|choice| choice.is_private || !is_certain);
             let flags = Vec::from_iter(open.iter().map(|choice| &*choice.flag)).join(" ");
             let problem = format!(
                 "the file may continue {name}, whose choices would mean {flags}; if it does, add {source_flag}; if it is another list, add those flags or your own choices (such as --column NAME=auto or --sheet NAME)"
@@ -158,11 +164,11 @@ impl Recognition {
             if open.iter().any(|choice| choice.is_private || overlap.shared > 0) {
                 return Err(problem);
             }
-            doubt = doubt.or((!open.is_empty() && columns.1 == 0).then_some(problem));
+            doubt = doubt.or((!open.is_empty() && *has_all_columns).then_some(problem));
         }
         self.warnings.extend(doubt);
         let can_clash =
-            self.options.subject == Subject::Policies && !(is_lent || self.options.overwrites);
+            self.options.subject == Subject::Policies && !(is_certain || self.options.overwrites);
         let clashes = |other: &&Mapping| {
             let overlap = survey.compare(&other.sample);
             can_clash && overlap.clashing >= CLASHES_MIN.max(overlap.shared + 1)
@@ -176,41 +182,41 @@ impl Recognition {
     }
 }
 
-/// The sources with similar columns, starting with the most similar and then the latest.
-fn candidates(
+/// The sources that the file resembles, starting with the latest.
+fn candidates<'a>(
     bytes: &[u8],
     options: &Options,
     survey: &Survey,
-    others: &[Mapping],
+    others: impl Iterator<Item = &'a Mapping>,
 ) -> Vec<Candidate> {
     let names = &survey.summary.names;
-    let similar = others.iter().filter_map(|other| {
-        let own = other.names();
+    let similar = others.filter_map(|other| {
+        let (own, overlap) = (other.names(), survey.compare(&other.sample));
         let present = own.intersection(names).count();
-        let (mapping, columns) = (other.clone(), (present, own.len() - present));
-        (present * 2 >= own.len() && own.is_empty() == names.is_empty()).then(|| Candidate {
-            mapping,
-            columns,
-            overlap: Overlap::default(),
+        let is_similar =
+            own.is_empty() == names.is_empty() && (present * 2 >= own.len() || overlap.shared > 0);
+        is_similar.then(|| Candidate {
+            mapping: other.clone(),
+            has_all_columns: present == own.len(),
+            overlap,
         })
     });
     let mut candidates = Vec::from_iter(similar);
     candidates.sort_by_key(|other| {
-        (Reverse(other.columns.0), other.columns.1, Reverse(other.mapping.sequence))
+        Reverse((other.mapping.sequence, other.has_all_columns, other.overlap.shared))
     });
     let mut choices = Vec::new();
     for other in candidates.iter().map(|other| other.mapping.choices()) {
         choices.extend((!choices.contains(&other)).then_some(other));
     }
+    choices.retain(|choices| *choices != options.remembered.choices());
     for choices in choices.into_iter().take(TRIALS_MAX) {
-        let trial = (choices != options.remembered.choices())
-            .then(|| Survey::take(bytes, options, choices.clone()));
-        for other in candidates.iter_mut().filter(|other| other.mapping.choices() == choices) {
-            other.overlap = trial
-                .as_ref()
-                .filter(|trial| trial.is_readable)
-                .unwrap_or(survey)
-                .compare(&other.mapping.sample);
+        let trial = Survey::take(bytes, options, choices.clone());
+        for other in candidates
+            .iter_mut()
+            .filter(|other| trial.is_readable && other.mapping.choices() == choices)
+        {
+            other.overlap = trial.compare(&other.mapping.sample);
         }
     }
     candidates
@@ -260,7 +266,11 @@ fn open_choices(
         options.zone.is_some() || chosen.time_zone.is_some() || known.time_zone.is_some();
     let zone = other.time_zone.iter().filter(|zone| !has_zone && **zone != options.default_zone);
     let zone = zone.map(|zone| Choice { flag: format!("--time-zone {zone}"), is_private: false });
-    columns.chain(sheets).chain(zone).collect()
+    let has_prefix = chosen.id_prefix.is_some() || known.id_prefix.is_some();
+    let prefix = other.id_prefix.iter().filter(|_| shares_rows && !has_prefix);
+    let prefix =
+        prefix.map(|text| Choice { flag: format!("--id-prefix {text:?}"), is_private: false });
+    columns.chain(sheets).chain(zone).chain(prefix).collect()
 }
 
 /// A source in a message, and the flag that continues it.

@@ -6,7 +6,7 @@ use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
 
 use crate::item::Subject;
-use crate::mapping::{Mapping, SKIP, TEXT, is_same_name, name_key};
+use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, is_same_name, name_key};
 use crate::options::Options;
 use crate::reading::typed_name;
 use crate::table::Table;
@@ -68,8 +68,10 @@ impl<'a> Revision<'a> {
                 );
                 findings.push(Finding::warning(table.header_row, reason));
             }
+            let is_payload = self.options.subject == Subject::Policies
+                && [STATUS, REPEALED].contains(&column.meaning);
             if skips
-                && FREE_TEXT.contains(&column.meaning)
+                && (is_payload || FREE_TEXT.contains(&column.meaning))
                 && !known.contains(&key(label))
                 && !self.is_chosen(column)
             {

@@ -20,13 +20,13 @@ pub enum Status {
     Skip,
 }
 
-/// For each status: the words that decide it anywhere in a value, and the phrases that decide it as the whole value.
+/// For each status: its words, and the phrases that decide it as the whole value. A current value starts with one of these.
 const WORDS: [(Status, &str, &str); 3] = [
     (
         Status::Current,
         "active current effective adopted approved enacted passed valid final published issued signed operative amended revised \
-         updated codified upcoming aktiv gültig vigente vigueur actif",
-        "in force|in effect|live|new|ongoing|in kraft|en vigor",
+         updated codified upcoming aktiv gültig vigente actif",
+        "in force|in effect|live|new|ongoing|in kraft|en vigor|en vigueur",
     ),
     (
         Status::Draft,
@@ -56,12 +56,20 @@ impl Status {
             (words.join(" "), |list: &str| list.split(' ').any(|word| words.contains(&word)));
         let whole =
             WORDS.iter().find(|(.., phrases)| phrases.split('|').any(|known| known == phrase));
-        let mut found = WORDS.iter().rev().filter(|(_, list, _)| has(list));
-        // In "Repealed effective May 1" and "Revised draft", the word that keeps the row out of force decides.
-        let decided = found
-            .next()
-            .filter(|_| !(has(QUALIFIERS) || has("active current") && found.next().is_some()));
-        whole.or(decided).map(|(status, ..)| *status)
+        let [(_, current, phrases), (_, draft, _), (_, ended, _)] = WORDS;
+        let is_current = current
+            .split(' ')
+            .chain(phrases.split('|'))
+            .any(|start| format!("{phrase} ").starts_with(&format!("{start} ")));
+        let decided = match (is_current, has(ended)) {
+            _ if has(QUALIFIERS) => None,
+            // "In force (replaced A-1)" and "Adopted, since replaced" have the same form.
+            (true, true) => None,
+            (false, true) => Some(Self::Ended),
+            _ if has(draft) => Some(Self::Draft),
+            _ => is_current.then_some(Self::Current),
+        };
+        whole.map(|(status, ..)| *status).or(decided)
     }
 }
 

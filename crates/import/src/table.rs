@@ -156,6 +156,11 @@ impl Table {
         };
         let lists = [
             ("these columns are not imported", unknown, "; --column NAME=FIELD assigns one"),
+            (
+                "several columns could have these meanings, so none does",
+                self.columns.ties.iter().map(|field| (*field).into()).collect(),
+                "; --column NAME=FIELD assigns one",
+            ),
             ("hidden columns are not imported", hidden, "; --include-hidden reads them"),
             ("hidden rows are not imported", rows.collect(), "; --include-hidden reads them"),
             ("these rows are headings or notes, and are not imported", remarks.collect(), ""),

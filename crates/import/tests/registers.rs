@@ -242,6 +242,10 @@ fn a_status_is_read_only_if_it_is_clear() {
         ("Repealed in part", "?"),
         ("Active (replaced A-1)", "?"),
         ("Under review", "?"),
+        ("In force (replaced A-1)", "?"),
+        ("Awaiting final approval", "?"),
+        ("Never adopted", "?"),
+        ("Repealed effective July 2090", "?"),
         ("To be repealed", "?"),
     ] {
         let (items, messages) =
@@ -276,4 +280,11 @@ fn a_list_without_a_header_keeps_its_first_row_however_it_writes_dates() {
         let found = rows(file, &options("event", &[("A", "start_date"), ("B", "title")]), "start");
         assert_eq!(found, ("2027-01-01T00:00:00; 2027-05-31T00:00:00".into(), String::new()));
     }
+}
+
+#[test]
+fn two_status_columns_stay_text_with_a_warning() {
+    let file = "ID,Start,Status (HR),Status (Legal)\nA,2020-01-06,Active,Draft";
+    let (found, messages) = rows(file, &options("policy", &[]), "status_hr status_legal");
+    assert!(found == "Active Draft" && messages.contains("--column"), "{found} {messages}");
 }

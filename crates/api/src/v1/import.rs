@@ -152,8 +152,9 @@ async fn finish_source(
     result: &mut ImportResult,
 ) {
     let mapping = body.mapping.map(|mapping| {
-        let name = query.source.clone();
-        let mapping = Mapping { name, sample: Vec::new(), other_sources: Vec::new(), ..mapping };
+        let (name, calendar) = (query.source.clone(), query.calendar.clone().or(mapping.calendar));
+        let mapping =
+            Mapping { name, calendar, sample: Vec::new(), other_sources: Vec::new(), ..mapping };
         SourceItem::Mapping(serde_json::json!(mapping).to_string())
     });
     let missing = body

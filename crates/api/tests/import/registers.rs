@@ -477,4 +477,59 @@ fn past_meetings_are_never_missing() {
         missing(&import(&node, route, series("kept", "").as_bytes())),
         json!(["running, 2020-01-06T09:00:00"])
     );
+    let meetings = |year: u16| {
+        let request =
+            format!("GET /v1/events?expand=true&from={year}-02-01&to={year}-02-07&zone=UTC");
+        let agenda = json(&node, &request, "").json();
+        agenda["occurrences"].to_string().contains("running@")
+    };
+    assert!(
+        meetings(2021) && !meetings(2090) && !table(&node, "status").concat().contains("cancelled")
+    );
+    import(&node, route, (series("kept", "") + &series("running", "")).as_bytes());
+    assert!(meetings(2090), "a row that returns continues its series");
+}
+
+#[test]
+fn no_other_edition_of_a_list_publishes_its_skipped_column() {
+    let edition =
+        |header: &str, cells: &str| format!("ID,Title,Start{header}\nA,Parks,2020-01-06{cells}");
+    let wide = edition(",a1,a2,a3,a4,a5,a6,Notes", ",1,2,3,4,5,6,Secret");
+    for (source, file) in [
+        ("jan", wide.clone()),
+        ("extract", edition(",Notes", ",Secret")),
+        ("feb", wide.replace("Notes", "Status")),
+        ("other", wide.replace("Notes", "Remarks")),
+    ] {
+        let node = start();
+        policies(&node, "jan", &edition("", ""));
+        policies(&node, &format!("feb{}", column("Notes", "skip")), &wide);
+        let got = upload(&node, &format!("policies?source={source}"), file.as_bytes());
+        assert!(!json!(events(&node)).to_string().contains("Secret"), "{source}: {}", got.text);
+    }
+}
+
+#[test]
+fn an_ended_row_cancels_no_extended_or_newer_policy() {
+    let (node, list) =
+        (start(), "ID,Title,Start,End,Status\nA,Travel,2020-01-06,2025-12-31,Expired");
+    policies(&node, "register", list);
+    let extension = json!({ "type": "policy_update", "payload": { "policy_id": "A", "end_date": "2090-12-31" } });
+    json(&node, "POST /v1/publish", &extension.to_string());
+    assert_eq!(policies(&node, "register", list)["standings"], json!({ "in_force": 1 }));
+    let before = events(&node);
+    for (source, file) in [
+        ("archive", "ID,Title,Start,Status\nA,Travel,2019-01-07,Superseded"),
+        ("measures", "ID,Measure,Start\nA,Curfew,2018-01-08"),
+    ] {
+        assert_eq!(policies(&node, source, file)["skipped"], 1);
+    }
+    assert_eq!(events(&node), before);
+}
+
+#[test]
+fn another_calendars_list_lends_no_zone() {
+    let (node, list) = (start(), b"Title,Date,Time\nBoard,2090-01-05,10:00");
+    import(&node, "events?source=a&calendar=east&time_zone=Asia/Tokyo", list);
+    assert!(!import(&node, "events?source=b&calendar=west", list).to_string().contains("Tokyo"));
 }

@@ -7,7 +7,7 @@ use fasti_core::policy::CANCELED_MARK;
 use super::sheet::{Cells, Sheet, letters};
 use crate::clock;
 use crate::item::FROM;
-use crate::mapping::{AUTO, SKIP, TEXT, is_same_name};
+use crate::mapping::{AUTO, REPEALED, SKIP, STATUS, TEXT, is_same_name};
 use crate::options::Options;
 use crate::reading::ColumnReading;
 
@@ -54,6 +54,8 @@ pub(crate) struct Columns {
     pub(crate) is_export: bool,
     /// Describes two columns that compete for a field.
     pub(crate) conflict: Option<String>,
+    /// The optional meanings that several columns could have. Those columns are only text.
+    pub(crate) ties: Vec<&'static str>,
 }
 
 impl Layout {
@@ -160,11 +162,16 @@ impl Columns {
             });
         }
         claims.sort_unstable();
-        let mut conflict = None;
+        let (mut conflict, mut ties) = (None, Vec::new());
         for rivals in
             claims.chunk_by(|one, other| one.0 == other.0 && ![SKIP, TEXT].contains(&one.0))
         {
             match *rivals {
+                [(field @ (STATUS | REPEALED), best, _), (_, next, _), ..]
+                    if best == next && other == TEXT =>
+                {
+                    ties.push(field);
+                }
                 [(field, best, one), (_, next, other), ..] if best == next => {
                     conflict = Some(format!(
                         "two columns could be {field}: {} and {}",
@@ -182,7 +189,7 @@ impl Columns {
             .find(|column| column.meaning == TEXT && !names.insert(field_name(&column.name)));
         let conflict = conflict
             .or(twice.map(|column| format!("there are two columns named {:?}, ignoring case and punctuation; rename or skip {}", column.name, letters(column.index))));
-        Self { list, is_export: export.is_some(), conflict }
+        Self { list, is_export: export.is_some(), conflict, ties }
     }
 
     pub(crate) fn at(&self, index: usize) -> Option<&Column> {

@@ -77,7 +77,7 @@ pub(super) async fn page(
     let mut mapping: Mapping =
         page.mapping.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
     mapping.other_sources.clear();
-    let user = user(app, &context);
+    let (user, calendar) = (user(app, &context), context.source.calendar.clone());
     let read = move |reader: Reader<'_>| match is_first {
         true => {
             reader.import_samples(&context.source, &user).map_err(fasti_core::CommandError::from)
@@ -86,7 +86,11 @@ pub(super) async fn page(
     };
     for sample in app.handle.read(read).await? {
         match sample.mapping {
-            Some(json) => mapping.other_sources.push(OtherSource::new(json, sample.rows)),
+            Some(json) => mapping.other_sources.push(OtherSource::new(
+                &json,
+                sample.rows,
+                calendar.as_deref(),
+            )),
             None => mapping.sample = sample.rows,
         }
     }

@@ -13,6 +13,7 @@ use fasti_calendar::Zone;
 use fasti_calendar::ical::KEPT;
 use fasti_calendar::merge::{self, Note};
 use jiff::Timestamp;
+use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use self::destination::Destination;
@@ -30,7 +31,7 @@ use crate::events::place::{CALENDAR, KNOWN_AS};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::model::{RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome};
-use crate::policy::fields::{AMENDMENTS, FROM, REVIEW};
+use crate::policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
 use crate::policy::marks::DRAFT;
 use crate::policy::timeline::{Standing, Timeline};
 use crate::policy::{self, PolicyEvent, PolicyKind};
@@ -248,7 +249,7 @@ fn import_policy(
     let mut period = Period::take(&mut cells, &source.context.empty, today)?;
     let (amendment, mut key, is_foreign) = (period.amendment(), id, row.is_foreign);
     notes.policy = Some((row.uid.clone(), before));
-    let status = source.context.status;
+    let (status, has_ended) = (source.context.status, lifecycle::has_ended(&cells, today));
     if let Some(reason) =
         status.and_then(|it| lifecycle::refusal(to.tx, it, &cells, period, before))
     {
@@ -276,6 +277,11 @@ fn import_policy(
     let kind = match to.working_copy(&row.uid).zip(published(&row.uid)) {
         Some((copy, original)) => {
             let event = copy.object();
+            let is_known =
+                source.context.overwrites || source.context.update_only || !row.baseline.is_empty();
+            let is_over = has_ended || status == Some(RowStatus::Ended);
+            let is_older = is_over && lifecycle::starts_earlier(&cells, event);
+            let has_title = cells.contains_key("title");
             let later_start = lifecycle::later_start(&cells, event, period, before);
             let version = later_start
                 .filter(|start| lifecycle::is_version(source.context, event, &row, *start));
@@ -303,13 +309,21 @@ fn import_policy(
             let selection =
                 Selection::apply(earlier, &mut cells, &current, &row.baseline, &empty, overwrites);
             // Two registers may use the same number for unrelated policies.
-            let is_intended = overwrites || source.context.update_only || !row.baseline.is_empty();
-            let is_unrelated = match row.amendment {
-                Some(_) => is_foreign,
-                None => {
+            let is_intended = overwrites || is_known;
+            let has_other_start = cells.contains_key("start_date");
+            let is_unrelated = match (&row.amendment, has_title) {
+                (Some(_), _) => is_foreign,
+                // An archive lists the version that the policy has replaced.
+                _ if is_older && before.is_some_and(Standing::binds) => true,
+                (None, true) => {
                     cells.contains_key("title")
-                        && (version.is_some() && source.context.amends
-                            || cells.contains_key("start_date"))
+                        && (has_other_start || version.is_some() && source.context.amends)
+                }
+                (None, false) => {
+                    has_other_start
+                        && cells
+                            .keys()
+                            .any(|name| Term::named(name).is_none() && !current.contains_key(name))
                 }
             };
             let owner = || {
@@ -373,7 +387,7 @@ fn import_policy(
     let is_running = |copy: Event| {
         !copy.is_canceled() && Timeline::of(copy.object()).last.is_none_or(|last| last >= today)
     };
-    let needs_end = is_ended && to.working_copy(&row.uid).is_some_and(is_running);
+    let needs_end = is_ended && !has_ended && to.working_copy(&row.uid).is_some_and(is_running);
     if needs_end && row.is_canceled {
         notes
             .warnings
@@ -425,13 +439,13 @@ fn cancel_policy(
     write(to, &row.uid, Change::Publish(&publication), Object::clone, warnings).map(|_| true)
 }
 
-/// Whether all of an event's occurrences are over.
-fn is_past(tx: &Transaction<'_>, event: &Object) -> bool {
-    let (event, now) = (Event::new(event.clone()), Timestamp::from_millisecond(tx.time()));
-    let (Ok(series), Ok(now)) = (event.series(), now) else { return false };
-    let rest = now..now.checked_add(jiff::SignedDuration::from_hours(1_000_000)).unwrap_or(now);
-    let found = series.occurrences(rest, &Zone::utc(), 1);
-    found.occurrences.is_empty() && !found.is_partial
+/// The recurrence ID of the first occurrence that is not over, if any. `None` if that cannot be known.
+fn next_occurrence(tx: &Transaction<'_>, event: &Object) -> Option<Vec<DateTime>> {
+    let (event, now) = (Event::new(event.clone()), Timestamp::from_millisecond(tx.time()).ok()?);
+    let rest = now..now.checked_add(jiff::SignedDuration::from_hours(1_000_000)).ok()?;
+    let found = event.series().ok()?.occurrences(rest, &Zone::utc(), 1);
+    let next = Vec::from_iter(found.occurrences.iter().map(|next| next.recurrence_id));
+    (!next.is_empty() || !found.is_partial).then_some(next)
 }
 
 /// Names only the field, because a row does not show where the policy stores it.
@@ -471,7 +485,8 @@ fn missing(
     };
     let id = policy::published(&event).and_then(|mut fields| fields.shift_remove("policy_id"));
     // Rolling lists drop the meetings that were held.
-    if id.is_none() && is_past(to.tx, &event) {
+    let next = id.is_none().then(|| next_occurrence(to.tx, &event)).flatten();
+    if next.as_ref().is_some_and(Vec::is_empty) {
         return Ok(SourceOutcome::Unchanged);
     }
     let location =
@@ -503,11 +518,15 @@ fn missing(
         }
         (None, None) => {
             let stored = event.clone();
-            let message = merge::Incoming {
-                event: stored.clone(),
-                method: Some("CANCEL".into()),
-                modified: None,
-            };
+            // A series that has begun ends, and keeps the meetings that were held.
+            let held =
+                next.and_then(|next| fasti_calendar::split(&stored, *next.first()?, "rest").ok());
+            let method = held.is_none().then(|| "CANCEL".into());
+            let mut version = held.map_or_else(|| stored.clone(), |(held, _)| held);
+            version.shift_remove("relatedTo");
+            version
+                .extend(stored.get("relatedTo").map(|own| ("relatedTo".to_owned(), own.clone())));
+            let message = merge::Incoming { event: version, method, modified: None };
             event = merge::merge(Some(&stored), &message, true).event.unwrap_or(event);
             write_event(to, &row.uid, event, Some(stored), warnings)?;
         }

@@ -29,7 +29,7 @@ pub(super) fn refusal(
     before: Option<Standing>,
 ) -> Option<&'static str> {
     let has_drafts = || tx.log().levels().require(tx.log().graph(), TIMELINES).is_ok();
-    let has_ended = day(cells, END.name).is_some_and(|last| last < tx.calendars().today());
+    let has_ended = has_ended(cells, tx.calendars().today());
     match (status, before) {
         (_, Some(Standing::Draft)) => None,
         _ if period.amendment().is_some() => Some("this amendment is not in force"),
@@ -43,6 +43,16 @@ pub(super) fn refusal(
             "the row has ended, but has no past last day; enter one, or choose its column with --column NAME=repealed",
         ),
     }
+}
+
+/// Whether a row has a last day that has passed.
+pub(super) fn has_ended(cells: &Object, today: Date) -> bool {
+    day(cells, END.name).is_some_and(|last| last < today)
+}
+
+/// Whether a row's first day is before the policy's.
+pub(super) fn starts_earlier(cells: &Object, event: &Object) -> bool {
+    day(cells, START.name).is_some_and(|start| start < Timeline::of(event).first)
 }
 
 /// A row's first day, if it is later than that of the policy, whose terms have applied.
