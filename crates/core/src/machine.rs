@@ -427,11 +427,10 @@ impl Core {
             has_new_notices || !appended.is_empty(),
         );
         let is_paused = self.recovery.is_catching_up();
-        self.notes.alarms.extend(outbox.track_catch_up(log, calendars, is_paused));
         let cx = StepContext { log, calendars, gossip, now };
         let attempts = outbox.advance(cx, &appended, redisplayed, is_paused);
         if !is_paused {
-            for (at, uid) in outbox.review(log, calendars, now) {
+            for (at, uid) in outbox.review(cx) {
                 let stored = (Claim::Stored, uid.as_str(), at);
                 self.receipts.push(log, calendars, &mut self.pages, stored, now.monotonic);
             }

@@ -47,8 +47,7 @@ use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 use crate::base::codec::exactly;
 use crate::base::disk::{Disk, DiskError, Pages, Table, Write, key_text, read};
-use crate::base::error::CommandError;
-use crate::base::ids::{LogId, ResourceId};
+use crate::base::ids::LogId;
 use crate::base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
@@ -171,6 +170,7 @@ impl Outbox {
         is_paused: bool,
     ) -> Vec<Attempt> {
         let StepContext { log, now, .. } = cx;
+        self.track_catch_up(cx, is_paused);
         let entries = std::mem::replace(&mut self.entries, log.graph().len());
         if self.lines.is_empty() {
             return Vec::new();
@@ -281,20 +281,9 @@ impl Outbox {
         (self.changed, self.news) = (true, true);
     }
 
-    /// Whether what a system says of an event can be taken over: not while a state of it is on its way there.
-    pub(crate) fn may_take_over(
-        &self,
-        subscription: SubscriptionId,
-        uid: &str,
-    ) -> Result<bool, CommandError> {
-        let line = self.lines.get(&subscription);
-        let line = line.ok_or_else(|| CommandError::UnknownSystem(subscription.to_string()))?;
-        Ok(line.slots.get(uid).is_none_or(|slot| slot.flying.is_none()))
-    }
-
-    /// The resource whose calendar a system is.
-    pub(crate) fn room(&self, subscription: SubscriptionId) -> Option<ResourceId> {
-        self.lines.get(&subscription)?.subscription.filter.room
+    /// Whether a state of an event is on its way to a system.
+    pub(crate) fn is_in_flight(&self, id: SubscriptionId, uid: &str) -> bool {
+        self.lines[&id].slots.get(uid).is_some_and(|slot| slot.flying.is_some())
     }
 
     /// All subscriptions, if one has changed since that was asked last.

@@ -62,6 +62,7 @@ impl Dispatcher<'_> {
         }
         let (log, calendars, gossip, now) = (&*self.log, &*self.calendars, self.gossip, self.now);
         let cx = Context { log, calendars, actor, now: now.wall };
+        let step = StepContext { log, calendars, gossip, now };
         let policy = |tx: &Transaction<'_>, id: &str| {
             views::policies::one(tx.log(), tx.calendars(), actor, id)
         };
@@ -179,8 +180,8 @@ impl Dispatcher<'_> {
                 events::edit_calendar(tx, &request.calendar, request.patch)
             }),
             Command::PutObject(request) => {
-                let mails_invitations = request.object.has_attendees()
-                    && self.outbox.mails_invitations(log, calendars, gossip, now, &request);
+                let mails_invitations =
+                    request.object.has_attendees() && self.outbox.mails_invitations(step, &request);
                 self.write(actor, request, |tx, request| {
                     caldav::put(tx, request, mails_invitations)
                 })
@@ -400,21 +401,18 @@ impl Dispatcher<'_> {
                 query.reply(|_| Ok(self.loops.policies(cx, now.monotonic)))
             }
             Command::Target(query) => query.reply(|query| self.outbox.subscription(&query.system)),
-            Command::Replay(request) => request.reply(|request| {
-                self.outbox.replay(StepContext { log, calendars, gossip, now }, request)
-            }),
-            Command::CancelUnknown(request) => request.reply(|request| {
-                self.outbox.cancel_unknown(log, calendars, now, &request.system, &request.uid)
-            }),
+            Command::Replay(request) => request.reply(|request| self.outbox.replay(step, request)),
+            Command::CancelUnknown(request) => request
+                .reply(|request| self.outbox.cancel_unknown(step, &request.system, &request.uid)),
             Command::ListDeliveries(list) => {
                 list.reply(|list| self.outbox.deliveries(cx, &list.query))
             }
             Command::Deliveries(query) => query.reply(|query| {
                 self.outbox.deliveries(cx, &query).map(|page| (page.items, page.next.is_some()))
             }),
-            Command::FirstDeliveries(query) => query.reply(|query| {
-                self.outbox.preview(log, calendars, now.wall, *query.subscription, &query.after)
-            }),
+            Command::FirstDeliveries(query) => {
+                query.reply(|query| self.outbox.preview(step, *query.subscription, &query.after))
+            }
             Command::Delivery(query) => query.reply(|query| {
                 rules::meetings::check_visible(log, calendars, actor, &query.uid)?;
                 self.outbox.as_tried(log, calendars, &query.system, &query.uid)
@@ -604,10 +602,10 @@ impl Dispatcher<'_> {
         let is_stand_in =
             rules::meetings::is_edit_of_stand_in(self.log, self.calendars, &subscription, &edit);
         // While a delivery is in flight, the system's copy may already be outdated.
-        if self.recovery.is_catching_up() || !self.outbox.may_take_over(id, uid)? {
+        if self.recovery.is_catching_up() || self.outbox.is_in_flight(id, uid) {
             return Ok(CopyOutcome::Deferred);
         }
-        let (branch_log, room) = (Incarnation(self.rng.next()), self.outbox.room(id));
+        let (branch_log, room) = (Incarnation(self.rng.next()), subscription.filter.room);
         let role = match (edit.owner.invitee(), room) {
             (Some(_), _) => import::Role::Invitee,
             (None, Some(_)) => import::Role::Room,
@@ -669,7 +667,8 @@ impl Dispatcher<'_> {
             || heads != history::heads(self.log, self.calendars, uid);
         if existed && (is_behind || redelivers) {
             self.refresh_bookings();
-            self.outbox.tell_again(self.log, self.calendars, self.gossip, self.now, &edit)?;
+            let Self { log, calendars, gossip, now, .. } = self;
+            self.outbox.tell_again(StepContext { log, calendars, gossip, now: *now }, id, uid)?;
         }
         self.outbox.imported(edit, heads);
         Ok(outcome)

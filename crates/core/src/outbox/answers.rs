@@ -10,20 +10,18 @@ use super::{
 };
 use crate::base::disk::Table;
 use crate::base::error::{CommandError, invalid};
-use crate::base::time::{Instant, MILLISECOND, Now};
+use crate::base::time::{MILLISECOND, Now};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::systems::subscription::{
     self, Backlog, NewSubscription, Pause, SubscriptionEdit, Target,
 };
 use crate::model::{
-    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, ImportEdit, Replay, Replayed,
-    SubscriptionView,
+    Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, Replay, Replayed, SubscriptionView,
 };
 use crate::policy::PolicyKind;
 use crate::policy::write_back::{Base, Salt};
 use crate::query::viewer::Context;
-use crate::replication::gossip::Gossip;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::history;
@@ -129,10 +127,7 @@ impl Outbox {
         });
         self.release_refresh_token(&before.target);
         if let Some(line) = self.lines.get_mut(&id).filter(|_| anew) {
-            line.breaker.succeeded();
-            line.rests_until = Instant::default();
-            line.problem.clear();
-            line.hurry(now);
+            line.retry_now(now);
         }
         Ok(view(&self.lines[&id]))
     }
@@ -158,24 +153,14 @@ impl Outbox {
     /// Owes a system the event that it spoke of, if it wants that.
     pub(crate) fn tell_again(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        gossip: &Gossip,
-        now: Now,
-        said: &ImportEdit,
-    ) -> Result<(), CommandError> {
-        let current = Current::of(log, calendars, &said.uid, DeliveryState::Tentative);
-        let wants = |line: &Line| {
-            !line.slots.contains_key(&said.uid) && self.select(line, &current, None).is_some()
-        };
-        if self.lines.get(&said.subscription).is_some_and(wants) {
-            self.replay_event(
-                StepContext { log, calendars, gossip, now },
-                said.subscription,
-                &said.uid,
-            )?;
-        }
-        Ok(())
+        cx: StepContext<'_>,
+        id: SubscriptionId,
+        uid: &str,
+    ) -> Result<bool, CommandError> {
+        let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Tentative);
+        let line = &self.lines[&id];
+        let wants = !line.slots.contains_key(uid) && self.select(line, &current, None).is_some();
+        Ok(wants && self.replay_event(cx, id, uid)?)
     }
 
     /// Queues an event that is not queued. Returns false if the subscription may not have it.
@@ -187,7 +172,7 @@ impl Outbox {
     ) -> Result<bool, CommandError> {
         let StepContext { log, calendars, now, .. } = cx;
         // A policy's former meeting or marker has no history.
-        if is_unknown(log, calendars, uid)
+        if is_unknown(cx, uid)
             && !history::was_erased(log, calendars, uid)
             && !origin::is_synced(&self.pages, id, uid)
         {
@@ -302,9 +287,7 @@ impl Outbox {
     /// Queues the cancellation of an event that this node does not have. Returns the number of deliveries.
     pub(crate) fn cancel_unknown(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        now: Now,
+        cx: StepContext<'_>,
         system: &str,
         uid: &str,
     ) -> Result<u64, CommandError> {
@@ -316,11 +299,11 @@ impl Outbox {
                 "calendars and mail need the lost event's details; cancel it there by hand";
             return Err(invalid("cancel_unknown", problem));
         }
-        if !is_unknown(log, calendars, uid) {
+        if !is_unknown(cx, uid) {
             return Err(invalid("uid", "this node has the event; replay or cancel it instead"));
         }
-        let current = Current::of(log, calendars, uid, DeliveryState::Cancelled);
-        self.owe(id, &current, i64::MIN, now);
+        let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Cancelled);
+        self.owe(id, &current, i64::MIN, cx.now);
         Ok(1)
     }
 
@@ -411,7 +394,7 @@ impl Outbox {
     }
 }
 
-fn is_unknown(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+fn is_unknown(StepContext { log, calendars, .. }: StepContext<'_>, uid: &str) -> bool {
     calendars.event(log, uid).is_none() && history::edits(log, calendars, uid).is_empty()
 }
 
@@ -419,20 +402,6 @@ fn is_unknown(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
 fn revived(owed: &Owed, now: Now) -> Owed {
     let since = if owed.dead.is_some() { now.wall } else { owed.since };
     Owed { dead: None, attempts: 0, next: now.wall, since, ..owed.clone() }
-}
-
-impl Line {
-    /// What waits for its next attempt needn't wait any more.
-    fn hurry(&mut self, now: Now) {
-        let waiting = std::mem::take(&mut self.ready);
-        for (due, uid) in waiting {
-            let due = due.min(now.monotonic);
-            if let Some(slot) = self.slots.get_mut(&uid) {
-                slot.due = due;
-            }
-            self.ready.insert((due, uid));
-        }
-    }
 }
 
 fn view(line: &Line) -> SubscriptionView {

@@ -225,7 +225,9 @@ impl<'a> Current<'a> {
 
     /// The type of the newest version.
     pub(super) fn kind_for(&self, interest: Interest<'_>) -> &'static str {
-        let event = if self.is_retyped_approval() { &self.event } else { self.event_for(interest) };
+        // A publication that changes no field needs no approval, so its type applies to the approved version too.
+        let is_retyped = self.is_approved_as_is() && self.is_retyped();
+        let event = if is_retyped { &self.event } else { self.event_for(interest) };
         let is_withdrawn = self.is_ended(interest);
         match kind_of(event) {
             _ if is_withdrawn && self.is_policy() => PolicyKind::Cancel.as_str(),
@@ -302,11 +304,6 @@ impl<'a> Current<'a> {
             let last = self.calendars.documents().latest(self.log.graph(), &self.uid).pop();
             self.rooms.is_empty() && last.is_some_and(|at| history::only_sets_type(self.log, at))
         })
-    }
-
-    /// Such a publication needs no approval, so its type applies to the approved version too.
-    fn is_retyped_approval(&self) -> bool {
-        self.is_approved_as_is() && self.is_retyped()
     }
 
     /// Whether it is a policy, or another event with approvals.

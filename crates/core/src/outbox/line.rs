@@ -123,6 +123,16 @@ impl Line {
         }
     }
 
+    /// Forgets past failures, so that no delivery waits for its next attempt.
+    pub(super) fn retry_now(&mut self, now: Now) {
+        self.breaker.succeeded();
+        self.rests_until = Instant::default();
+        self.problem.clear();
+        for (due, uid) in self.ready.clone() {
+            self.put(&uid, self.slots[&uid].owed.clone(), due.min(now.monotonic));
+        }
+    }
+
     /// Whether a meeting or deadline with this UID prefix is pending or dead.
     pub(super) fn owes_parts(&self, family: &str) -> bool {
         self.slots.range(family.to_owned()..).next().is_some_and(|(uid, _)| uid.starts_with(family))

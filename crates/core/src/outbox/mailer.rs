@@ -11,8 +11,8 @@ use std::sync::Arc;
 use fasti_calendar::Series;
 use serde_json::json;
 
-use super::Outbox;
 use super::delivery::Current;
+use super::{Outbox, StepContext};
 use crate::base::ids::OfficeId;
 use crate::base::time::Now;
 use crate::events::meeting::has_participants;
@@ -27,7 +27,6 @@ use crate::replication::gossip::Gossip;
 use crate::replication::gossip::known::others;
 use crate::replication::notice::Topic;
 use crate::replication::replica::Replica;
-use crate::state::CalendarState;
 use crate::state::rules::history;
 
 /// The time that a new subscription's notice needs to reach linked offices, in milliseconds.
@@ -63,14 +62,8 @@ pub(super) struct Mailers(Vec<Candidate>);
 
 impl Outbox {
     /// Whether a subscription of any office will mail the attendees of an uploaded event.
-    pub(crate) fn mails_invitations(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        gossip: &Gossip,
-        now: Now,
-        upload: &PutObject,
-    ) -> bool {
+    pub(crate) fn mails_invitations(&self, cx: StepContext<'_>, upload: &PutObject) -> bool {
+        let StepContext { log, calendars, gossip, now } = cx;
         let (event, calendar) = (upload.object.event(), upload.place.calendar.as_str());
         let end = Series::new(Arc::new(event.clone())).ok().and_then(|series| series.last_second());
         if end.is_some_and(|end| end < now.wall / 1000) {

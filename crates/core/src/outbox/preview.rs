@@ -1,13 +1,11 @@
 //! The deliveries that a subscription would start with, computed without adding it.
 
-use super::{BACKLOG_STEP, Current, Line, Outbox};
+use super::{BACKLOG_STEP, Current, Line, Outbox, StepContext};
 use crate::base::error::CommandError;
 use crate::model::systems::subscription::check;
 use crate::model::systems::{
     Backlog, Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId,
 };
-use crate::replication::replica::Replica;
-use crate::state::CalendarState;
 
 /// Real IDs have 48 bits, so no stored row belongs to this one.
 const UNUSED_ID: SubscriptionId = SubscriptionId(u64::MAX);
@@ -16,22 +14,20 @@ impl Outbox {
     /// The deliveries for the next events after a UID, and the UID at which to continue.
     pub(crate) fn preview(
         &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        wall: i64,
+        cx: StepContext<'_>,
         new: NewSubscription,
         after: &str,
     ) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
         check(&new.name, &new.filter)?;
-        let line = Line::new(new.into_subscription(UNUSED_ID, wall));
+        let line = Line::new(new.into_subscription(UNUSED_ID, cx.now.wall));
         let Some(Backlog { since, .. }) = line.subscription.backlog else {
             return Ok((Vec::new(), None));
         };
-        let uids = calendars.projection().events_after(after, BACKLOG_STEP);
+        let uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
         let deliveries = uids.iter().filter_map(|uid| {
-            let current = Current::of(log, calendars, uid, DeliveryState::Settled);
+            let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
             let kind = self.select(&line, &current, Some(since))?;
-            Some(current.delivery(&line.subscription, &Owed::new(0, kind, wall), Some(kind)))
+            Some(current.delivery(&line.subscription, &Owed::new(0, kind, cx.now.wall), Some(kind)))
         });
         Ok((deliveries.collect(), uids.last().cloned()))
     }

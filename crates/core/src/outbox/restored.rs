@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::Outbox;
 use super::delivery::{Current, Interest};
 use super::progress::CATCH_UP;
+use super::{Outbox, StepContext};
 use crate::base::disk::Pages;
 use crate::events::event::unflatten;
 use crate::model::systems::Subscription;
@@ -22,12 +22,7 @@ use crate::state::rules::history;
 
 impl Outbox {
     /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
-    pub(crate) fn track_catch_up(
-        &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        is_catching_up: bool,
-    ) -> Option<String> {
+    pub(super) fn track_catch_up(&mut self, cx: StepContext<'_>, is_catching_up: bool) {
         let mut first_fetched = Index::MAX;
         // `changed` stays set from the start until the node has caught up.
         for id in self.lines.keys().filter(|_| self.changed) {
@@ -35,17 +30,17 @@ impl Outbox {
                 (None, true) => (self.entries, Index::MAX),
                 (Some((first, Index::MAX)), false) => {
                     first_fetched = first_fetched.min(first);
-                    (first, log.graph().len())
+                    (first, cx.log.graph().len())
                 }
                 _ => continue,
             };
             CATCH_UP.set(&mut self.pages, *id, &range);
         }
-        let count = count_erased_since(log, calendars, first_fetched);
-        (count > 0).then(|| format!(
+        let count = count_erased_since(cx.log, cx.calendars, first_fetched);
+        self.alarms.extend((count > 0).then(|| format!(
             "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
              cancel each with `fasti subscription replay NAME --event UID`"
-        ))
+        )));
     }
 }
 

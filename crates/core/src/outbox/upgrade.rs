@@ -9,14 +9,12 @@ use std::collections::BTreeSet;
 
 use super::desired::desired;
 use super::row::{Holding, Row, key, split};
-use super::{Current, DeliveryState, Outbox, SubscriptionId};
+use super::{Current, DeliveryState, Outbox, StepContext, SubscriptionId};
 use crate::base::disk::{Pages, Table, key_text};
 use crate::base::time::Now;
 use crate::model::systems::PROGRESS_ROWS;
 use crate::policy::text;
 use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::state::CalendarState;
 use crate::state::rules::policies;
 
 /// In [`Table::Meta`]: the last UID that was reviewed, or `None` after all.
@@ -79,12 +77,8 @@ pub(super) fn convert_rows(pages: &mut Pages) {
 
 impl Outbox {
     /// Reviews the next policies. Returns their last edits and their approvals, which may lack a receipt.
-    pub(crate) fn review(
-        &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        now: Now,
-    ) -> Vec<(Index, String)> {
+    pub(crate) fn review(&mut self, cx: StepContext<'_>) -> Vec<(Index, String)> {
+        let StepContext { log, calendars, now, .. } = cx;
         let Some(after) = &self.review_after else { return Vec::new() };
         let uids = policies::uids_after(log, calendars, after, POLICIES_PER_STEP);
         self.review_after = uids.last().filter(|_| uids.len() == POLICIES_PER_STEP).cloned();
