@@ -1,6 +1,6 @@
 //! Where a broker or a mail server is: its URL in parts.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use percent_encoding::percent_decode_str;
 
@@ -66,26 +66,38 @@ impl Address {
 
 /// Refuses a URL whose password has an unencoded `/`, `?` or `#`, so that a part of it would be taken for the host.
 ///
-/// A path may have an `@` too, as in `/calendars/ann@example.org/`. That is accepted after an unmistakable host.
+/// A path or query may have an `@` too, as in `/calendars/ann@example.org/`. Such URLs must keep working.
 pub(crate) fn check_password(field: &str, url: &str) -> Result<(), TargetError> {
     let Some((scheme, rest)) = url.split_once("://") else { return Ok(()) };
     let (authority, tail) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    let host = authority.rsplit('@').next().unwrap_or_default();
-    let is_unmistakable = match scheme {
-        // These have no use for an `@` after the host, and a NATS token has no colon.
-        "nats" | "tls" | "kafka" | "kafka+tls" | "smtp" | "smtps" => false,
-        _ if !authority.contains(':') || host.ends_with(']') => true,
-        _ => match host.rsplit_once(':') {
-            Some((_, port)) => port.parse::<u16>().is_ok(),
-            None => host == "localhost" || host.parse::<Ipv4Addr>().is_ok() || is_domain(host),
-        },
+    let Some((lead, _)) = tail.split_once('@') else { return Ok(()) };
+    let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let (host, port) = match server.rsplit_once(':') {
+        Some((host, port)) if !port.ends_with(']') => (host, Some(port)),
+        _ => (server, None),
     };
-    if tail.contains('@') && !is_unmistakable {
-        let problem = "the URL seems to have an unencoded password; write / as %2F, ? as %3F, # as %23, and each @ as %40 \
-                       except the one before the host";
-        return Err(TargetError::new(field, problem));
-    }
-    Ok(())
+    let is_clear_host = host == "localhost"
+        || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
+        || is_domain(host)
+        || !login.is_empty() && port.is_some();
+    let user = login.split([':', '@', '%']).next().unwrap_or_default();
+    let is_sound = match scheme {
+        // These have no use for an `@` after the host.
+        "kafka" | "kafka+tls" | "smtp" | "smtps" => false,
+        // A token has no colon.
+        "nats" | "tls" if login.is_empty() && port.is_none() => is_clear_host,
+        _ if !authority.contains(':') => true,
+        _ if lead.contains('#') || port.is_some_and(|port| port.parse::<u16>().is_err()) => false,
+        // The `@` is in a parameter, a nested path, or the user's own collection.
+        _ => {
+            is_clear_host
+                || lead[1..].contains(['=', '/'])
+                || !user.is_empty() && lead[1..] == *user
+        }
+    };
+    let problem = "the URL seems to have an unencoded password; write / as %2F, ? as %3F, # as %23, and each @ as %40 \
+                   except the one before the host";
+    if is_sound { Ok(()) } else { Err(TargetError::new(field, problem)) }
 }
 
 /// Whether a name ends in a top-level domain, and has no characters that DNS names lack.

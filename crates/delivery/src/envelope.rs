@@ -88,6 +88,19 @@ pub(crate) fn cloud_event(delivery: &Delivery) -> Value {
     with_base(message, delivery)
 }
 
+/// The CloudEvent of a subscription's test.
+pub(crate) fn test_event(id: &str) -> Value {
+    json!({
+        "specversion": "1.0",
+        "id": id,
+        "source": "/fasti/test",
+        "type": "fasti_test",
+        "time": time(Timestamp::now().as_second() * 1000),
+        "datacontenttype": "application/json",
+        "data": { "message": "This is a test delivery from Fasti." },
+    })
+}
+
 /// The shape that `POST /v1/publish` accepts, with metadata beside the payload.
 fn plain(delivery: &Delivery) -> Value {
     let mut body = json!({

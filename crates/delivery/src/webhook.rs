@@ -118,17 +118,8 @@ impl Webhook {
 
     /// With an event that no calendar has.
     pub(crate) async fn test(&self, subscription: &Subscription) -> Result<String, DeliveryError> {
-        let now = jiff::Timestamp::now().as_second();
-        let id = format!("test-{}-{now}", subscription.id);
-        let mut body = json!({
-            "specversion": "1.0",
-            "id": id,
-            "source": "/fasti/test",
-            "type": "fasti_test",
-            "time": jiff::Timestamp::from_second(now).unwrap_or_default().to_string(),
-            "datacontenttype": "application/json",
-            "data": { "message": "This is a test delivery from Fasti." },
-        });
+        let id = format!("test-{}-{}", subscription.id, jiff::Timestamp::now().as_second());
+        let mut body = envelope::test_event(&id);
         if self.format == Format::Plain {
             body = json!({ "type": body["type"], "payload": body["data"], "id": id });
         }

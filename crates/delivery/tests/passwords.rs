@@ -9,7 +9,7 @@ use crate::common::refused;
 #[test]
 fn an_unencoded_password_is_refused_without_quoting_it() {
     let schemes = ["https", "webcals", "caldavs", "amqps", "nats", "kafka", "smtps", "imaps"];
-    for start in ["", "zq", "zq@zq", "zq@zq@zq", "zq:zq", "zq@zq.7", "zq@z!q.zq", "zq@"] {
+    for start in ["", "zq", "2024", "zq@zq", "zq@zq@zq", "zq:zq", "zq@zq.7", "zq@z!q.zq", "zq@"] {
         for (separator, scheme) in ["/", "?", "#"].iter().flat_map(|one| schemes.map(|s| (one, s)))
         {
             let url = format!("{scheme}://ann:{start}{separator}zq@server.example.org/office");
@@ -33,6 +33,9 @@ fn an_address_in_the_path_or_query_is_no_password() {
         "caldav://ann:pw@localhost/ann@example.org/",
         "caldav://ann:pw@[::1]/ann@example.org/",
         "caldav://ann:pw@radicale/ann%40example.org/",
+        "caldav://ann:pw@radicale/ann@example.org/cal/",
+        "caldav://ann:pw@radicale/dav/team@example.org/",
+        "https://ann:pw@hooks/in?mail=bob@example.org",
         "http://crm/hook?user=ann@example.org",
         "http://crm:8080/hook?user=ann@example.org",
     ] {

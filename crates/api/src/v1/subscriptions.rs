@@ -360,6 +360,13 @@ fn target(
     Ok(target)
 }
 
+/// The URL with each `@` after its host as `%40`.
+fn with_encoded_path(url: &str) -> String {
+    let rest = url.split_once("://").map_or("", |(_, rest)| rest);
+    let tail = rest.find(['/', '?', '#']).map_or("", |start| &rest[start..]);
+    url[..url.len() - tail.len()].to_owned() + &tail.replace('@', "%40")
+}
+
 /// Sets `NAME` or `NAME/KEY`, or removes it if the value is null.
 fn set_option(options: &mut Map<String, Value>, path: &str, value: Value) -> Result<(), Problem> {
     let (options, name) = match path.split_once('/') {
@@ -438,7 +445,11 @@ pub(crate) async fn edit(
             let keeps_kind =
                 url == before.target.url || old_kind == Some(Kind::Feed) && kind::is_http(&url);
             let kind = asked.kind.or(old_kind.filter(|_| keeps_kind));
-            let mut target = target(&app, url, stored, asked.format, kind, asked.direction)?;
+            // A stored URL stays valid, even if an `@` in its path now looks like the end of a password.
+            let checked =
+                if url == before.target.url { with_encoded_path(&url) } else { url.clone() };
+            let target = target(&app, checked, stored, asked.format, kind, asked.direction)?;
+            let mut target = Target { url, ..target };
             if kind.is_none() {
                 kind::probe(&app, &mut target).await?;
             } else if asked.kind.is_none() && before.target.is_unchecked() {

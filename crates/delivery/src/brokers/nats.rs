@@ -5,13 +5,12 @@ use std::error::Error as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use async_nats::RequestErrorKind::{NoResponders, TimedOut};
 use async_nats::header::NATS_EXPECTED_STREAM;
 use async_nats::jetstream::context::{ContextBuilder, PublishError, PublishErrorKind};
 use async_nats::jetstream::message::PublishMessage;
 use async_nats::jetstream::{self, Context, ErrorCode};
-use async_nats::{
-    ConnectErrorKind, ConnectOptions, Event, HeaderMap, RequestErrorKind, ServerAddr, ServerError,
-};
+use async_nats::{ConnectErrorKind, ConnectOptions, Event, HeaderMap, ServerAddr, ServerError};
 use fasti_core::outbox::{Attempt, Target};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
@@ -24,7 +23,7 @@ use super::Broker;
 use super::link::{Link, Message, within};
 use super::template::Template;
 use crate::address::Address;
-use crate::envelope::CONTENT_TYPE;
+use crate::envelope::{self, CONTENT_TYPE};
 use crate::error::{BrokerError, Cause, DeliveryError};
 use crate::reach::Reach;
 use crate::remote::{Asked, hashed};
@@ -87,10 +86,14 @@ impl Broker for Nats {
             let (subject, server) = (self.subject.sample(), self.server().await?);
             let (client, mut headers) = (server.streams.client(), HeaderMap::new());
             headers.insert(NATS_EXPECTED_STREAM, NO_STREAM);
-            let request = client.request_with_headers(subject.clone(), headers, "".into());
+            // Plain subscribers of the subject receive it.
+            let id = format!("test-{}", jiff::Timestamp::now().as_millisecond());
+            let body = envelope::test_event(&id).to_string();
+            let request = client.request_with_headers(subject.clone(), headers, body.into());
             let reply: Value = match server.response(&subject, request).await? {
                 Ok(reply) => serde_json::from_slice(&reply.payload).unwrap_or_default(),
-                Err(error) if error.kind() == RequestErrorKind::NoResponders => Value::Null,
+                // With such a subscriber and no stream, the request times out.
+                Err(error) if matches!(error.kind(), NoResponders | TimedOut) => Value::Null,
                 Err(error) => return Err(DeliveryError::transport(error)),
             };
             match reply["stream"].as_str() {

@@ -301,7 +301,8 @@ impl Replies {
         let (stored, agreed) = self.mail.receipt(subscription, uid)?;
         let event = Reader::office(&*self.mail.disk).event(uid)?;
         let (Some(agreed), Some(before)) = (agreed, event.map(|view| view.event)) else {
-            return Ok(unmatched(Fate::Done));
+            let is_reply = reply.method == ReplyMethod::Reply;
+            return Ok(unmatched(if is_reply { Fate::Done } else { Fate::Other }));
         };
         if reply.method != ReplyMethod::Reply {
             // A read message was passed on before, or a person has seen it.
