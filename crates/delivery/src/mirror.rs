@@ -270,7 +270,11 @@ impl Mirror {
         // Where those who wrote it don't count any more, its contents are not known.
         let is_gone = delivery.event.keys().all(|it| ["@type", "uid", "status"].contains(&&**it));
         if is_gone && before.text.is_empty() {
-            return Ok(skipped(before.released()));
+            // A restored server can have an erased event again.
+            let found =
+                if before.trail.reverted { self.locate(uid, Some(&before)).await? } else { None };
+            let Some((_, found)) = found else { return Ok(skipped(before.released())) };
+            before.text = blanked(&found.text);
         }
         if delivery.is_erased && before.etag.is_none() {
             before.text = blanked(&before.text);

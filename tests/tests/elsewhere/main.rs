@@ -31,6 +31,7 @@ mod model;
 mod moves;
 mod one_way;
 mod originals;
+mod policy_meetings;
 mod quirks;
 mod rooms;
 mod servers;

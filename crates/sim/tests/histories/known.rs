@@ -15,12 +15,9 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // A restored calendar server keeps items that no longer apply to its office.
     (
         Fault(OutputsAgree, "a synced calendar"),
-        &[
-            1173, 1205, 1257, 1461, 1537, 1888, 2097, 2137, 2187, 2244, 2246, 2401, 2490, 2656,
-            2743, 1_000_000, 1_000_001, 1_000_003, 1_000_005, 1_000_009,
-        ],
+        &[1257, 2137, 2187, 2246, 1_000_000, 1_000_003, 1_000_005, 1_000_009],
     ),
-    (Fault(HiddenTextStaysHidden, "erased text in a system"), &[2094, 2656]),
+    (Fault(HiddenTextStaysHidden, "erased text in a system"), &[2094]),
     // A restored node reads a label in its synced calendar as an edit of the title.
     (Fault(OutputsAgree, "a policy's label"), &[1409]),
     (Fault(OutputsAgree, "a policy's title in calendars"), &[1409]),
@@ -36,7 +33,7 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     (Fault(HiddenTextStaysHidden, "erased text in a response"), &[1847, 2094]),
     (Fault(HiddenTextStaysHidden, "erased text in a node's storage"), &[1847, 2094]),
     // After a restore from before a private event, later edits of it reach the office's own synced calendar.
-    (Fault(HiddenTextStaysHidden, "private text"), &[1_000_000, 1_000_001]),
+    (Fault(HiddenTextStaysHidden, "private text"), &[1_000_000]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
