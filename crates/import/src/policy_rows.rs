@@ -349,7 +349,7 @@ impl Reader {
 
 /// Whether a cell names a coming year without being a date, as "Repealed effective July 2090" does.
 fn may_end_later(cell: Cell<'_>) -> bool {
-    let now = Timestamp::now().to_zoned(TimeZone::UTC).year();
+    let now = TimeZone::UTC.to_datetime(Timestamp::now()).year();
     let mut numbers = cell
         .text
         .split(|c: char| !c.is_ascii_digit())
