@@ -361,11 +361,19 @@ fn dispute(withdraws: bool) -> (World, [OfficeId; 2]) {
 #[test]
 fn a_dispute_can_end_with_both_approved_changes() {
     let (mut world, ids) = dispute(false);
+    apart(&mut world, &ids);
+    for (id, patch) in ids.into_iter().zip([json!({"title": "two"}), json!({"description": "new"})])
+    {
+        world.patch(id, "policy-A", patch);
+        let (policy, condition) = ("A".into(), Condition::Always);
+        world.ask(id, Approve { policy, supersedes: Vec::new(), condition }).unwrap();
+    }
+    together(&mut world, &ids);
     let conflict = only(&mut world, &ids);
     resolve(&mut world, ids[1], &conflict, &json!("approve")).unwrap();
     assert_none(&mut world, &ids);
     let event = world.event(ids[0], "policy-A").unwrap().event;
-    assert_eq!([&event["title"], &event["color"]], ["one", "red"]);
+    assert_eq!([&event["title"], &event["description"]], ["two", "new"]);
 }
 
 #[test]
@@ -373,7 +381,7 @@ fn approvers_who_decided_differently_at_once_are_asked_which_it_is() {
     for pick in [0, 1] {
         let (mut world, ids) = dispute(false);
         let conflict = only(&mut world, &ids);
-        assert_eq!((conflict.kind, conflict.choices.len()), (ConflictKind::Dispute, 4));
+        assert_eq!((conflict.kind, conflict.choices.len()), (ConflictKind::Dispute, 3));
         let keep = keeps(&conflict)[pick].clone();
         let chosen = conflict.values.iter().find(|it| it.what.contains(keep.as_str().unwrap()));
         let title = chosen.unwrap().value["title"].clone();
