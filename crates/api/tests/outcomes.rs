@@ -247,3 +247,20 @@ fn another_credential_is_another_source() {
     let got = crate::common::ask(&node, "POST /v1/publish", &headers, &earlier.to_string());
     assert_eq!(outcome(got.json()), "applied");
 }
+
+#[test]
+fn a_retry_in_binary_mode_may_have_a_new_time() {
+    let node = with_policy(json!({}));
+    let replayed = ["2020-01-01T10:00:00Z", "2020-01-01T10:00:05Z"].map(|time| {
+        let headers = [
+            ("idempotency-key", "first"),
+            ("ce-specversion", "1.0"),
+            ("ce-id", "1"),
+            ("ce-source", "/erp"),
+            ("ce-type", "policy_cancel"),
+            ("ce-time", time),
+        ];
+        send(&node, "POST /v1/publish", &headers, r#"{"policy_id":"A"}"#).json()["replayed"] == true
+    });
+    assert_eq!(replayed, [false, true]);
+}

@@ -1,4 +1,4 @@
-//! The three-way merge of one field, which write-backs, imports and calendar apps share.
+//! The three-way merge of one field, which write-backs and reimports share.
 
 use serde_json::Value;
 

@@ -34,6 +34,8 @@ const BATCH: &str = "application/cloudevents-batch+json";
 pub(crate) struct Publications {
     value: Value,
     allows_batch: bool,
+    /// The header `ce-time`. SDKs stamp each attempt, so an idempotency key must not cover it.
+    time: Option<Value>,
 }
 
 impl<S: Sync> FromRequest<S> for Publications {
@@ -41,8 +43,10 @@ impl<S: Sync> FromRequest<S> for Publications {
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         let (parts, body) = request.into_parts();
-        let value = read(&parts.headers, body).await?;
-        Ok(Self { value, allows_batch: body::media_type(&parts.headers) != ONE })
+        let mut value = read(&parts.headers, body).await?;
+        let event = value.as_object_mut().filter(|_| is_binary_mode(&parts.headers));
+        let time = event.and_then(|event| event.shift_remove("time"));
+        Ok(Self { value, time, allows_batch: body::media_type(&parts.headers) != ONE })
     }
 }
 
@@ -73,9 +77,12 @@ pub(crate) async fn publish(
     mode: Mode,
     Precondition(condition): Precondition,
     header: KeyHeader,
-    Publications { value, allows_batch }: Publications,
+    Publications { mut value, allows_batch, time }: Publications,
 ) -> Result<(Option<Extension<Did>>, PublishResponse), Problem> {
     let key = header.key(&value);
+    if let Some(time) = time {
+        value["time"] = time;
+    }
     let mut budget = ParseBudget::new();
     let done = |uids: &[String]| {
         app.token_name().map(|_| mode.did(format!("sent publications for {}", audit::uids(uids))))
@@ -119,11 +126,15 @@ pub(crate) async fn publish(
     }
 }
 
+fn is_binary_mode(headers: &HeaderMap) -> bool {
+    headers.contains_key("ce-specversion")
+        && !body::media_type(headers).starts_with("application/cloudevents")
+}
+
 /// Reads one publication or a batch, in any content mode.
 async fn read(headers: &HeaderMap, body: Body) -> Result<Value, Problem> {
     let media_type = body::media_type(headers);
-    if headers.contains_key("ce-specversion") && !media_type.starts_with("application/cloudevents")
-    {
+    if is_binary_mode(headers) {
         // SDKs send any media type, or none. That is safe here, because a foreign page cannot set this header.
         let data = body::parse(&body::read(body, body::EVENT_BYTES_MAX).await?)?;
         return cloud_event::from_binary_mode(headers, data);

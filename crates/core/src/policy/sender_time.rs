@@ -1,5 +1,7 @@
 //! The time at which a sender made a publication, and the changes that it makes too late to apply.
 
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -8,12 +10,14 @@ use super::fields::{END, START};
 use super::outcomes::{FieldOutcome, OutcomeKind};
 use super::{PolicyEvent, PolicyKind, STATUS, paths};
 use crate::base::error::Object;
+use crate::base::ids::EntryHash;
+use crate::base::person::Tag;
 use crate::events::event::Flat;
 
 /// The member of [`PolicyEvent::terms`] that carries a [`Sent`]. It is never stored.
 const MEMBER: &str = "sent";
 
-pub(super) const OUTDATED: &str =
+pub(crate) const OUTDATED: &str =
     "not applied, because Fasti has a change that is newer than this write-back's time";
 const SUPERSEDED: &str =
     "not applied, because it was set by a publication from the same source with a later time";
@@ -30,26 +34,64 @@ pub(crate) struct Sent {
     pub(crate) is_delivery: bool,
 }
 
-/// Compares a publication's time with those of other changes. Each argument lists the paths of one field, in every period
-/// that a change to it can reach. The defaults are for a publication without a time.
-pub(crate) trait Order {
-    /// Whether a later publication of the same source has set the field.
-    fn is_superseded(&self, _: &[String]) -> bool {
-        false
-    }
-
-    /// Whether any change to the field is newer.
-    fn is_outdated(&self, _: &[String]) -> bool {
-        false
-    }
-
-    /// Notes that this publication sets the field.
-    fn record(&mut self, _: &[String]) {}
+/// One policy's times, as Unix times in microseconds. Stored with postcard.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct SentTimes {
+    /// The latest time at which a source set a path, by the hash of both.
+    pub(crate) fields: BTreeMap<Tag, i64>,
+    /// The senders' times of the latest entries that have one, newest first.
+    pub(crate) entries: VecDeque<(EntryHash, i64)>,
 }
 
-pub(crate) struct Untimed;
+/// Compares a publication's time with those of other changes. The default has no time, and is never late.
+///
+/// Its methods take the paths of one field, in every period that a change to it can reach.
+#[derive(Default)]
+pub(crate) struct Sender {
+    pub(crate) time: Option<i64>,
+    /// The credential and the CloudEvent's source.
+    pub(crate) source: String,
+    pub(crate) times: SentTimes,
+    /// For a write-back, the paths that newer edits changed.
+    pub(crate) newer: BTreeSet<String>,
+}
 
-impl Order for Untimed {}
+impl Sender {
+    /// Notes that this publication sets a field. A parent with a trailing slash says that something inside it was set.
+    pub(crate) fn record(&mut self, paths: &[String]) {
+        let Some(time) = self.time else { return };
+        for path in paths {
+            for path in parents(path).map(|parent| format!("{parent}/")).chain([path.clone()]) {
+                let latest = self.times.fields.entry(self.tag(&path)).or_insert(time);
+                *latest = time.max(*latest);
+            }
+        }
+    }
+
+    /// Whether a later publication of the same source has set a field.
+    fn is_superseded(&self, paths: &[String]) -> bool {
+        let is_later = |path: &str| self.times.fields.get(&self.tag(path)).copied() > self.time;
+        paths.iter().any(|path| {
+            is_later(path) || is_later(&format!("{path}/")) || parents(path).any(is_later)
+        })
+    }
+
+    /// Whether any change to a field is newer.
+    pub(super) fn is_outdated(&self, paths: &[String]) -> bool {
+        paths.iter().any(|path| {
+            let prefix = format!("{path}/");
+            self.newer
+                .range(prefix.clone()..)
+                .next()
+                .is_some_and(|other| other.starts_with(&prefix))
+                || parents(path).chain([path.as_str()]).any(|path| self.newer.contains(path))
+        })
+    }
+
+    fn tag(&self, path: &str) -> Tag {
+        Tag::of(&format!("{}\0{path}", self.source))
+    }
+}
 
 impl Sent {
     /// Gives a publication the time in its envelope, or a warning if that is unreadable.
@@ -92,10 +134,10 @@ pub(crate) fn drop_superseded(
     kind: &mut PolicyKind,
     fields: &mut Flat,
     event: &Object,
-    order: &dyn Order,
+    sender: &Sender,
     aliases: &dyn Fn(&str) -> Vec<String>,
 ) -> Vec<FieldOutcome> {
-    let late = drop_late(kind, fields, event, &|path| order.is_superseded(&aliases(path)));
+    let late = drop_late(kind, fields, event, &|path| sender.is_superseded(&aliases(path)));
     late.iter().map(|path| OutcomeKind::NotApplied.of(path, Some(SUPERSEDED))).collect()
 }
 
@@ -118,4 +160,8 @@ pub(super) fn drop_late(
         *kind = PolicyKind::Update;
     }
     late
+}
+
+fn parents(path: &str) -> impl Iterator<Item = &str> {
+    path.match_indices('/').map(|(end, _)| &path[..end])
 }

@@ -10,15 +10,15 @@ use fasti_calendar::three_way::{self, Outcome};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-pub(crate) use self::base::{Base, Delivered, Schedule};
-use self::base::{record_of, value};
+use self::base::value;
+pub(crate) use self::base::{Base, Delivered, Schedule, record_of};
 pub(crate) use self::copies::Copies;
 pub(crate) use self::fingerprint::Salt;
 use self::periods::Periods;
 use super::fields::{END, ID, REQUEST, START, TITLE};
 use super::outcomes::FieldOutcome;
 use super::outcomes::OutcomeKind::{Applied, Conflict, NotApplied};
-use super::sender_time::{self, Order};
+use super::sender_time::{self, Sender};
 use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, paths};
 use crate::base::error::{CommandError, Object, invalid};
 use crate::events::event::{self, Flat};
@@ -59,7 +59,7 @@ pub(crate) fn merge(
     [delivered, held]: [&Base; 2],
     request: &PolicyEvent,
     working_copy: &Object,
-    order: &mut dyn Order,
+    sender: &mut Sender,
 ) -> Result<Merged, CommandError> {
     let payload = payload_of(salt, delivered, request)?;
     let record = paths::flatten(payload.clone())?;
@@ -80,18 +80,23 @@ pub(crate) fn merge(
     let periods = Periods::of(salt, held, &changes);
     let stored = record_of(&amendments::on(&periods.select(working_copy), Date::MAX), working_copy);
     let stored = Value::Object(event::unflatten(&stored));
+    // A later record of the same delivery also supersedes the fields that it leaves as they were.
+    let in_delivery = |path: &str| format!("{}:{path}", request.base().unwrap_or_default());
     let aliases = |path: &str| {
         let days = held.periods_of(salt, &paths::name(path)).iter().filter(|_| from.is_none());
         let amended = days.map(|day| paths::in_amendment(day, path));
-        Vec::from_iter(amended.chain([paths::target(path, from)]))
+        Vec::from_iter(amended.chain([paths::target(path, from), in_delivery(path)]))
     };
-    outcomes.extend(sender_time::drop_superseded(
-        &mut kind,
-        &mut changes,
-        working_copy,
-        order,
-        &aliases,
-    ));
+    let late =
+        sender_time::drop_superseded(&mut kind, &mut changes, working_copy, sender, &aliases);
+    outcomes.extend(late);
+    sender.record(&Vec::from_iter(record.keys().map(|path| in_delivery(path))));
+    for path in [START.name, TITLE.name] {
+        if changes.get(path) == Some(&amendments::null()) {
+            changes.remove(path);
+            outcomes.push(NotApplied.of(path, Some("cannot be cleared")));
+        }
+    }
 
     let (mut after, mut collisions) = (held.clone(), Flat::new());
     after.is_ended = kind == PolicyKind::Cancel || held.is_ended && kind != PolicyKind::Start;
@@ -112,19 +117,14 @@ pub(crate) fn merge(
             collisions.insert(path.clone(), leaf.clone());
         }
     }
-    let is_outdated =
-        |path: &str| collisions.contains_key(path) && order.is_outdated(&aliases(path));
+    let changes_status = (kind == PolicyKind::Cancel) != Status::has_cancellation(working_copy);
+    let collides = |path: &str| collisions.contains_key(path) || path == STATUS && changes_status;
+    let is_outdated = |path: &str| collides(path) && sender.is_outdated(&aliases(path));
     let outdated = sender_time::drop_late(&mut kind, &mut changes, working_copy, &is_outdated);
     outcomes.extend(outdated.iter().map(|path| NotApplied.of(path, Some(sender_time::OUTDATED))));
-    for path in [START.name, TITLE.name] {
-        if changes.get(path) == Some(&amendments::null()) {
-            changes.remove(path);
-            outcomes.push(NotApplied.of(path, Some("cannot be cleared")));
-        }
-    }
     collisions.retain(|path, _| changes.contains_key(path));
     for path in sender_time::set_by(kind, &changes) {
-        order.record(&aliases(path));
+        sender.record(&aliases(path));
         let is_conflict = collisions.contains_key(path);
         let reason = match paths::split(path) {
             (Some(_), "") if collisions.remove(path).is_some() => Some(UNSEEN),

@@ -18,7 +18,7 @@ use crate::events::parsed::Event;
 use crate::events::personal::Personal;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
 use crate::policy::marks::REVIEW_PATH;
-use crate::policy::outcomes::{self, FieldOutcome, OutcomeKind};
+use crate::policy::outcomes::{self, FieldOutcome};
 use crate::query::viewer::Context;
 use crate::replication::bodies::receipts::SignOff;
 use crate::replication::bodies::resource::Reservation;
@@ -342,11 +342,8 @@ impl<'a> Transaction<'a> {
     }
 
     /// Adds the outcomes of a write to the command's answer, and their reasons to its warnings.
-    pub(crate) fn report(&mut self, mut outcomes: Vec<FieldOutcome>, written: &mut Written) {
+    pub(crate) fn report(&mut self, outcomes: Vec<FieldOutcome>, written: &mut Written) {
         written.warnings.extend(outcomes::warnings(&outcomes));
-        for field in outcomes.iter_mut().filter(|field| field.outcome == OutcomeKind::Applied) {
-            field.outcome = if written.pending { OutcomeKind::Pending } else { field.outcome };
-        }
         if let Some(watch) = &mut self.notes.watch {
             watch.outcomes = outcomes;
         }

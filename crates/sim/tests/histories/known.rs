@@ -11,7 +11,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // An office loses a revoked policy's past if the working copy's audience omits it.
     (Fault(OutputsAgree, "the Automerge document"), &[1081, 1378, 1895, 2325, 2620]),
-    (Fault(OutputsAgree, "a policy's meetings"), &[1086]),
     // A restored calendar server keeps items that no longer apply to its office.
     (
         Fault(OutputsAgree, "a synced calendar"),

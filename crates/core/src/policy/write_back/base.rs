@@ -135,7 +135,7 @@ impl Base {
 }
 
 /// The payload of `terms`, with the amendments of `event`.
-pub(super) fn record_of(terms: &Object, event: &Object) -> Flat {
+pub(crate) fn record_of(terms: &Object, event: &Object) -> Flat {
     let mut payload = published(terms).unwrap_or_default();
     payload.insert(AMENDMENTS.name.into(), published_amendments(event).into());
     paths::flatten(payload).unwrap_or_default()

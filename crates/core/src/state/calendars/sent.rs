@@ -4,13 +4,9 @@
 //! Table::Meta   "sent/" policy (12) -> SentTimes
 //! ```
 
-use std::collections::{BTreeMap, VecDeque};
-
-use serde::{Deserialize, Serialize};
-
 use crate::base::disk::{Pages, Table};
-use crate::base::ids::EntryHash;
 use crate::base::person::Tag;
+use crate::policy::sender_time::SentTimes;
 
 /// The most times of fields that are kept for one policy, over all sources. The oldest are dropped.
 const FIELDS_MAX: usize = 4096;
@@ -20,15 +16,6 @@ const ENTRIES_MAX: usize = 64;
 #[derive(Clone)]
 pub(crate) struct SentIndex {
     pub(super) pages: Pages,
-}
-
-/// One policy's times, as Unix times in microseconds.
-#[derive(Default, Serialize, Deserialize)]
-pub(crate) struct SentTimes {
-    /// The latest time at which a source set a path, by the hash of both.
-    pub(crate) fields: BTreeMap<Tag, i64>,
-    /// The senders' times of the latest entries that have one, newest first.
-    pub(crate) entries: VecDeque<(EntryHash, i64)>,
 }
 
 impl SentIndex {
@@ -44,6 +31,10 @@ impl SentIndex {
             times.fields = fields.into_iter().rev().take(FIELDS_MAX).collect();
         }
         self.pages.put_as(Table::Meta, &key(uid), &times);
+    }
+
+    pub(crate) fn purge(&mut self, uid: &str) {
+        self.pages.remove(Table::Meta, &key(uid));
     }
 }
 

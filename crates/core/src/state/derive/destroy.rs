@@ -49,6 +49,7 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
                 }
                 calendars.people_mut().purge(&uid);
                 calendars.imports_mut().purge(&uid);
+                calendars.sent_mut().purge(&uid);
             }
             uids.push(uid);
         }

@@ -1,12 +1,16 @@
 //! Applies a publication that has a time and no base.
 
-use super::events;
-use super::sender::Sender;
-use crate::base::error::{CommandError, Written};
+use serde_json::Value;
+
+use super::{events, sender};
+use crate::base::error::{CommandError, Object, Written};
+use crate::events::event::unflatten;
+use crate::events::status::Status;
 use crate::policy::fields::SUSPENDED;
-use crate::policy::outcomes::OutcomeKind;
-use crate::policy::sender_time::{self, Order as _};
-use crate::policy::{PolicyEvent, amendments, paths};
+use crate::policy::outcomes::OutcomeKind::{Applied, Pending};
+use crate::policy::sender_time;
+use crate::policy::write_back::record_of;
+use crate::policy::{PolicyEvent, STATUS, amendments, paths};
 use crate::state::rules::meetings;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
@@ -16,10 +20,10 @@ pub(crate) fn publish(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
 ) -> Result<Written, CommandError> {
-    let Some(mut sender) = Sender::of(tx, request, None) else {
+    let Some(mut sender) = sender::load(tx, request, None) else {
         return events::publish(tx, request);
     };
-    let (uid, today) = (request.uid(), tx.calendars().today());
+    let (uid, today, first_new) = (request.uid(), tx.calendars().today(), tx.log().graph().len());
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let event = tx.event(&uid).map(|copy| copy.event.into_object()).unwrap_or_default();
     let (mut kind, mut fields) = (request.kind, paths::flatten(request.fields())?);
@@ -34,13 +38,7 @@ pub(crate) fn publish(
         true => Vec::new(),
         false => sender_time::drop_superseded(&mut kind, &mut fields, &event, &sender, &aliases),
     };
-    let is_whole = outcomes.is_empty();
-    for path in sender_time::set_by(kind, &fields) {
-        sender.record(&aliases(path));
-        outcomes.push(OutcomeKind::Applied.of(path, None));
-    }
-    let stamps = sender.into_stamps();
-    let mut written = if is_whole {
+    let mut written = if outcomes.is_empty() {
         events::publish(tx, request)?
     } else if sender_time::is_empty(kind, &fields) {
         let nothing = events::write(tx, &uid, Change::Fields([].into()), &request.condition)?;
@@ -49,7 +47,24 @@ pub(crate) fn publish(
         let rest = request.with_fields(kind, &fields)?;
         events::publish(tx, &PolicyEvent { warnings: request.warnings.clone(), ..rest })?
     };
-    stamps.store(tx);
+    // A field that only repeats the adopted value does not wait with the others.
+    let record = tx.policy(&uid);
+    let terms = |event: &Object| {
+        let mut terms = unflatten(&record_of(&amendments::on(event, from.unwrap_or(today)), event));
+        terms.insert(STATUS.into(), Status::has_cancellation(event).into());
+        Value::Object(terms)
+    };
+    let versions =
+        record.protected().map(|adopted| [adopted, record.working().event.object()].map(terms));
+    for path in sender_time::set_by(kind, &fields) {
+        sender.record(&aliases(path));
+        let pointer = format!("/{path}");
+        let differs = |[old, new]: &[Value; 2]| old.pointer(&pointer) != new.pointer(&pointer);
+        let is_pending = versions.as_ref().map_or(written.pending, differs);
+        outcomes.push(if is_pending { Pending } else { Applied }.of(path, None));
+    }
+    drop(record);
+    sender::store(tx, &uid, sender, first_new);
     tx.report(outcomes, &mut written);
     Ok(written)
 }

@@ -1,13 +1,12 @@
 //! Applies a publication that returns a delivery's base.
 
-use super::sender::Sender;
-use super::{events, publisher};
+use super::{events, publisher, sender};
 use crate::base::error::{CommandError, Condition, Written};
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
-use crate::policy::PolicyEvent;
-use crate::policy::sender_time::{Order, Untimed};
+use crate::policy::sender_time::OUTDATED;
 use crate::policy::write_back::{Base, Merged, Salt, merge};
+use crate::policy::{OutcomeKind, PolicyEvent};
 use crate::state::calendars::documents::edit_of;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
@@ -24,11 +23,9 @@ pub(crate) fn write_back(
 ) -> Result<(Written, Option<Base>, bool), CommandError> {
     let (uid, first_new) = (request.uid(), tx.log().graph().len());
     let current = tx.event(&uid)?.event.into_object();
-    let (mut sender, untimed) = (Sender::of(tx, request, Some(version)), &mut Untimed);
-    let order: &mut dyn Order = if let Some(sender) = &mut sender { sender } else { untimed };
-    let Merged { write, outcomes, after } =
-        merge(salt, [delivered, held], request, &current, order)?;
-    let stamps = sender.map(Sender::into_stamps).filter(|_| write.is_some());
+    let mut sender = sender::load(tx, request, Some(version)).unwrap_or_default();
+    let Merged { write, mut outcomes, after } =
+        merge(salt, [delivered, held], request, &current, &mut sender)?;
     let is_echo = write.is_none() && after == *held && held.matches(delivered);
     let mut written = if let Some(changes) = &write {
         events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?
@@ -36,9 +33,13 @@ pub(crate) fn write_back(
         let written =
             events::write(tx, &uid, Change::Fields(FieldEdits::new()), &Condition::Always)?;
         // The system may have lost the response to its edit.
-        let is_retry = written.pending && !is_echo && after == *held;
-        let first = is_retry.then(|| merge(salt, [delivered; 2], request, &current, &mut Untimed));
-        match first.and_then(|first| first.ok()?.write) {
+        let is_retry = !is_echo && after == *held;
+        let first = is_retry.then(|| merge(salt, [delivered; 2], request, &current, &mut sender));
+        let (edit, earlier) =
+            first.and_then(Result::ok).map(|first| (first.write, first.outcomes)).unzip();
+        let earlier = earlier.into_iter().flatten();
+        outcomes.extend(earlier.filter(|outcome| outcome.reason.as_deref() == Some(OUTDATED)));
+        match edit.flatten().filter(|_| written.pending) {
             Some(edit) if !publisher::is_adopted(tx, &uid, Change::WriteBack(&edit)) => written,
             _ => Written { pending: false, warnings: Vec::new(), ..written },
         }
@@ -48,7 +49,9 @@ pub(crate) fn write_back(
     if new.flat_map(|edit| edit.fields).any(|(path, _)| overwrite::is_mark(&path)) {
         written.warnings.push(OVERWROTE.into());
     }
-    stamps.into_iter().for_each(|stamps| stamps.store(tx));
+    sender::store(tx, &uid, sender, first_new);
+    let applied = outcomes.iter_mut().filter(|field| field.outcome == OutcomeKind::Applied);
+    applied.filter(|_| written.pending).for_each(|field| field.outcome = OutcomeKind::Pending);
     written.warnings.extend_from_slice(&request.warnings);
     let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
     tx.report(outcomes, &mut written);

@@ -1,12 +1,14 @@
 //! The sender's time, and the outcome of each change.
 
-use fasti_core::command::{Outcome, WithEffects, Written};
+use fasti_core::command::{Erase, Outcome, WithEffects, Written};
 use fasti_core::outbox::Delivery;
 use fasti_core::policy::PolicyEvent;
+use fasti_core::{Disk as _, Table};
 use jiff::Timestamp;
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
-use super::{Network, approve, delivered, update};
+use super::{Network, approve, delivered, publish, update};
 
 const HOUR: i64 = 3_600_000;
 
@@ -143,10 +145,12 @@ fn a_losing_write_back_writes_nothing_and_gets_the_newer_version() {
     let (mut network, base) = delivered(json!({"end_date": "2090-12-31"}));
     network.world.pass(2 * HOUR);
     network.run([update(json!({"end_date": "2090-04-01"}))]);
-    let before = network.stored();
-    let result =
-        network.write_back_at(network.now() - HOUR, &base, json!({"start_date": "2090-06-01"}));
-    assert_eq!(outcomes(&result)["start_date"], "not_applied");
+    let (before, edited) = (network.stored(), network.now() - HOUR);
+    // The system retries, because it lost the first response.
+    for _ in 0..2 {
+        let result = network.write_back_at(edited, &base, json!({"start_date": "2090-06-01"}));
+        assert_eq!(outcomes(&result)["start_date"], "not_applied");
+    }
     assert_eq!(json!(network.run([]).remove(0).payload)["end_date"], "2090-04-01");
     assert_eq!(json!([network.stored(), network.disputed()]), json!([before, []]));
 }
@@ -187,4 +191,57 @@ fn a_write_back_states_an_outcome_for_each_change_and_none_for_another_spelling(
     (record["cap"], record["title"]) = (json!(2), Value::Null);
     let result = network.write_back_at(network.now(), &base, record);
     assert_eq!(outcomes(&result), json!({"cap": "pending", "title": "not_applied"}));
+}
+
+#[test]
+fn an_edit_does_not_overtake_its_later_reversal() {
+    let (mut network, base) = delivered(json!({"budget": 1}));
+    network.world.pass(2 * HOUR);
+    network.write_back_at(network.now(), &base, json!({"budget": 1}));
+    let result = network.write_back_at(network.now() - HOUR, &base, json!({"budget": 2}));
+    assert_eq!(outcomes(&result), json!({"budget": "not_applied"}));
+    assert_eq!(network.stored()["budget"], 1);
+}
+
+#[test]
+fn a_write_back_does_not_reinstate_a_policy_that_was_canceled_again_after_it() {
+    let (mut network, _) = delivered(json!({}));
+    let canceled = network.run([publish("policy_cancel", json!({}))]).remove(0);
+    network.world.pass(2 * HOUR);
+    for kind in ["policy_start", "policy_cancel"] {
+        network.run([publish(kind, json!({}))]);
+    }
+    let result = network.send_at(network.now() - HOUR, "policy_start", json!(canceled.payload));
+    assert_eq!(outcomes(&result), json!({"fasti:status": "not_applied"}));
+    assert_eq!(network.stored()["status"], "cancelled");
+}
+
+#[test]
+fn only_the_changed_fields_of_a_whole_record_are_pending() {
+    let (mut network, _) = delivered(json!({"budget": 1, "cap": 1}));
+    network.run([approve()]);
+    let result = network.send_at(
+        0,
+        "policy_start",
+        json!({"start_date": "2020-04-01", "budget": 2, "cap": 1}),
+    );
+    let expected = json!({"budget": "pending", "cap": "applied", "start_date": "applied", "fasti:status": "applied"});
+    assert_eq!(outcomes(&result), expected);
+}
+
+#[test]
+fn erasing_a_policy_removes_its_times() {
+    let (mut network, _) = delivered(json!({}));
+    network.send_at(0, "policy_update", json!({"budget": 1}));
+    let has_times = |network: &Network| {
+        let disk = &network.world.offices[&network.branch].disk.0;
+        disk.get(Table::Meta, &[b"sent/", &Sha256::digest("policy-A")[..12]].concat())
+            .unwrap()
+            .is_some()
+    };
+    assert!(has_times(&network));
+    network.world.settle();
+    network.run([Erase { uids: ["policy-A".into()].into(), keep: false }.into()]);
+    network.world.settle_for(30);
+    assert!(!has_times(&network));
 }

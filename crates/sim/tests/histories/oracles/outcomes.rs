@@ -65,8 +65,9 @@ impl SentTimes {
             let is_right = match outcome {
                 "not_applied" => !response.is_silent() && (has_base || is_late),
                 _ if is_superseded => false,
-                "pending" => response.is_pending(),
-                "applied" => !response.is_pending(),
+                "pending" => !response.is_silent(),
+                // Beside a pending change, a publication can repeat a term that is in force.
+                "applied" => !(has_base && response.is_pending()),
                 "conflict" => has_base && !is_ancient,
                 // A write-back can repeat an earlier one.
                 _ => has_base,
@@ -74,7 +75,9 @@ impl SentTimes {
             if !is_right {
                 findings.add(fault, format!("{name} is {outcome:?}: {}", response.json));
             }
-            if outcome == "applied" && name != "fasti:status" && response.is_silent() {
+            let is_term =
+                response.is_silent() || !has_base && response.is_pending() && name == "limit";
+            if outcome == "applied" && name != "fasti:status" && is_term {
                 let field = Fields::from_iter([(name.clone(), value.clone())]);
                 read_back::terms("an outcome", &field, terms, findings);
             }
