@@ -204,6 +204,10 @@ export interface components {
             outdated_amendment?: string;
             /** @description The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute. */
             pending_changes: components["schemas"]["PendingChange"][];
+            /** @description The terms in which the working copy differs from the adopted version. Absent if there are none. */
+            changed_terms?: components["schemas"]["ChangedTerm"][];
+            /** @description The terms in which the working copy differs from the closest open proposal. Absent if there are none. */
+            changed_since_proposal?: components["schemas"]["ChangedTerm"][];
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -290,6 +294,8 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
+            /** @description The result for each field of a write-back, or of a publication with a time. Absent for other writes. */
+            outcomes?: components["schemas"]["FieldOutcome"][];
             /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
             dry_run?: boolean;
             /**
@@ -468,6 +474,15 @@ export interface components {
             /** @description The paragraph. */
             text: string;
         };
+        /** @description A term that has another value in the working copy, for display. */
+        ChangedTerm: {
+            /** @description Its name in English, with the days if the values differ only on some. */
+            label: string;
+            /** @description The earlier value. Of a policy's text, only the paragraphs that differ. */
+            before: string;
+            /** @description The working copy's value. */
+            after: string;
+        };
         CheckResult: {
             /** @description Whether every step succeeded. */
             passed: boolean;
@@ -514,6 +529,8 @@ export interface components {
             data: components["schemas"]["PolicyPayload"];
             /** @description A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written. */
             base?: string | null;
+            /** @description When the sender made the change, in RFC 3339. It does not overwrite what a later publication of the same source has set. */
+            time?: string | null;
         };
         /** @description A user at any office. */
         Colleague: {
@@ -1584,6 +1601,15 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /** @description The result of a change to one field. */
+        FieldOutcome: {
+            /** @description Its path in the payload, such as `limits/meals`. `fasti:status` stands for a cancellation or reinstatement. */
+            field: string;
+            /** @description What happened to the change. */
+            outcome: components["schemas"]["OutcomeKind"];
+            /** @description Why the result may differ from the sender's intent. It is also a warning. */
+            reason?: string | null;
+        };
         /** @description An edit that took effect without an approval, and that an auditor should review. */
         Flag: {
             /** @description The edit. */
@@ -1764,6 +1790,13 @@ export interface components {
             /** @description Whether the workbook hides it. */
             hidden: boolean;
         };
+        /** @description The source that a file continues. */
+        ImportContinued: {
+            /** @description Its name. Null if the release that last imported it kept no names. */
+            source: string | null;
+            /** @description Whether only its columns and rows matched. Then it lends its choices, and none of its rows counts as missing. */
+            by_content: boolean;
+        };
         ImportFinish: {
             /** @description The choices for the source to remember. */
             mapping?: {
@@ -1779,13 +1812,37 @@ export interface components {
                 date_order?: components["schemas"]["DateOrder"] | null;
                 /** @description The IANA zone of times without one. */
                 time_zone?: string | null;
+                /**
+                 * Format: int64
+                 * @description The number of the header row, or 0 for none. A source finds its header again by the column names.
+                 */
+                header_row?: number | null;
+                /** @description The text to put before each policy's ID. An empty one removes a remembered prefix. */
+                id_prefix?: string | null;
+                /** @description The meanings of the values in a policy's status column. */
+                statuses?: {
+                    [key: string]: "current" | "draft" | "ended" | "skip";
+                };
+                /** @description The source's name. Imports set it. */
+                name?: string | null;
+                /** @description The calendar of a source of events. Imports set it. */
+                calendar?: string | null;
+                /** @description The source that lent this one its first choices. Imports set it. */
+                lender?: string | null;
+                /**
+                 * Format: int64
+                 * @description Highest for the owner's latest import. Imports set it.
+                 */
+                sequence?: number | null;
+                /** @description Hashes of some of the source's rows. The node sets it. */
+                sample?: string[];
                 /** @description The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it. */
                 last_read?: {
                     [key: string]: {
                         [key: string]: string;
                     };
                 };
-                /** @description The owner's other sources that skip columns or sheets. The node sets it. */
+                /** @description The owner's other sources. The node sets it. */
                 other_sources?: {
                     /** @description Its skipped columns. */
                     columns?: {
@@ -1801,6 +1858,10 @@ export interface components {
                             [key: string]: string;
                         };
                     };
+                    /** @description Its whole mapping, as JSON. */
+                    mapping?: string;
+                    /** @description Hashes of some of its rows. */
+                    sample?: string[];
                 }[];
             } | null;
             /** @description The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`. */
@@ -1833,7 +1894,7 @@ export interface components {
             former_id?: string | null;
             /** @description The policy fields whose cells are empty. */
             empty?: string[];
-            /** @description The policy fields that would hold the links of cells that have none. */
+            /** @description The policy fields that would hold the links of cells that have none, or a day of repeal. */
             unlinked?: string[];
             /** @description The text of cells that set a term, by the custom field in which release 0.2 stored it. */
             former_fields?: {
@@ -1843,6 +1904,15 @@ export interface components {
             update_only?: boolean;
             /** @description For a row of an exported workbook: the export's ID, and hashes of the values that it had. */
             exported?: string | null;
+            /** @description The status of a policy's row, unless its dates alone decide. */
+            status?: components["schemas"]["ImportRowStatus"] | null;
+            /** @description Whether a later row is about the same policy, and counts toward the standings instead. */
+            is_followed?: boolean;
+            /**
+             * Format: int64
+             * @description Tells apart files that share a source's name and no row. Absent for the first.
+             */
+            list?: number | null;
         };
         /** @description A message about a place in a file. */
         ImportMessage: {
@@ -1912,6 +1982,30 @@ export interface components {
             pending_cancellations: number;
             /** @description How each sheet of a spreadsheet was read. */
             sheets: components["schemas"]["ImportSheet"][];
+            /** @description The source that the file continues. Absent for a new list. */
+            continues?: components["schemas"]["ImportContinued"] | null;
+            /** @description The number of the file's policies with each standing today, such as `in_force`, after the import. */
+            standings?: {
+                [key: string]: number;
+            };
+            /**
+             * Format: int64
+             * @description The number of existing policies that go into force today.
+             * @default 0
+             */
+            into_force: number;
+            /**
+             * Format: int64
+             * @description The number of policies that go out of force today.
+             * @default 0
+             */
+            out_of_force: number;
+            /**
+             * Format: int64
+             * @description The number of rows whose change awaits approval.
+             * @default 0
+             */
+            pending: number;
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -1922,6 +2016,14 @@ export interface components {
             /** @description Present if the node failed partway. */
             stopped?: components["schemas"]["ImportStop"];
         };
+        /**
+         * @description A status that keeps a policy's row out of force.
+         *
+         *     - `draft`: It has not been adopted.
+         *     - `ended`: It was repealed, or has expired.
+         * @enum {string}
+         */
+        ImportRowStatus: "draft" | "ended";
         /** @description How one sheet, or a CSV file, was read. */
         ImportSheet: {
             /** @description The sheet's name. Empty for CSV. */
@@ -1942,7 +2044,7 @@ export interface components {
             }[];
         };
         ImportSourcePage: {
-            /** @description The remembered choices. */
+            /** @description The remembered choices. The first page adds samples of this source and of the others. */
             mapping: {
                 /** @description Meanings by column name or letter: a field, `text`, `skip` or `auto`. */
                 columns: {
@@ -1956,13 +2058,37 @@ export interface components {
                 date_order?: components["schemas"]["DateOrder"] | null;
                 /** @description The IANA zone of times without one. */
                 time_zone?: string | null;
+                /**
+                 * Format: int64
+                 * @description The number of the header row, or 0 for none. A source finds its header again by the column names.
+                 */
+                header_row?: number | null;
+                /** @description The text to put before each policy's ID. An empty one removes a remembered prefix. */
+                id_prefix?: string | null;
+                /** @description The meanings of the values in a policy's status column. */
+                statuses?: {
+                    [key: string]: "current" | "draft" | "ended" | "skip";
+                };
+                /** @description The source's name. Imports set it. */
+                name?: string | null;
+                /** @description The calendar of a source of events. Imports set it. */
+                calendar?: string | null;
+                /** @description The source that lent this one its first choices. Imports set it. */
+                lender?: string | null;
+                /**
+                 * Format: int64
+                 * @description Highest for the owner's latest import. Imports set it.
+                 */
+                sequence?: number | null;
+                /** @description Hashes of some of the source's rows. The node sets it. */
+                sample?: string[];
                 /** @description The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it. */
                 last_read?: {
                     [key: string]: {
                         [key: string]: string;
                     };
                 };
-                /** @description The owner's other sources that skip columns or sheets. The node sets it. */
+                /** @description The owner's other sources. The node sets it. */
                 other_sources?: {
                     /** @description Its skipped columns. */
                     columns: {
@@ -1978,6 +2104,10 @@ export interface components {
                             [key: string]: string;
                         };
                     };
+                    /** @description Its whole mapping, as JSON. */
+                    mapping: string;
+                    /** @description Hashes of some of its rows. */
+                    sample: string[];
                 }[];
             };
             /** @description Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID. */
@@ -2504,6 +2634,16 @@ export interface components {
             /** @description The newest 20 of them, if the caller may see their policies. */
             missing_documents: components["schemas"]["MissingDocument"][];
         };
+        /**
+         * @description What happened to a change.
+         *
+         *     - `applied`: The policy has the value.
+         *     - `pending`: The value awaits approval.
+         *     - `conflict`: The value replaced a change that its sender had not seen.
+         *     - `not_applied`: The value was not written.
+         * @enum {string}
+         */
+        OutcomeKind: "applied" | "pending" | "conflict" | "not_applied";
         Overview: {
             /** @description The offices that this page's policies apply to. */
             offices: components["schemas"]["OverviewOffice"][];
@@ -2819,6 +2959,10 @@ export interface components {
             outdated_amendment?: string;
             /** @description The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute. */
             pending_changes: components["schemas"]["PendingChange"][];
+            /** @description The terms in which the working copy differs from the adopted version. Absent if there are none. */
+            changed_terms?: components["schemas"]["ChangedTerm"][];
+            /** @description The terms in which the working copy differs from the closest open proposal. Absent if there are none. */
+            changed_since_proposal?: components["schemas"]["ChangedTerm"][];
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {
@@ -2940,6 +3084,13 @@ export interface components {
             version: string | null;
             /** @description The reason for a rejection. Empty for a withdrawal. */
             reason: string;
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
         };
         /** @description A policy as of a report. */
         PolicyReport: {
@@ -3059,6 +3210,11 @@ export interface components {
             time_zone: string;
             /** @description Whether the terms bind the office on that day. */
             standing: components["schemas"]["Standing"];
+            /**
+             * @description Whether approvers decided differently at the same time. The terms then lack changes that only the other decision
+             *     has. Absent if false.
+             */
+            disputed?: boolean;
             /** @description The policy's fields on that day, or on its first day if that is later. */
             payload: {
                 [key: string]: unknown;
@@ -3123,6 +3279,8 @@ export interface components {
             payload: components["schemas"]["PolicyPayload"];
             /** @description A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written. */
             base?: string | null;
+            /** @description When the sender made the change, in RFC 3339. It does not overwrite what a later publication of the same source has set. */
+            time?: string | null;
         };
         /** @description The offices and external systems that have the current version of a policy. */
         Reach: {
@@ -3985,7 +4143,7 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The surprising effects. Absent if there are none. */
+            /** @description The surprising effects, and the kinds of changes that cannot be undone. Absent if there are none. */
             warnings?: string[];
         };
         /** @description The result of an undo for one event, with its effect on a policy. */
@@ -4188,6 +4346,8 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
+            /** @description The result for each field of a write-back, or of a publication with a time. Absent for other writes. */
+            outcomes?: components["schemas"]["FieldOutcome"][];
             /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
             dry_run?: boolean;
         };
@@ -4238,6 +4398,7 @@ export type ChangeList = components['schemas']['ChangeList'];
 export type ChangePasswordBody = components['schemas']['ChangePasswordBody'];
 export type ChangedIds = components['schemas']['ChangedIds'];
 export type ChangedParagraph = components['schemas']['ChangedParagraph'];
+export type ChangedTerm = components['schemas']['ChangedTerm'];
 export type CheckResult = components['schemas']['CheckResult'];
 export type CheckStep = components['schemas']['CheckStep'];
 export type Choice = components['schemas']['Choice'];
@@ -4307,6 +4468,7 @@ export type Evidence = components['schemas']['Evidence'];
 export type FeatureLevel = components['schemas']['FeatureLevel'];
 export type Feed = components['schemas']['Feed'];
 export type FeedList = components['schemas']['FeedList'];
+export type FieldOutcome = components['schemas']['FieldOutcome'];
 export type Flag = components['schemas']['Flag'];
 export type FormerMember = components['schemas']['FormerMember'];
 export type FormerMemberList = components['schemas']['FormerMemberList'];
@@ -4324,10 +4486,12 @@ export type HistoryEntry = components['schemas']['HistoryEntry'];
 export type Holder = components['schemas']['Holder'];
 export type Id = components['schemas']['Id'];
 export type ImportColumn = components['schemas']['ImportColumn'];
+export type ImportContinued = components['schemas']['ImportContinued'];
 export type ImportFinish = components['schemas']['ImportFinish'];
 export type ImportItem = components['schemas']['ImportItem'];
 export type ImportMessage = components['schemas']['ImportMessage'];
 export type ImportResult = components['schemas']['ImportResult'];
+export type ImportRowStatus = components['schemas']['ImportRowStatus'];
 export type ImportSheet = components['schemas']['ImportSheet'];
 export type ImportSourcePage = components['schemas']['ImportSourcePage'];
 export type ImportStop = components['schemas']['ImportStop'];
@@ -4362,6 +4526,7 @@ export type OfficeLevel = components['schemas']['OfficeLevel'];
 export type OfficeList = components['schemas']['OfficeList'];
 export type OfficeReach = components['schemas']['OfficeReach'];
 export type OfficeShortfall = components['schemas']['OfficeShortfall'];
+export type OutcomeKind = components['schemas']['OutcomeKind'];
 export type Overview = components['schemas']['Overview'];
 export type OverviewOffice = components['schemas']['OverviewOffice'];
 export type OverviewPolicy = components['schemas']['OverviewPolicy'];
