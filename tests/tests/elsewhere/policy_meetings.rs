@@ -29,7 +29,7 @@ fn a_move_changes_the_terms_and_a_deletion_is_undone(service: Service) {
     delivers_all(node);
 
     assert!(team.edit(&team.find("Review").unwrap(), &Edit::Move(hour(0, 11))));
-    becomes(node, || terms()["amendments"][&first]["fasti:meeting"][0]["time"].take(), "11:00");
+    becomes(node, || terms()["amendments"][&first]["fasti:meeting"][0]["time"].clone(), "11:00");
     delivers_all(node);
 
     let all = instances(&team, &team.find("Review").unwrap());
