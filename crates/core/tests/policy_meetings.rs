@@ -296,6 +296,40 @@ fn this_and_following_leaves_one_meeting_in_either_order() {
 }
 
 #[test]
+fn a_moved_meeting_keeps_its_moment_under_a_new_weekday_or_zone() {
+    let moves = json!({"fasti:moved_meetings": {"2023-11-27": "2023-11-28T14:00"}});
+    let wednesdays = [("1106T09", "1108T09"), ("BYDAY=MO", "BYDAY=WE")];
+    let new_york = [(START, "DTSTART;TZID=America/New_York:20231106T090000")];
+    for route in ROUTES {
+        for (edit, expected) in [
+            (&wednesdays[..], ["11-22 09", "11-28 14", "12-06 09"]),
+            (&new_york[..], ["11-20 07", "11-28 14", "12-04 07"]),
+        ] {
+            let mut meeting = Meeting::weekly(route);
+            meeting.offices.publish("policy_update", moves.clone()).unwrap();
+            meeting.fetch();
+            let told = meeting.save(edit);
+            let starts = meeting.starts();
+            assert!(
+                starts.windows(3).any(|three| three == expected),
+                "{route:?} {starts:?} {told}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_series_edit_passes_an_amendment_that_repeats_the_meeting() {
+    let mut meeting = Meeting::weekly(Route::Synced);
+    let same = meeting.terms()["meetings"][0].take();
+    let amendment = json!({"fasti:from": "2023-12-04", "fasti:meeting": same});
+    meeting.offices.publish("policy_update", amendment).unwrap();
+    meeting.fetch();
+    meeting.save(&[("1106T09", "1106T15")]);
+    assert_eq!(meeting.starts()[2..], ["11-20 15", "11-27 15", "12-04 15", "12-11 15", "12-18 15"]);
+}
+
+#[test]
 fn a_duplicate_of_the_meeting_is_an_event_of_its_own() {
     let mut meeting = Meeting::weekly(Route::Synced);
     let [_, (uid, text)] = meeting.halves();
@@ -343,9 +377,12 @@ fn an_edit_of_an_approved_meeting_awaits_approval() {
         let exception = meeting.exception(&denver("1127T09"), &denver("1128T14"));
         let told = meeting.save(&[(END, &exception)]);
         assert!(told.contains("approv"), "{route:?}: {told}");
+        let exception = meeting.exception(&denver("1127T09"), &denver("1128T16"));
+        let told = meeting.save(&[(END, &exception)]);
+        assert!(told.contains("in place of") || told.contains("replaces"), "{route:?}: {told}");
         assert_eq!(meeting.starts(), MONDAYS);
         meeting.offices.approve("YSP", &[]);
-        assert_eq!(meeting.starts()[3], "11-28 14");
+        assert_eq!(meeting.starts()[3], "11-28 16");
         let item =
             meeting.offices.reader(1).for_user("bob").unwrap().reader().item_of(&meeting.uid);
         assert_eq!(item.unwrap().unwrap().event["description"], "Required by policy YSP.");

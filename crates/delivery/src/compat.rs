@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::Disk;
+use fasti_core::command::{CopyOutcome, ImportCopy, ImportEdit, Request as _};
 use fasti_core::outbox::Subscription;
+use fasti_core::{Disk, Reply};
 use fasti_proxy::Proxy;
 use hyper::{Request, Response};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use crate::deliverer::{Deliverer, Notified};
 use crate::http::Http;
@@ -16,6 +17,23 @@ use crate::report::Report;
 use crate::target::TargetError;
 
 impl Deliverer {
+    /// Like [`Deliverer::with_observations`], but changes in synced calendars arrive as [`Report::Read`]. They then cannot
+    /// change a policy's meeting, keep reminders local or get notes.
+    pub fn with_proxy(
+        reach: Reach,
+        proxy: Proxy,
+        disk: Arc<dyn Disk>,
+    ) -> (Self, mpsc::UnboundedReceiver<Report>) {
+        let (deliverer, mut reports) = Self::with_observations(reach, proxy, disk);
+        let (sender, released) = mpsc::unbounded_channel();
+        tokio::spawn(async move {
+            while let Some(report) = reports.recv().await
+                && sender.send(as_released(report)).is_ok()
+            {}
+        });
+        (deliverer, released)
+    }
+
     /// Like [`Deliverer::with_proxy`], without a proxy.
     pub fn new(reach: Reach, disk: Arc<dyn Disk>) -> (Self, mpsc::UnboundedReceiver<Report>) {
         Self::with_proxy(reach, Proxy::default(), disk)
@@ -37,6 +55,19 @@ impl Deliverer {
         let steps = self.run_checks(subscription).await.into_iter();
         steps.map(|(step, result)| (step, result.map_err(|error| error.to_string()))).collect()
     }
+}
+
+fn as_released(report: Report) -> Report {
+    let Report::Observed(copy, answer) = report else { return report };
+    let (sender, reply) = oneshot::channel::<Reply>();
+    tokio::spawn(async move {
+        let outcome = ImportEdit::from_reply(reply.await.ok()?).map(|is_taken| match is_taken {
+            true => CopyOutcome::Decided(None),
+            false => CopyOutcome::Deferred,
+        });
+        answer.send(outcome.map(ImportCopy::answer)).ok()
+    });
+    Report::Read((*copy).into(), sender)
 }
 
 impl Notified {

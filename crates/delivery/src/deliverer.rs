@@ -97,7 +97,7 @@ impl Notified {
 impl Deliverer {
     /// Creates a deliverer on the current Tokio runtime, and the channel for its results and imports. The core bounds the
     /// number of attempts. `proxy` applies to systems that use HTTP, and `disk` has the sync state of calendars.
-    pub fn with_proxy(
+    pub fn with_observations(
         reach: Reach,
         proxy: Proxy,
         disk: Arc<dyn Disk>,

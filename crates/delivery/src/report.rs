@@ -12,7 +12,8 @@ pub enum Report {
     Tried(Tried),
     /// What a system says of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit); and who waits for the answer.
     Read(ImportEdit, oneshot::Sender<Reply>),
-    /// A change in a synced calendar, and who waits for the outcome.
+    /// A change in a synced calendar, and who waits for the outcome. Only for
+    /// [`Deliverer::with_observations`](crate::Deliverer::with_observations).
     Observed(Box<ImportCopy>, oneshot::Sender<Reply>),
     /// A new OAuth refresh token to store, and who waits until it is durable.
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),

@@ -647,10 +647,7 @@ impl Dispatcher<'_> {
             })?,
             (None, None) => app_splits::with_import(tx, &edit, |tx| import::import(tx, &edit, cx))?,
         };
-        // An absorbed item needs a receipt only if it cannot be deleted.
-        let is_deleted = matches!(outcome, CopyOutcome::Absorbed { .. })
-            && !subscription.target.is_import_only();
-        if is_deleted || outcome == CopyOutcome::Held {
+        if matches!(outcome, CopyOutcome::Held | CopyOutcome::Absorbed { .. }) {
             return Ok(outcome);
         }
         // A confidential or erased event has no edit to replay.

@@ -1,12 +1,12 @@
 //! What a connector observed in a synced calendar, and what became of it.
 
-use serde_json::from_value;
+use serde_json::{from_value, json};
 
 use super::ImportEdit;
 use crate::base::ids::EntryHash;
 use crate::events::edit_note::EditNote;
 use crate::events::origin::{
-    CopyFacts, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
+    CopyFacts, EXTERNAL, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
     is_external_meeting, unverified_sources,
 };
 
@@ -66,6 +66,29 @@ impl Observation {
     }
 }
 
+/// Passes the observation in the members that [`ImportEdit`] has for it.
+impl From<ImportCopy> for ImportEdit {
+    fn from(ImportCopy { mut edit, observed }: ImportCopy) -> Self {
+        Observation::take_marks(&mut edit);
+        let marks = [
+            (ONLY_A_COPY, observed.copy.map(|facts| json!(facts))),
+            (UNVERIFIED, observed.unverified_source.map(|hash| json!({ hash: true }))),
+            (REDELIVER, observed.needs_delivery.then_some(json!(true))),
+            (KEEPS_RESPONSES, observed.keeps_responses.then_some(json!(true))),
+            (
+                UNWRITTEN_SINCE,
+                Some(json!(observed.unwritten_since)).filter(|all| !all[0].is_null()),
+            ),
+            (EXTERNAL, observed.became_organizer.then_some(json!(true))),
+        ];
+        if let Some(first) = edit.before.as_mut().map(|(before, _)| before).or(edit.event.as_mut())
+        {
+            first.extend(marks.into_iter().filter_map(|(name, mark)| Some((name.into(), mark?))));
+        }
+        edit
+    }
+}
+
 /// The response to [`ImportCopy`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -78,7 +101,7 @@ pub enum CopyOutcome {
     Ignored,
     /// Nothing was recorded, because it needs an operator's decision.
     Held,
-    /// The item became part of a policy's meeting, and must be deleted.
+    /// The item became part of a policy's meeting, and must be deleted. Its receipt was not recorded.
     Absorbed {
         /// The UID of the meeting's series, whose earlier note no longer applies.
         series: String,

@@ -10,7 +10,7 @@ use jiff::civil::{Date, DateTime};
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
-use super::fields::{FROM, MEETING, MOVES};
+use super::fields::{AMENDMENTS, MEETING, MOVES};
 use super::meeting::Meeting;
 use super::parts;
 use super::timeline::Timeline;
@@ -64,6 +64,10 @@ pub(crate) struct MeetingEdit {
     /// New starts by regular day. `None` moves a meeting back.
     moves: BTreeMap<Date, Option<DateTime>>,
     pub(crate) amendment: Option<(Date, Meeting)>,
+    /// The days of later amendments that only repeat the old meeting, and so get the new one too.
+    repeats: Vec<Date>,
+    /// Whether it overwrites a change that its editor could not see.
+    pub(crate) replaces_pending: bool,
     /// Whether the edit also gave meetings before the amendment a new time.
     pub(crate) reaches_back: bool,
     /// The first day that a shortened series lost. The edit may be half of "this and following".
@@ -82,6 +86,8 @@ pub(crate) enum Dropped {
     Details,
     #[error("its meeting needs a time of day, an IANA time zone and a daily to yearly rule")]
     Schedule,
+    #[error("a moved meeting has no day under the new rule")]
+    Moved,
     #[error("past meetings keep their time")]
     Past,
     #[error("the meeting was changed or canceled in the meantime")]
@@ -113,8 +119,9 @@ impl MeetingEdit {
             payload.insert(MOVES.name.into(), Object::from_iter(moves).into());
         }
         if let Some((from, meeting)) = &self.amendment {
-            payload.insert(FROM.name.into(), json!(from.to_string()));
-            payload.insert(MEETING.name.into(), json!(meeting));
+            let days = self.repeats.iter().chain([from]);
+            let all = days.map(|day| (day.to_string(), json!({ MEETING.name: meeting })));
+            payload.insert(AMENDMENTS.name.into(), Object::from_iter(all).into());
         }
         payload
     }
@@ -204,6 +211,12 @@ impl MeetingSeries {
         if slots != self.slots(&self.event, from) {
             let start = Schedule::of(edited).local_span();
             edit.reaches_back = start.is_some_and(|(start, _)| start.date() < from);
+            let shown = Meeting::by_period(&self.shown, first_day);
+            let old = shown.range(..=from).next_back().map(|(_, period)| period);
+            let later = periods.iter().filter(|(day, _)| **day > from);
+            edit.repeats =
+                later.take_while(|(_, one)| Some(*one) == old).map(|(day, _)| *day).collect();
+            edit.replaces_pending = periods.get(&from) != shown.get(&from);
             edit.amendment = Some((from, meeting));
         }
         edit
@@ -217,8 +230,7 @@ impl MeetingSeries {
         keeps_schedule: bool,
         edit: &mut MeetingEdit,
     ) {
-        let zone = edit.amendment.as_ref().and_then(|_| Schedule::of(after).zone());
-        let zone = zone.unwrap_or_else(|| self.zone());
+        let zone = self.zone();
         let [old, new, current] = [before, after, &self.event].map(|event| Days::of(event, &zone));
         let is_edited = ![before, &self.event].map(details).contains(&details(after));
         let checks = [
@@ -232,6 +244,8 @@ impl MeetingSeries {
         ];
         edit.dropped.extend(checks.into_iter().filter(|(is, _)| *is).map(|(_, reason)| reason));
         let (stored, has_meeting) = (parts::moves(&self.shown), parts::meeting_days(&self.shown));
+        let from = edit.amendment.as_ref().map_or(Date::MAX, |(from, _)| *from);
+        let mut amended = current.moved.clone().split_off(&from);
         let moved_back =
             old.moved.keys().filter(|day| keeps_schedule && !new.deleted.contains(day));
         for day in BTreeSet::from_iter(new.moved.keys().chain(moved_back)) {
@@ -239,11 +253,53 @@ impl MeetingSeries {
             if wanted == was || wanted == now || current.deleted.contains(day) {
                 continue;
             }
-            let is_amended = edit.amendment.as_ref().is_some_and(|(from, _)| from <= day);
-            if was == now && (is_amended || has_meeting(*day)) {
+            if was == now && *day >= from {
+                amended.extend(wanted.map(|start| (*day, *start)));
+            } else if was == now && has_meeting(*day) {
                 edit.moves.insert(*day, wanted.copied());
             } else {
                 edit.dropped.insert(Dropped::Outdated);
+            }
+        }
+        if !amended.is_empty() {
+            self.carry_moves(amended, after, from, edit);
+        }
+        edit.moves.retain(|day, start| stored.get(day) != start.as_ref());
+        let working = parts::moves(&self.working);
+        edit.replaces_pending |= edit
+            .moves
+            .iter()
+            .any(|(day, start)| ![stored.get(day), start.as_ref()].contains(&working.get(day)));
+    }
+
+    /// A moved meeting keeps its moment under a new zone or rule. It stands in for the new meeting that is nearest to its old day.
+    fn carry_moves(
+        &self,
+        moves: BTreeMap<Date, DateTime>,
+        edited: &Object,
+        from: Date,
+        edit: &mut MeetingEdit,
+    ) {
+        let (old, new) = (self.slots(&self.event, from), self.slots(edited, from));
+        let nearest = |slots: &[Slot], day: Date| {
+            slots.iter().map(|slot| slot.day).min_by_key(|other| other.duration_since(day).abs())
+        };
+        let zones = (self.zone(), Schedule::of(edited).zone().unwrap_or_else(Zone::utc));
+        for (day, start) in moves {
+            let start = zones.0.to_timestamp(start).map(|at| zones.1.to_local(at));
+            match nearest(&new, day) {
+                Some(next) if next == day => {
+                    edit.moves.insert(day, start);
+                }
+                Some(next) if nearest(&old, next) == Some(day) => {
+                    edit.moves.insert(day, None);
+                    // The app may have moved the exception itself.
+                    edit.moves.entry(next).or_insert(start);
+                }
+                _ => {
+                    edit.moves.insert(day, None);
+                    edit.dropped.insert(Dropped::Moved);
+                }
             }
         }
     }

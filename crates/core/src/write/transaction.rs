@@ -312,6 +312,11 @@ impl<'a> Transaction<'a> {
         self.calendars.recent_mut().add(uid, half, user, self.time);
     }
 
+    /// Call when a later request has completed the event's upload.
+    pub(crate) fn forget_upload(&mut self, uid: &str) {
+        self.calendars.recent_mut().remove(uid);
+    }
+
     /// The UID of the actor's latest upload of this kind, if it was recent.
     pub(crate) fn recent_upload(&self, half: &Half) -> Option<String> {
         self.recent_uploads(half, 1).pop()

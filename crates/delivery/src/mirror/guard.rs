@@ -50,6 +50,9 @@ pub(super) struct Trail {
     /// The item's deletion awaits a decision because of what the item is. That holds no other change.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_held_alone: bool,
+    /// The item became part of a policy's meeting, and has no event of its own.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_absorbed: bool,
     /// Set if a remote deletion canceled the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deletion: Option<Deletion>,

@@ -170,7 +170,10 @@ impl Importer {
                 if busy::may_be_busy_policy(uid, &receipt) {
                     self.busy_policies.insert(uid.to_owned());
                 }
-                let Receipt { href, etag, .. } = receipt;
+                let Receipt { href, etag, trail, .. } = receipt;
+                if trail.is_absorbed {
+                    lock(&self.mirror.absorbed).insert(href.clone());
+                }
                 // Another event may have come in the place of one that was deleted.
                 if etag.is_some() || !known.contains_key(&href) {
                     known.insert(href, KnownResource { uid: uid.to_owned(), etag });

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::{delivery, refused, subscription};
-use fasti_core::command::{CopyOutcome, ImportCopy, ImportEdit, Request as _};
+use fasti_core::command::ImportEdit;
 use fasti_core::outbox::{
     Agreed, Attempt, Delivery, DeliveryState, Outcome, Subscription, SubscriptionId,
 };
-use fasti_core::{Memory, Table, Write};
+use fasti_core::{Answer, Memory, Table, Write};
 use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::json;
 use server::{COLLECTION, Server, Whims};
@@ -60,10 +60,9 @@ impl Node {
     /// What is read next; it is taken over.
     async fn read(&mut self) -> ImportEdit {
         match self.report().await {
-            Report::Observed(copy, answer) => {
-                let said = copy.edit;
+            Report::Read(said, answer) => {
                 self.keep(&said.uid, said.receipt.clone());
-                answer.send(Ok(ImportCopy::answer(CopyOutcome::Decided(None)))).unwrap();
+                answer.send(Ok(Answer::TakenOver(true))).unwrap();
                 said
             }
             tried => panic!("{tried:?}"),
@@ -94,11 +93,10 @@ impl Node {
                     }
                     return tried.outcome;
                 }
-                Report::Observed(_, answer) => {
-                    answer.send(Ok(ImportCopy::answer(CopyOutcome::Deferred))).unwrap()
-                }
+                Report::Read(_, answer) => answer.send(Ok(Answer::TakenOver(false))).unwrap(),
                 // This node has no database. The end-to-end tests cover storing the token.
-                Report::Read(..) | Report::Rotated(..) | Report::Mailing(..) => {}
+                Report::Rotated(..) | Report::Mailing(..) => {}
+                Report::Observed(..) => panic!("this constructor sends the released reports"),
             }
         }
     }
@@ -361,8 +359,8 @@ async fn a_loss_is_kept_in_mind_until_it_is_put_back() {
         server.delete(&format!("{uid}.ics"));
     }
     // One has to wait, as if a delivery were under way.
-    let Report::Observed(_, answer) = node.report().await else { panic!("nothing is delivered") };
-    answer.send(Ok(ImportCopy::answer(CopyOutcome::Deferred))).unwrap();
+    let Report::Read(_, answer) = node.report().await else { panic!("nothing is delivered") };
+    answer.send(Ok(Answer::TakenOver(false))).unwrap();
     for _ in 0..4 {
         let said = node.read().await;
         assert_eq!(title(&said), Some("Version 1"), "it is not cancelled");

@@ -174,7 +174,7 @@ impl Parts {
         let disk = Arc::clone(&store) as Arc<dyn Disk>;
         let reach = if config.public_targets_only { Reach::Public } else { Reach::Any };
         let (deliverer, reports) =
-            Deliverer::with_proxy(reach, config.proxy.clone(), Arc::clone(&disk));
+            Deliverer::with_observations(reach, config.proxy.clone(), Arc::clone(&disk));
         let audit = AuditLog::new(&config.dir, config.audit_syslog.clone());
         let services = NodeServices::new(
             &store,

@@ -59,7 +59,7 @@ impl Node {
         }
         let core = Core::open(config, storage.rows.clone(), now).unwrap();
         let (deliverer, reports) =
-            Deliverer::with_proxy(Reach::Any, Default::default(), storage.rows.clone());
+            Deliverer::with_observations(Reach::Any, Default::default(), storage.rows.clone());
         let mut services = Services::from(Arc::clone(&storage) as Arc<dyn fasti_api::Node>);
         services.targets = Arc::new(Connectors(deliverer.clone()));
         let (handle, api) = Handle::with_services(services);

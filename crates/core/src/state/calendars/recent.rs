@@ -43,6 +43,10 @@ impl RecentUploads {
         self.0.push_back(Upload { uid: uid.to_owned(), half, user: user.to_owned(), time });
     }
 
+    pub(crate) fn remove(&mut self, uid: &str) {
+        self.0.retain(|upload| upload.uid != uid);
+    }
+
     /// A user's recent uploads with their UIDs, newest first.
     pub(crate) fn by(&self, user: &str, time: i64) -> impl Iterator<Item = (&String, &Half)> {
         let recent = self.0.iter().rev().take_while(move |upload| time - upload.time <= WINDOW);

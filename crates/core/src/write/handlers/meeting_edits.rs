@@ -10,7 +10,9 @@ use super::events;
 use crate::base::error::{CommandError, Condition, Object, Written};
 use crate::base::person::PersonRole;
 use crate::events::edit_note::EditNote;
+use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::{Personal, use_defaults};
+use crate::events::privacy::Privacy;
 use crate::events::schedule::Schedule;
 use crate::events::time_fields::RULES;
 use crate::model::EventView;
@@ -187,11 +189,17 @@ fn join(
     let is_related = following.get("relatedTo").is_some_and(|all| all.get(uid).is_some())
         || text(&following).zip(text(&before)).is_some_and(|(new, old)| new.contains(&old))
         || following.get("title") == before.get("title");
+    // Such a series is a user's own, and deleting it would lose more than a time.
+    let is_personal =
+        Privacy::of(&following) != Privacy::Public || following.contains_key(PARTICIPANTS);
     following.retain(|name, _| !name.starts_with("fasti:"));
     use_defaults(&mut following, &before);
-    let edit = is_related.then(|| series.continuation(cut, &before, &following)).flatten();
+    let edit = (is_related && !is_personal)
+        .then(|| series.continuation(cut, &before, &following))
+        .flatten();
     let Some(mut outcome) = edit.map(|edit| Outcome::new(tx, uid, edit)) else { return Ok(None) };
     outcome.publish(tx)?;
+    tx.forget_upload(uid);
     Ok(Some(outcome))
 }
 
@@ -219,6 +227,9 @@ impl Outcome {
     /// The note for the editor's calendar, unless that shows the edit as it was saved.
     pub(super) fn note(&self, tx: &Transaction<'_>) -> Option<EditNote> {
         let applied = match (&self.written, &self.edit.amendment) {
+            (Some(_), _) if self.edit.replaces_pending => Some(
+                "was submitted for approval in place of an earlier change, and takes effect if it is approved".to_owned(),
+            ),
             (Some(written), _) if written.pending => {
                 Some("was submitted for approval, and takes effect if it is approved".to_owned())
             }
@@ -246,7 +257,7 @@ impl Outcome {
         if !payload.is_empty() {
             payload.insert("policy_id".into(), json!(self.id()));
             let mut publication = PolicyEvent::new(PolicyKind::Update, payload)?;
-            // The editor has seen the terms, so replacing an amendment's meeting is no surprise.
+            // The editor has seen the adopted meeting, so replacing it in an amendment is no surprise.
             publication.condition = Condition::Matches(vec![tx.event(&self.policy)?.etag]);
             self.written = Some(events::publish(tx, &publication)?);
         }
@@ -309,6 +320,9 @@ impl Outcome {
             .extend(self.reasons().map(|why| format!("a change was not applied: {why}")));
         if let Some((from, _)) = self.edit.amendment.filter(|_| self.edit.reaches_back) {
             written.warnings.push(format!("meetings before {from} keep their time"));
+        }
+        if self.edit.replaces_pending {
+            written.warnings.push("this replaces a pending change to the same meetings".into());
         }
         if let Some(publication) = self.written {
             written.warnings.extend(publication.warnings);

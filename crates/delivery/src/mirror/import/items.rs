@@ -166,7 +166,6 @@ impl Importer {
             if !matches!(found, Some((_, Ok(None)))) {
                 self.delete_duplicate(&href).await?;
             }
-            self.mirror.known().remove(&href);
             lock(&self.mirror.absorbed).remove(&href);
         }
         Ok(())

@@ -72,7 +72,6 @@ impl Importer {
             CopyOutcome::Decided(Some(note)) => lock(&mirror.notes).add(note.clone()),
             CopyOutcome::Absorbed { series, note } => {
                 lock(&mirror.notes).remove(series);
-                lock(&mirror.absorbed).insert(receipt.href);
                 note.iter().for_each(|note| lock(&mirror.notes).add(note.clone()));
             }
             _ => {}

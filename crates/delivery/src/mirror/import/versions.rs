@@ -139,7 +139,14 @@ impl Importer {
                 event = ical::as_read(&here.event);
             }
         }
+        let mut bare = Receipt { text: String::new(), ..receipt.clone() };
         let outcome = self.import(&uid, Some(event), before, receipt, observed).await?;
+        if matches!(outcome, CopyOutcome::Absorbed { .. }) {
+            // Without a receipt, a restart before its deletion would import it as a second meeting.
+            bare.trail.is_absorbed = true;
+            lock(&mirror.absorbed).insert(href);
+            self.import(&uid, None, None, bare, Observation::default()).await?;
+        }
         let is_taken = outcome != CopyOutcome::Deferred;
         if let (true, Some(old)) = (is_taken, moved_from) {
             mirror.known().remove(&old);
