@@ -4,6 +4,7 @@
 mod confirmations;
 mod discards;
 mod erasures;
+mod formats;
 mod marks;
 mod proposals;
 mod restores;
