@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::revisions::assert_warns;
 use super::sources::{member, missing};
-use super::{events, import};
+use super::{events, import, upload};
 
 fn clinics(node: &TestNode, source: &str, header: &str, rows: &str) -> Value {
     let rows = String::from_iter(rows.split(' ').map(|row| format!("\nClinic,2087-06-14,{row}")));
@@ -20,9 +20,15 @@ fn clinics(node: &TestNode, source: &str, header: &str, rows: &str) -> Value {
 fn only_a_row_that_says_so_makes_a_private_event_public() {
     let node = TestNode::start();
     clinics(&node, "a", "Private", "Yes");
+    upload(
+        &node,
+        "events?source=c",
+        b"Title,Date,Priv.\nClinic,2087-06-14,Yes\nFair,2087-06-15,Yes",
+    )
+    .assert_problem(422, "invalid", "--column");
     for (source, header, cell) in [
         ("b", "Notes", "Secret"),
-        ("c", "Priv.", "Yes"),
+        ("c&mapping=%7B%22columns%22:%7B%22C%22:%22auto%22%7D%7D", "Priv.", "Yes"),
         ("d&overwrite=true", "Notes", "Other"),
         ("a", "Private", ""),
         ("a", "Private", "N/A"),

@@ -292,7 +292,7 @@ impl Generator {
     fn import_edition(&mut self) {
         let (by, policy) = (self.editor(), self.pick(&POLICIES));
         let (start, note) = (self.day(-6, 2), self.text("Note"));
-        let row = Row { policy, title: String::new(), start, note };
+        let row = Row { policy, title: self.text("Title"), start, note };
         let status = self.pick(&["Active", "Active", "Draft", "Repealed"]);
         let (source, amends) = (self.pick(&["spring.csv", "fall.csv"]), self.rng.chance(0.5));
         self.steps.push(Step::ImportEdition { by, row, status, source, amends });

@@ -115,13 +115,20 @@ impl Run {
         });
     }
 
-    /// The row has no title, so it matches the policy with its ID from any source.
+    /// The row repeats the title of an existing policy, so it matches that policy from any source.
     pub(super) fn import_edition(&mut self, by: Actor, row: &Row, status: &str, query: &str) {
-        let file =
-            format!("ID,Effective,Status,note\n{},{},{status},{}", row.policy, row.start, row.note);
+        let terms = views::terms(&mut self.world, by.0, row.policy, row.start);
+        let title = terms["payload"]["title"].as_str().unwrap_or(&row.title);
+        let file = format!(
+            "ID,Title,Effective,Status,note\n{},\"{title}\",{},{status},{}",
+            row.policy, row.start, row.note
+        );
         let (line, headers) =
             (format!("POST /v1/import/policies?{query}"), [("content-type", "text/csv")]);
-        self.texts.send(&policy_uid(row.policy), &json!({ "note": row.note }).to_string());
+        self.texts.send(
+            &policy_uid(row.policy),
+            &json!({ "title": title, "note": row.note }).to_string(),
+        );
         let before = Snapshot::take(&mut self.world, by.0);
         let response = self.world.request(by, &line, &headers, file.clone());
         let (response, after) = (self.record(response), Snapshot::take(&mut self.world, by.0));
