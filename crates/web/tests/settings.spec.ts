@@ -178,6 +178,22 @@ test('columns are assigned once, and a revised list cancels its missing rows', a
   expect(await (await download).failure()).toBeNull();
 });
 
+test('a renamed register continues its list, states its effect and offers an amendment', async () => {
+  const { page } = core;
+  const choose = (name: string, row: string) => page.locator('input[type=file]').setInputFiles({ name, mimeType: 'text/csv', buffer: Buffer.from(`Policy ID,Title,Effective,Limit\nM-1,Meals,${row}`) });
+  await core.go('import');
+  await page.getByLabel('What to import').selectOption('Policies');
+  await choose('meals-2020.csv', '2020-01-06,50');
+  await core.button('Import now').click();
+  await expect(page.getByRole('region', { name: 'Import complete' })).toContainText(/In effect\s*1/);
+  await choose('meals-2090.csv', '2090-07-01,75');
+  await expect(page.getByText('Continues the list “meals-2020.csv”')).toBeVisible();
+  await page.getByLabel('Read a later first day as an amendment').check();
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  expect((await core.get('/v1/events/policy-M-1'))['fasti:policy'].amendments).toEqual({ '2090-07-01': { limit: '75' } });
+});
+
 test('an operator gives imported private events to a user', async () => {
   const { page } = core;
   const [owner, other] = [await core.user('clerk'), await core.user('deputy')];

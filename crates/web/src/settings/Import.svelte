@@ -18,7 +18,7 @@
   const users = reading(() => login.isOperator && '/v1/users', (list: UserList) => list.users, () => false);
   let file = $state.raw<File | null>(null);
   const options = $state({ subject: 'events' as 'events' | 'policies', calendar: '', owner: '', dateOrder: '', overwrites: false });
-  const noChoices = () => ({ columns: {} as Record<string, string>, sheets: {} as Record<string, boolean>, includesHidden: false, moves: false, cancels: false, changedIds: '' });
+  const noChoices = () => ({ columns: {} as Record<string, string>, sheets: {} as Record<string, boolean>, includesHidden: false, moves: false, cancels: false, changedIds: '', amends: false, idPrefix: '', isSameList: false });
   let choices = $state(noChoices());
   let listName = $state('');
   /** Outlives a preview, so that a control keeps the focus while the next one loads. */
@@ -29,18 +29,30 @@
   let isImporting = $state(false);
   let isDragging = $state(false);
   const result = $derived(imported ?? preview);
+  /** A rare choice is offered once a message names its flag. */
+  const isOffered = (flag: string) => !!preview && [...preview.problems, ...preview.warnings].some(({ reason }) => reason.includes(flag));
+
+  /** The policies by standing, and the counts of changes that are not zero. */
+  function counts({ standings = {}, into_force, out_of_force, pending, canceled, pending_cancellations }: ImportResult): [string, number][] {
+    const names: Record<string, string> = t.timeline.standings;
+    const totals = Object.entries(names).map(([standing, name]): [string, number] => [name, standings[standing] ?? 0]);
+    const changes: [string, number][] = [[t.importing.intoForce, into_force], [t.importing.outOfForce, out_of_force], [t.importing.pending, pending], [t.importing.canceled, canceled], [t.importing.pendingCancellations, pending_cancellations]];
+    return [...totals, ...changes].filter(([, count]) => count > 0);
+  }
 
   async function upload(source: File, isPreview: boolean, signal: AbortSignal): Promise<ImportResult> {
     const { subject, calendar, owner, dateOrder, overwrites } = options;
     const query = {
       preview: String(isPreview),
       source: listName || source.name,
-      mapping: JSON.stringify({ columns: choices.columns, sheets: choices.sheets }),
+      mapping: JSON.stringify({ columns: choices.columns, sheets: choices.sheets, id_prefix: choices.idPrefix || undefined }),
       date_order: dateOrder,
       overwrite: String(overwrites),
       include_hidden: String(choices.includesHidden),
       cancel_missing: String(choices.cancels),
       changed_ids: choices.changedIds,
+      amend: String(choices.amends),
+      same_list: String(choices.isSameList),
       ...(subject === 'events' && { calendar, owner, move: String(choices.moves) }),
     };
     if (source.size > BYTES_MAX) throw new Error(t.importing.tooLarge);
@@ -147,7 +159,17 @@
   {#if file && /\.xlsx$/i.test(file.name)}
     <label><input type="checkbox" bind:checked={choices.includesHidden} /> {t.importing.includeHidden}</label>
   {/if}
-  {#if choices.changedIds || preview?.problems.some(({ reason }) => reason.includes('--changed-ids'))}
+  {#if choices.isSameList || isOffered('--same-list')}
+    <label><input type="checkbox" bind:checked={choices.isSameList} /> {t.importing.sameList}</label>
+  {/if}
+  {#if choices.amends || isOffered('--amend')}
+    <label><input type="checkbox" bind:checked={choices.amends} /> {t.importing.amend}</label>
+  {/if}
+  {#if choices.idPrefix || isOffered('--id-prefix')}
+    <label for="{id}-prefix">{t.importing.idPrefix}</label>
+    <input id="{id}-prefix" value={choices.idPrefix} onchange={({ currentTarget }) => (choices.idPrefix = currentTarget.value)} />
+  {/if}
+  {#if choices.changedIds || isOffered('--changed-ids')}
     <label for="{id}-ids">{t.importing.changedIds}</label>
     <select id="{id}-ids" bind:value={choices.changedIds}>
       <option value="">{t.importing.meanings.skip}</option>
@@ -173,12 +195,14 @@
     <section class="card" aria-labelledby="{id}-result">
       <h2 id="{id}-result">{!imported ? t.importing.preview : imported.stopped ? t.importing.stopped : t.importing.done}</h2>
       {#if result.stopped}<p class="problem">{t.importing.line(result.stopped.line)}: {result.stopped.problem.detail}</p>{/if}
+      {#if result.continues}<p>{t.importing.continues(result.continues.source)} {result.continues.by_content ? t.importing.byContent : ''}</p>{/if}
       <dl class="facts">
         {#each [[t.importing.created, result.created], [t.importing.changed, result.changed], [t.importing.unchanged, result.updated - result.changed], [t.importing.skipped, result.skipped], [t.importing.errors, result.problems.length]] as const as [name, count] (name)}
           <div><dt>{name}</dt><dd>{count.toLocaleString()}</dd></div>
         {/each}
-        {#if result.canceled > 0}<div><dt>{t.importing.canceled}</dt><dd>{result.canceled.toLocaleString()}</dd></div>{/if}
-        {#if result.pending_cancellations > 0}<div><dt>{t.importing.pendingCancellations}</dt><dd>{result.pending_cancellations.toLocaleString()}</dd></div>{/if}
+        {#each counts(result) as [name, count], index (index)}
+          <div><dt>{name}</dt><dd>{count.toLocaleString()}</dd></div>
+        {/each}
       </dl>
       {@render messages(t.importing.errors, result.problems, true)}
       {@render messages(t.importing.warnings, result.warnings, sheets.length > 0)}
