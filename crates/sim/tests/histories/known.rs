@@ -16,7 +16,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
         Fault(OutputsAgree, "a synced calendar"),
         &[1257, 2137, 2187, 2246, 1_000_000, 1_000_003, 1_000_005, 1_000_009],
     ),
-    (Fault(HiddenTextStaysHidden, "erased text in a system"), &[2094]),
     // A restored node reads a label in its synced calendar as an edit of the title.
     (Fault(OutputsAgree, "a policy's label"), &[1409]),
     (Fault(OutputsAgree, "a policy's title in calendars"), &[1409]),
@@ -28,9 +27,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     (Fault(SurprisesAreReported, "a past deadline changes"), &[2263]),
     // The cause is not known.
     (Fault(WritesReadBack, "an event in a synced calendar"), &[1_000_003]),
-    // A synced calendar returns erased text: to a restored node, or as a series that was split off a policy's meeting.
-    (Fault(HiddenTextStaysHidden, "erased text in a response"), &[1847, 2094]),
-    (Fault(HiddenTextStaysHidden, "erased text in a node's storage"), &[1847, 2094]),
     // After a restore from before a private event, later edits of it reach the office's own synced calendar.
     (Fault(HiddenTextStaysHidden, "private text"), &[1_000_000]),
 ];
