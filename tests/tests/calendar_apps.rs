@@ -56,6 +56,7 @@ impl Person {
         fs::write(&config, text).unwrap();
         let person = Self { folder: home.join("calendars/default"), config };
         fs::create_dir_all(&person.folder).unwrap();
+        fs::create_dir_all(home.join("calendars/policies")).unwrap();
         person.vdirsyncer("discover");
         person
     }

@@ -1037,3 +1037,14 @@ fn take(known: &mut BTreeMap<String, String>, answer: &DavAnswer) {
         }
     }
 }
+
+#[test]
+fn the_policies_calendar_is_discovered_before_the_first_policy() {
+    let office = Office::new();
+    let home = office.dav.at("/dav/calendars/").ask("PROPFIND", "1", "d:propfind", "").unwrap();
+    assert!(home.body.contains("/dav/calendars/policies/"), "{home:?}");
+    let sync = "<d:sync-token/><d:sync-level>1</d:sync-level><d:prop><d:getetag/></d:prop>";
+    let changes =
+        office.calendar("policies").ask("REPORT", "0", "d:sync-collection", sync).unwrap();
+    assert!(changes.status == 207 && changes.element("d:sync-token").is_some(), "{changes:?}");
+}

@@ -5,6 +5,7 @@ use std::time::Instant;
 use axum::response::Response;
 use fasti_calendar::Kind;
 use fasti_core::command::{Object, PersonRole, ResourceView};
+use fasti_core::policy::POLICIES;
 use fasti_core::query::Reader;
 use fasti_core::reader::ItemHead;
 use fasti_core::{DiskError, address};
@@ -151,7 +152,10 @@ impl<'a> View<'a> {
                 self.message(person, name)?.map(|it| What::Event(Box::new(it.event)))
             }
             Target::Inbox(_) => Some(What::Calendars(self.calendars()?)),
-            Target::Calendar(id) => self.reader.calendar(id)?.map(What::Calendar),
+            Target::Calendar(id) => {
+                let empty = || (id == POLICIES).then(Object::new);
+                self.reader.calendar(id)?.or_else(empty).map(What::Calendar)
+            }
             Target::Object(id, name) => {
                 self.reader.item(id, name)?.map(|it| What::Event(Box::new(it.into())))
             }
@@ -161,9 +165,10 @@ impl<'a> View<'a> {
 
     /// The ids of all calendars that are shown.
     pub(crate) fn calendars(&self) -> Result<Vec<String>, DiskError> {
-        let mut all: Vec<String> = self.reader.calendars()?.into_keys().collect();
-        all.retain(|it| !self.asked.hidden.contains(it));
-        Ok(all)
+        let mut all = self.reader.calendars()?;
+        // Some apps discover calendars only once, possibly before the first policy.
+        all.entry(POLICIES.to_owned()).or_default();
+        Ok(all.into_keys().filter(|id| !self.asked.hidden.contains(id)).collect())
     }
 
     /// An event of a list, with what these properties need, or all (`None`); none if it was taken away meanwhile.

@@ -19,6 +19,7 @@ use crate::events::scheduling::schedule_tag;
 use crate::events::time_fields::RULES;
 use crate::model::EventView;
 use crate::model::command::{DeleteObject, MoveObject, PutObject, Save};
+use crate::policy::POLICIES;
 use crate::state::calendars::recent::Half;
 use crate::state::present::{Audience, present};
 use crate::state::rules::meetings::{self, Role};
@@ -259,7 +260,9 @@ fn calendar(tx: &Transaction<'_>, id: &str) -> Result<Object, CollectionError> {
     let properties = tx.event(&format!("{CALENDAR_UIDS}{id}")).map(|copy| copy.event.into_object());
     match properties {
         Ok(properties) if properties.get(REMOVED) != Some(&Value::Bool(true)) => Ok(properties),
-        _ if id == DEFAULT_CALENDAR || !tx.calendars().projection().events_in(id, 1).is_empty() => {
+        _ if [DEFAULT_CALENDAR, POLICIES].contains(&id)
+            || !tx.calendars().projection().events_in(id, 1).is_empty() =>
+        {
             Ok(Object::new())
         }
         _ => Err(CollectionError::UnknownCalendar(id.to_owned())),
