@@ -37,7 +37,7 @@ pub fn read_file(
 ) -> Result<Summary, Error> {
     let recognition = recognize(bytes, options)?;
     let mut summary = read_grouped(bytes, &recognition.options, is_grouped, |mut items| {
-        items.iter_mut().for_each(|item| item.list = recognition.list);
+        items.iter_mut().for_each(|item| recognition.mark(item));
         take(items)
     })?;
     recognition.complete(&mut summary);

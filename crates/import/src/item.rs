@@ -62,7 +62,7 @@ pub struct Item {
     /// For a row of an exported workbook: the export's ID, and hashes of the values that it had.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exported: Option<String>,
-    /// The status of a policy's row, unless its dates alone decide.
+    /// The status of a policy's row, if the file has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<RowStatus>,
     /// Whether a later row is about the same policy, and counts toward the standings instead.
@@ -71,6 +71,9 @@ pub struct Item {
     /// Tells apart files that share a source's name and no row. Absent for the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub list: Option<u32>,
+    /// For a list that was recognized under a new name: its first source, whose rows are the base of each edition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_source: Option<String>,
 }
 
 impl Item {

@@ -49,7 +49,7 @@ pub struct Mapping {
     /// The calendar of a source of events. Imports set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub calendar: Option<String>,
-    /// The source that lent this one its first choices. Imports set it.
+    /// The first source of a list that was recognized under this name, or an empty text if that has none. Imports set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lender: Option<String>,
     /// Highest for the owner's latest import. Imports set it.

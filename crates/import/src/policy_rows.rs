@@ -106,7 +106,7 @@ pub(crate) struct Reader {
     prefix: String,
     /// The user's meanings of statuses. `None` for an exported workbook, in which a status is only text.
     statuses: Option<BTreeMap<String, Status>>,
-    /// For each ID: the number of its rows that are still to be read, and whether its own row is a current one.
+    /// For each ID: the number of its amendments that are still to be read, and whether its own row is a current one.
     ids: BTreeMap<String, (usize, bool)>,
     /// The unknown statuses that already have a warning.
     reported: BTreeSet<String>,
@@ -136,7 +136,8 @@ impl Reader {
             let is_current = row.get(FROM).is_none()
                 && reader.status(&row).ok().is_none_or(|it| it == Status::Current);
             let (count, has_current) = reader.ids.entry(id).or_default();
-            (*count, *has_current) = (*count + 1, *has_current || is_current);
+            (*count, *has_current) =
+                (*count + usize::from(row.get(FROM).is_some()), *has_current || is_current);
         }
         reader
     }
@@ -159,7 +160,7 @@ impl Reader {
         let (status, id) = (self.status(row), self.id(row));
         let rest = id.as_ref().ok().and_then(|id| self.ids.get_mut(id));
         let (is_followed, has_current) = rest.map_or((false, false), |(count, has_current)| {
-            *count = count.saturating_sub(1);
+            *count = count.saturating_sub(usize::from(row.get(FROM).is_some()));
             (*count > 0, *has_current && row.get(FROM).is_none())
         });
         let mut warn = |reason: String| findings.push(Finding::warning(row.number(), reason));
@@ -192,8 +193,11 @@ impl Reader {
         };
         let repeal = self.repeal(row).filter(|_| row.get(FROM).is_none());
         if let Some(item) = &mut item {
+            let has_status = self.statuses.is_some()
+                && row.table.column(STATUS).or(row.table.column(REPEALED)).is_some();
             item.is_followed = is_followed;
             item.status = match status {
+                Ok(Status::Current) if has_status => Some(RowStatus::Current),
                 Ok(Status::Draft) => Some(RowStatus::Draft),
                 // The day of a repeal decides, even if it is still to come.
                 Ok(Status::Ended) if repeal.is_none() => Some(RowStatus::Ended),

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use crate::error::Error;
-use crate::item::Subject;
+use crate::item::{Item, Subject};
 use crate::mapping::{Mapping, OtherSource, SKIP, is_same_name, name_key};
 use crate::options::Options;
 use crate::reading::typed_name;
@@ -21,8 +21,8 @@ const TRIALS_MAX: usize = 16;
 pub(crate) struct Recognition {
     /// With the choices of the source that the file continues.
     pub(crate) options: Options,
-    /// See [`Item::list`](crate::Item::list).
-    pub(crate) list: Option<u32>,
+    /// See [`Item::list`].
+    list: Option<u32>,
     continues: Option<Continued>,
     sequence: u64,
     warnings: Vec<String>,
@@ -76,6 +76,11 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
 }
 
 impl Recognition {
+    pub(crate) fn mark(&self, item: &mut Item) {
+        item.list = self.list;
+        item.first_source = self.options.remembered.lender.clone().filter(|_| self.list.is_none());
+    }
+
     pub(crate) fn complete(self, summary: &mut Summary) {
         (summary.mapping.name, summary.mapping.sequence) =
             (self.options.source, Some(self.sequence));
@@ -96,11 +101,11 @@ impl Recognition {
         {
             return Ok(true);
         }
-        let (Overlap { shared: same, clashing, .. }, is_table) =
+        let (Overlap { shared: same, retitled, .. }, is_table) =
             (survey.compare(sample), !survey.summary.sheets.is_empty());
-        if is_table && clashing > same && sample.len() > 1 && !(*is_same_list || *overwrites) {
+        if is_table && retitled > same && sample.len() > 1 && !(*is_same_list || *overwrites) {
             return Err(format!(
-                "the file reuses the IDs of its source's earlier rows for other titles and starts; if it is another list, add --source NAME{}; if it replaces those rows, add --same-list",
+                "the file reuses the IDs of its source's earlier rows for other titles; if it is another list, add --source NAME{}; if it replaces those rows, add --same-list",
                 if self.options.subject == Subject::Policies {
                     " and --id-prefix TEXT"
                 } else {
@@ -146,8 +151,10 @@ impl Recognition {
                 mapping.last_read.clear();
             }
             self.continues = Some(Continued { source: mapping.name.clone(), by_content: true });
+            let first =
+                mapping.lender.take().filter(|name| !name.is_empty()).or(mapping.name.clone());
             self.options.remembered =
-                Mapping { lender: mapping.name.clone(), sample: Vec::new(), ..mapping };
+                Mapping { lender: Some(first.unwrap_or_default()), sample: Vec::new(), ..mapping };
         }
         let is_certain =
             is_certain || self.continues.as_ref().is_some_and(|source| source.by_content);
@@ -171,7 +178,7 @@ impl Recognition {
             self.options.subject == Subject::Policies && !(is_certain || self.options.overwrites);
         let clashes = |other: &&Mapping| {
             let overlap = survey.compare(&other.sample);
-            can_clash && overlap.clashing >= CLASHES_MIN.max(overlap.shared + 1)
+            can_clash && overlap.retitled >= CLASHES_MIN.max(overlap.shared + 1)
         };
         others.iter().find(clashes).map_or(Ok(()), |other| {
             Err(format!(

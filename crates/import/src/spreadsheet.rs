@@ -55,7 +55,13 @@ pub(crate) fn read(
             });
         }
         let mut table = Table::new(sheet, layout, options);
-        let missing = table.as_ref().map(|table| table.missing(layout)).unwrap_or_default();
+        let mut missing = table.as_ref().map(|table| table.missing(layout)).unwrap_or_default();
+        // Only updates can do without a start, so one error names both columns.
+        if missing == ["policy_id"]
+            && table.as_ref().is_some_and(|table| table.column("start_date").is_none())
+        {
+            missing.push("start_date");
+        }
         let skipped = match &table {
             _ if !is_wanted => Some("not selected".to_owned()),
             None => Some("hidden".into()),

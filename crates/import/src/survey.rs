@@ -25,8 +25,10 @@ pub(crate) struct Survey {
 pub(crate) struct Overlap {
     /// The rows with the same key and title. Without titles, the start decides.
     pub(crate) shared: usize,
-    /// The rows with the same key, but another title and start.
-    pub(crate) clashing: usize,
+    /// The rows with the same key and another title, in lists that have starts.
+    pub(crate) retitled: usize,
+    /// Those of them that have another start too.
+    clashing: usize,
     /// The sampled rows whose keys the file lacks.
     pub(crate) absent: usize,
     /// The most rows that could be shared.
@@ -74,7 +76,10 @@ impl Survey {
             match self.rows.get(&key).map(|new| [is_same(title, new[0]), is_same(start, new[1])]) {
                 None => overlap.absent += 1,
                 Some([Some(true), _] | [None, Some(true) | None]) => overlap.shared += 1,
-                Some([Some(false), Some(false)]) => overlap.clashing += 1,
+                Some([Some(false), Some(is_same_start)]) => {
+                    overlap.retitled += 1;
+                    overlap.clashing += usize::from(!is_same_start);
+                }
                 Some(_) => {}
             }
         }

@@ -229,10 +229,10 @@ fn only_unlikely_dates_and_times_get_a_warning() {
 #[test]
 fn a_status_is_read_only_if_it_is_clear() {
     for (value, expected) in [
-        ("ACTIVE", "null"),
-        ("In effect", "null"),
-        ("Amended", "null"),
-        ("", "null"),
+        ("ACTIVE", "\"current\""),
+        ("In effect", "\"current\""),
+        ("Amended", "\"current\""),
+        ("", "\"current\""),
         ("Draft v2", "\"draft\""),
         ("Revised draft", "\"draft\""),
         ("Pending approval", "\"draft\""),
@@ -287,4 +287,25 @@ fn two_status_columns_stay_text_with_a_warning() {
     let file = "ID,Start,Status (HR),Status (Legal)\nA,2020-01-06,Active,Draft";
     let (found, messages) = rows(file, &options("policy", &[]), "status_hr status_legal");
     assert!(found == "Active Draft" && messages.contains("--column"), "{found} {messages}");
+}
+
+#[test]
+fn usual_names_of_numbers_and_days_are_recognized() {
+    for header in [
+        "Nr.;Inkrafttreten;Außerkrafttreten",
+        "Ordinance #;Effective;Expires",
+        "Document No.;Start;End",
+        "ID #;Start;End",
+    ] {
+        let found = rows(
+            format!("{header}\nA;15.01.2024;31.12.2025"),
+            &options("policy", &[]),
+            "policy_id start_date end_date",
+        );
+        assert_eq!(found.0, "A 2024-01-15 2025-12-31", "{header}");
+    }
+    assert!(
+        refusal("Ref,Title,Signed\nA,Parks,2024-01-15", &options("policy", &[]))
+            .contains("as policy_id or start_date")
+    );
 }

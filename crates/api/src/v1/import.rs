@@ -402,6 +402,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
         exported,
         status,
         list,
+        first_source,
         is_followed: _,
     } = item;
     let sheet = source.clone().unwrap_or_default();
@@ -416,6 +417,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
         update_only,
         status,
         list: list.unwrap_or(0),
+        first_source,
         ..query.context()
     });
     let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });

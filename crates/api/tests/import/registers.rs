@@ -330,8 +330,7 @@ fn a_later_effective_date_offers_an_amendment() {
         [("meals&amend=true", "75"), ("meals", "75"), ("meals", "80"), ("renamed", "90")]
     {
         let report = policies(&node, query, &next.replace(",75", &format!(",{limit}")));
-        // Another source has no base for the amendment's value.
-        assert_eq!(messages(&report).len(), usize::from(query == "renamed"), "{report}");
+        assert_eq!(messages(&report), [""; 0]);
         let terms = &policy(&node, "M-1")["fasti:policy"];
         assert_eq!([&terms["start"], &terms["payload"]["limit"]], ["2020-01-06", "50"]);
         assert_eq!(terms["amendments"], json!({ "2097-07-01": { "limit": limit } }));
@@ -532,4 +531,58 @@ fn another_calendars_list_lends_no_zone() {
     let (node, list) = (start(), b"Title,Date,Time\nBoard,2090-01-05,10:00");
     import(&node, "events?source=a&calendar=east&time_zone=Asia/Tokyo", list);
     assert!(!import(&node, "events?source=b&calendar=west", list).to_string().contains("Tokyo"));
+}
+
+#[test]
+fn each_edition_applies_its_changes_to_the_last_one_under_any_name() {
+    let editions = [("2025-06-30", "$35"), ("", "$40"), ("", "$35"), ("2025-06-30", "")];
+    for names in [["a", "b", "c", "d"], ["a", "b", "a", "b"], ["a", "b", "b", ""]] {
+        let node = start();
+        for (name, (repeal, fee)) in names.into_iter().zip(editions) {
+            let list =
+                format!("ID,Title,Start,Repealed Date,Fee\nA,Signs,2021-02-20,{repeal},{fee}");
+            assert_eq!(messages(&policies(&node, name, &list)), [""; 0], "{names:?}");
+            let terms = &policy(&node, "A")["fasti:policy"];
+            let found = [&terms["end"], &terms["payload"]["fee"]]
+                .map(|value| value.as_str().unwrap_or_default());
+            assert_eq!(found, [repeal, fee], "{names:?}");
+        }
+    }
+}
+
+#[test]
+fn a_list_with_the_same_numbers_and_dates_replaces_no_title() {
+    let list = |kind: &str, count: usize| {
+        let rows = (1..=count).map(|id| format!("\n2026-{id},{kind} {id},2026-01-13"));
+        format!("Number,Title,Effective{}", String::from_iter(rows))
+    };
+    let node = start();
+    policies(&node, "ordinances", &list("Ordinance", 3));
+    assert_eq!(policies(&node, "resolutions", &list("Resolution", 2))["skipped"], 2);
+    upload(&node, "policies?source=resolutions", list("Resolution", 3).as_bytes()).assert_problem(
+        422,
+        "invalid",
+        "--id-prefix",
+    );
+    let corrected = list("Ordinance", 3).replace("Ordinance 2", "Signs");
+    assert_eq!(policies(&node, "renamed", &corrected)["changed"], 1);
+    assert_eq!(table(&node, "title"), ["Ordinance 1", "Ordinance 3", "Signs"]);
+}
+
+#[test]
+fn a_duplicate_row_hides_no_policy_from_the_effect() {
+    let report = policies(&start(), "a", "ID,Start\nA,2020-01-06\nB,2020-01-06\nB,2021-01-04");
+    assert_eq!(report["standings"], json!({ "in_force": 2 }));
+}
+
+#[test]
+fn correcting_a_status_reinstates_the_policy_that_it_canceled() {
+    for names in [["a", "a", "a"], ["a", "b", "c"]] {
+        let node = start();
+        let editions = [("Active", "in_force"), ("Repealed", "cancelled"), ("Active", "in_force")];
+        for (name, (status, standing)) in names.into_iter().zip(editions) {
+            let report = policies(&node, name, &format!("ID,Start,Status\nA,2020-01-06,{status}"));
+            assert_eq!(report["standings"], json!({ standing: 1 }), "{report}");
+        }
+    }
 }

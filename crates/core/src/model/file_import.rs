@@ -59,19 +59,23 @@ pub struct ImportContext {
     pub exported: Option<String>,
     /// Whether the policy must exist.
     pub update_only: bool,
-    /// The status of a policy's row, unless its dates alone decide.
+    /// The status of a policy's row, if the file has one.
     pub status: Option<RowStatus>,
     /// Whether a later first day of a running policy starts an amendment.
     pub amends: bool,
     /// Tells apart files that share a source's name and no row. The first has 0.
     pub list: u32,
+    /// For a list that was recognized under a new name: its first source, or an empty text if that has no name.
+    pub first_source: Option<String>,
 }
 
-/// A status that keeps a policy's row out of force.
+/// The status of a policy's row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "ImportRowStatus")]
 pub enum RowStatus {
+    /// Its dates decide whether it is in force.
+    Current,
     /// It has not been adopted.
     Draft,
     /// It was repealed, or has expired.

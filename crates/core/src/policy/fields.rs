@@ -86,13 +86,13 @@ macro_rules! terms {
 
 terms! {
     ID: "policy_id", "id", "Policy ID", Id, Undated, level 1,
-        "policyid policynumber policyno id number policy nummer numéro número ordinancenumber ordinanceno resolutionnumber resolutionno",
+        "policyid policynumber policyno id number policy nummer numéro número ordinancenumber ordinanceno resolutionnumber resolutionno documentnumber documentno ordernumber orderno nr",
         "At most 200 bytes, without control characters or surrounding spaces.";
     START: "start_date", "start", "First day", Day, Undated, level 1,
-        "startdate start effectivedate effectivefrom effective validfrom firstday from dateeffective effectiveon gültigab datedeffet datededébut entradaenvigor fechadeinicio",
+        "startdate start effectivedate effectivefrom effective validfrom firstday from dateeffective effectiveon gültigab datedeffet datededébut entradaenvigor fechadeinicio inkrafttreten entréeenvigueur",
         "The first day. Required for `policy_start`.";
     END: "end_date", "end", "Last day", LastDay, Undated, level 1,
-        "enddate end expirationdate expirydate expires validuntil validto lastday until to expiration expiry sunsetdate gültigbis datedefin fechadefin",
+        "enddate end expirationdate expirydate expires validuntil validto lastday until to expiration expiry sunsetdate gültigbis datedefin fechadefin außerkrafttreten ausserkrafttreten datedexpiration fechadevencimiento",
         "The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end.";
     TITLE: "title", "", "Title", Text, Dated, level 1,
         "title policytitle policyname name subject shorttitle titel titre título",

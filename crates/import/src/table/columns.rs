@@ -238,7 +238,10 @@ pub(crate) fn field_name(name: &str) -> String {
 /// A column name without case, punctuation or a hint in parentheses.
 pub(crate) fn key(name: &str) -> String {
     let name = name.split('(').next().unwrap_or_default();
-    name.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "")
+    let key = name.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
+    // "Ordinance #" is a number, but "#" alone usually counts rows.
+    let is_number = name.trim_end().ends_with('#') && !["", "id"].contains(&key.as_str());
+    if is_number { key + "number" } else { key }
 }
 
 /// The user's meaning for a column. A text such as `ID` is a column's letters only if no column has that name.

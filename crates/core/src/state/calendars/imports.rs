@@ -39,7 +39,7 @@ pub(crate) struct SourceRow {
     pub(crate) traits: String,
     /// A policy's cells, by field. An event carries its own baseline, and has only the [`MARKS`] here.
     pub(crate) baseline: BTreeMap<Tag, Tag>,
-    /// Whether it was canceled because of its status, or because the file no longer had it.
+    /// Whether it was canceled because the file no longer had it.
     pub(crate) is_canceled: bool,
     /// Whether it matched another owner's event or another source's policy, which the source does not own.
     pub(crate) is_foreign: bool,

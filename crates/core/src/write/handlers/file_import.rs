@@ -7,7 +7,7 @@ mod placement;
 mod policy_cells;
 mod source;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Zone;
 use fasti_calendar::ical::KEPT;
@@ -30,7 +30,9 @@ use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR, KNOWN_AS};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
-use crate::model::{RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome};
+use crate::model::{
+    ImportContext, RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome,
+};
 use crate::policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
 use crate::policy::marks::DRAFT;
 use crate::policy::timeline::{Standing, Timeline};
@@ -43,10 +45,12 @@ use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
 
 const PENDING: &str = "this change is pending; it takes effect when it is approved";
-const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it";
-const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it";
+const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it with its --start";
+const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it with its --start";
 const REPEALED: &str =
     "canceled from today, because its status says that it has ended and it has no past last day";
+/// In a row's baseline, records that its status canceled the policy.
+const ENDED: &str = "fasti:ended";
 const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
 const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
@@ -84,7 +88,7 @@ pub(crate) fn import(
     let Notes { mut warnings, kept_edits, policy } = notes;
     let standings =
         policy.map_or([None; 2], |(uid, before)| [before, lifecycle::standing(to.tx, &uid)]);
-    if request.context.status.is_some() && standings[1] == Some(Standing::Draft) {
+    if request.context.status == Some(RowStatus::Draft) && standings[1] == Some(Standing::Draft) {
         warnings.retain(|warning| warning != PENDING);
     }
     let is_pending = warnings.iter().any(|warning| warning == PENDING);
@@ -261,6 +265,12 @@ fn import_policy(
         key = format!("{key}\n{day}");
         row = SourceRow { uid: row.uid, amendment, ..source.row(to.tx, &key).unwrap_or_default() };
     }
+    let ImportContext { overwrites, update_only, ref exported, ref first_source, .. } =
+        *source.context;
+    let is_known = overwrites || update_only || exported.is_some() || !row.baseline.is_empty();
+    if let Some(latest) = source.latest_row(to.tx, &key).filter(|latest| latest.uid == row.uid) {
+        row.baseline = latest.baseline;
+    }
     policy_cells::adopt_export(source.context, &cells, &mut row.baseline);
     let mut empty = policy_cells::empty(source.context, &row.baseline);
     if let Some(original) = published(&row.uid) {
@@ -277,11 +287,13 @@ fn import_policy(
     let kind = match to.working_copy(&row.uid).zip(published(&row.uid)) {
         Some((copy, original)) => {
             let event = copy.object();
-            let is_known =
-                source.context.overwrites || source.context.update_only || !row.baseline.is_empty();
             let is_over = has_ended || status == Some(RowStatus::Ended);
             let is_older = is_over && lifecycle::starts_earlier(&cells, event);
             let has_title = cells.contains_key("title");
+            // Two lists can have the same numbers and dates, as the ordinances and resolutions of one meeting do.
+            let is_other_list = first_source.is_none()
+                && cells.contains_key("start_date")
+                && !to.tx.calendars().imports().sources(&row.uid).is_empty();
             let later_start = lifecycle::later_start(&cells, event, period, before);
             let version = later_start
                 .filter(|start| lifecycle::is_version(source.context, event, &row, *start));
@@ -304,7 +316,7 @@ fn import_policy(
                 versions
             };
             // An amendment's row that returns to the file undoes its removal.
-            let overwrites = source.context.overwrites || is_new && row.is_canceled;
+            let overwrites = overwrites || is_new && row.is_canceled;
             let current = current.unwrap_or_default();
             let selection =
                 Selection::apply(earlier, &mut cells, &current, &row.baseline, &empty, overwrites);
@@ -317,7 +329,9 @@ fn import_policy(
                 _ if is_older && before.is_some_and(Standing::binds) => true,
                 (None, true) => {
                     cells.contains_key("title")
-                        && (has_other_start || version.is_some() && source.context.amends)
+                        && (has_other_start
+                            || is_other_list
+                            || version.is_some() && source.context.amends)
                 }
                 (None, false) => {
                     has_other_start
@@ -332,7 +346,11 @@ fn import_policy(
             };
             if let Some(owner) = (!is_intended).then(owner).flatten() {
                 notes.policy = None;
-                source.record(to, &key, SourceRow { is_foreign: true, ..row });
+                source.record(
+                    to,
+                    &key,
+                    SourceRow { is_foreign: true, baseline: BTreeMap::new(), ..row },
+                );
                 return Ok(notes.skip(format!(
                     "skipped: the policy with this ID, {:?}, belongs to {owner}; keep both with --id-prefix TEXT, or replace it with --overwrite",
                     copy.title()
@@ -388,16 +406,29 @@ fn import_policy(
         !copy.is_canceled() && Timeline::of(copy.object()).last.is_none_or(|last| last >= today)
     };
     let needs_end = is_ended && !has_ended && to.working_copy(&row.uid).is_some_and(is_running);
-    if needs_end && row.is_canceled {
+    let marker = Tag::of(ENDED);
+    if needs_end && row.baseline.contains_key(&marker) {
         notes
             .warnings
             .push("its status says that it has ended, but it was reinstated in Fasti".into());
     } else if needs_end && cancel_policy(to, source, &row, id, &mut notes.warnings)? {
         notes.warnings.push(REPEALED.into());
-        row.is_canceled = true;
+        row.baseline.insert(marker, marker);
         if outcome == SourceOutcome::Unchanged {
             outcome = SourceOutcome::Changed(vec!["status".into()]);
         }
+    } else if status == Some(RowStatus::Current)
+        && outcome != SourceOutcome::Unchanged
+        && row.baseline.remove(&marker).is_some()
+    {
+        // The status that canceled the policy was corrected.
+        let mut payload = to
+            .working_copy(&row.uid)
+            .and_then(|copy| policy::published(copy.object()))
+            .unwrap_or_default();
+        payload.retain(|name, _| name == "policy_id" || name == "start_date");
+        let publication = PolicyEvent::new(PolicyKind::Start, payload)?;
+        write(to, &row.uid, Change::Publish(&publication), Object::clone, &mut notes.warnings)?;
     }
     let is_marked =
         source.context.exported.as_deref().is_some_and(policy::cells::is_marked_canceled);
@@ -411,11 +442,7 @@ fn import_policy(
     }
     // A column that is hidden for now keeps its baseline.
     row.baseline.extend(baseline);
-    source.record(
-        to,
-        &key,
-        SourceRow { is_canceled: is_ended && row.is_canceled, is_foreign: false, ..row },
-    );
+    source.record(to, &key, SourceRow { is_canceled: false, is_foreign: false, ..row });
     Ok(outcome)
 }
 

@@ -31,7 +31,7 @@ pub(super) fn refusal(
     let has_drafts = || tx.log().levels().require(tx.log().graph(), TIMELINES).is_ok();
     let has_ended = has_ended(cells, tx.calendars().today());
     match (status, before) {
-        (_, Some(Standing::Draft)) => None,
+        (RowStatus::Current, _) | (_, Some(Standing::Draft)) => None,
         _ if period.amendment().is_some() => Some("this amendment is not in force"),
         (RowStatus::Draft, Some(_)) => Some("the row is a draft, and the policy is not"),
         (RowStatus::Ended, Some(_)) => None,

@@ -6,7 +6,7 @@ use super::destination::Destination;
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::person::{Person, PersonRole, Tag, User};
-use crate::model::ImportContext;
+use crate::model::{ImportContext, ImportSource};
 use crate::policy;
 use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::{history, meetings};
@@ -61,6 +61,20 @@ impl<'a> Source<'a> {
         tx.calendars().imports().row(self.tag, &fingerprint(&[key]))
     }
 
+    /// The row in the list's first source, which has the cells of the latest edition under any name.
+    pub(super) fn latest_row(&self, tx: &Transaction<'_>, key: &str) -> Option<SourceRow> {
+        tx.calendars()
+            .imports()
+            .row(self.first_tag()?, &fingerprint(&[key]))
+            .filter(|row| !row.is_foreign)
+    }
+
+    fn first_tag(&self) -> Option<Tag> {
+        let name = self.context.first_source.clone().filter(|name| !name.is_empty())?;
+        let first = ImportSource { name, ..self.context.source.clone() };
+        first.has_policies.then(|| first.tag(&self.user_name))
+    }
+
     /// A missing row and its stored key. A row that only an export lists is named by its policy's ID and its day.
     pub(super) fn missing_row(
         &self,
@@ -88,6 +102,14 @@ impl<'a> Source<'a> {
             };
             let row = SourceRow { sheet, traits: self.context.traits.clone(), ..row };
             to.tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
+            if let Some(first) = self.first_tag().filter(|_| !row.is_foreign) {
+                let sheet = self.latest_row(to.tx, key).map_or(row.sheet, |old| old.sheet);
+                to.tx.imports_mut().set_row(
+                    first,
+                    &fingerprint(&[key]),
+                    &SourceRow { sheet, ..row },
+                );
+            }
             if let Some(name) = self.name_tag {
                 to.tx.imports_mut().add_namesake(name, self.tag);
             }
