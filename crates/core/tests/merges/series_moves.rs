@@ -116,7 +116,7 @@ fn a_changed_day_follows_a_move_from_any_input() {
                     offices.world.patch(denver, SERIES, patch);
                 }
                 _ => {
-                    offices.split(denver, &second(OLD), "later", json!({ "start": second(start) }))
+                    offices.split(denver, &second(OLD), "later", json!({ "start": second(start) }));
                 }
             }
             let (uid, regular) = match input {
