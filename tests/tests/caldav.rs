@@ -266,7 +266,11 @@ fn edits_at_both_sides_at_once_are_merged_or_shown_as_a_conflict() {
     world.is_quiet(name);
     assert_eq!(open(&world), [] as [Value; 0]);
 
-    // Deleted there, edited here.
+    // Deleted there, edited here. A policy's deletion would be held instead.
+    let (name, fair) = ("fair.ics", json!({"title": "Fair", "start": "2030-04-01T09:00:00"}));
+    world.core().api().send("PUT", "/v1/events/fair", &fair).unwrap();
+    world.wait_there("the event", name, |it| it.contains("SUMMARY:Fair"));
+    world.is_quiet(name);
     world.edit_apart("description=In all halls", name, None);
     world.wait_for("the conflict at the other office", || open(&world).len() == 1);
     assert_eq!(open(&world)[0]["kind"], "cancelled");

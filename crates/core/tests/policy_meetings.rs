@@ -203,7 +203,8 @@ fn one_meeting_moves_and_moves_back() {
 
 #[test]
 fn a_new_time_or_rule_applies_from_today() {
-    let cases: [(&str, &[(&str, &str)], &[&str]); 5] = [
+    type Replacements<'a> = &'a [(&'a str, &'a str)];
+    let cases: [(&str, Replacements<'_>, &[&str]); 5] = [
         (
             "FREQ=WEEKLY;BYDAY=MO",
             &[("1106T09", "1106T15")],
