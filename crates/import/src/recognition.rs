@@ -249,6 +249,8 @@ fn open_choices(
         let name = name_key(&column.name);
         let renamed =
             lost.filter(|_| !others_names.contains(&name)).map(|(_, meaning)| meaning.as_str());
+        // A renamed private column is no longer recognized, unlike a new one such as Notes.
+        let renamed = renamed.filter(|meaning| *meaning == SKIP || column.meaning == SKIP);
         let meaning = other.column(&column.name).or(renamed)?;
         let is_made = column.meaning == meaning
             || settled.contains(&name)

@@ -286,7 +286,7 @@ fn no_sequence_of_statuses_puts_a_repealed_or_draft_row_into_force() {
         let report = list(second);
         match second {
             "Active,," => {
-                assert_eq!(is_in_force(&report), *first != "Draft,,", "{first}: {report}")
+                assert_eq!(is_in_force(&report), *first != "Draft,,", "{first}: {report}");
             }
             // A draft of a new version leaves the adopted one alone.
             "Draft,," if *first == "Active,," => assert_eq!(report["skipped"], 1, "{report}"),

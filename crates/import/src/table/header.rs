@@ -89,7 +89,7 @@ fn by_width(sheet: &Sheet) -> Option<usize> {
     // A column can be named after a day, but then it does not hold days.
     let next = sheet.rows[widest + 1..].iter().find(|next| !is_remark(next));
     let is_record = row.cells.iter().any(|(index, cell)| {
-        is_day(cell) && next.is_none_or(|next| next.get(*index).is_some_and(|below| is_day(below)))
+        is_day(cell) && next.is_none_or(|next| next.get(*index).is_some_and(is_day))
     });
     sheet.rows[..widest].iter().rposition(is_header).or((!is_record).then_some(widest))
 }

@@ -289,7 +289,9 @@ fn import_policy(
             let event = copy.object();
             let is_over = has_ended || status == Some(RowStatus::Ended);
             let is_older = is_over && lifecycle::starts_earlier(&cells, event);
-            let has_title = cells.contains_key("title");
+            // A policy without a title shows its ID.
+            let has_title = cells.contains_key("title")
+                && original.get("policy_id").and_then(Value::as_str) != Some(copy.title());
             // Two lists can have the same numbers and dates, as the ordinances and resolutions of one meeting do.
             let is_other_list = first_source.is_none()
                 && cells.contains_key("start_date")
