@@ -270,7 +270,8 @@ impl Outbox {
 
     /// Marks the version that was just queued as a replay.
     fn mark_mail_replay(&mut self, id: SubscriptionId, uid: &str) {
-        Row::update(&mut self.pages, id, uid, |row| row.mailing.replay = Some(self.version));
+        let version = self.lines[&id].slots.get(uid).map(|slot| slot.owed.version);
+        Row::update(&mut self.pages, id, uid, |row| row.mailing.replay = version);
     }
 
     /// Changes a subscription and stores it.

@@ -354,7 +354,7 @@ impl Outbox {
         let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
         let owed = &line.slots.get(uid).ok_or_else(not_owed)?.owed;
         let mut current = self.current(log, calendars, uid);
-        let (mut delivery, _) = self.prepare(line, &mut current, owed);
+        let (mut delivery, ..) = self.prepare(line, &mut current, owed);
         super::bases::issue(&current, &line.subscription, &mut delivery);
         Ok((Arc::clone(&line.subscription), delivery))
     }

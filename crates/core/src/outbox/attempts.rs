@@ -42,22 +42,26 @@ impl Outbox {
     }
 
     /// The next attempt of a queued delivery. If it is a start that an end follows, also the cursor after that start.
+    /// The row is returned if it must be stored before the attempt.
     pub(super) fn prepare(
         &self,
         line: &Line,
         current: &mut Current<'_>,
         owed: &Owed,
-    ) -> (Delivery, Option<Index>) {
+    ) -> (Delivery, Option<Index>, Option<Row>) {
         let desired = desired(&line.subscription, current);
-        let known = self.known(line, &desired);
+        let mut known = self.known(line, &desired);
         let planned = plan(&known, &desired);
+        // A resend, and a delivery that an older release queued, can carry entries that no comparison recorded.
+        let is_new = known.row.sent.history.map(|(last, _)| last) != desired.last_entry()
+            && known.note_sent(&desired, &planned);
         current.is_recalled = planned.is_recall;
         let kind = planned.after_start.map(|_| PolicyKind::Start.as_str()).or(planned.kind);
         let mut delivery = current.delivery(&line.subscription, owed, kind);
         let source = known.row.sent.policy.as_ref().unwrap_or(&current.source);
         delivery.is_erased = delivery.state == DeliveryState::Cancelled
             && history::was_erased(current.log, current.calendars, source);
-        (delivery, planned.after_start)
+        (delivery, planned.after_start, is_new.then_some(known.row))
     }
 
     pub(super) fn launch(&mut self, cx: StepContext<'_>) -> Vec<Attempt> {
@@ -77,7 +81,11 @@ impl Outbox {
                     continue;
                 }
                 let mut current = self.current(log, calendars, &uid);
-                let (mut delivery, resume) = self.prepare(&self.lines[&id], &mut current, &owed);
+                let (mut delivery, resume, row) =
+                    self.prepare(&self.lines[&id], &mut current, &owed);
+                if let Some(row) = row {
+                    row.store(&mut self.pages, id, &uid);
+                }
                 delivery.is_mailed =
                     mailers.as_ref().is_some_and(|all| all.covers(&current, &delivery));
                 let mailers = mailers.as_ref().filter(|_| target.mails_attendees());

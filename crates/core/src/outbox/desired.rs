@@ -89,10 +89,6 @@ impl Desired<'_> {
     /// What may have arrived once this state is queued after another.
     pub(super) fn sent(&self, before: &Sent) -> Sent {
         let Current { log, calendars, uid, source, .. } = self.current;
-        let Filter { types, offices, calendars: wanted, .. } = &self.subscription.filter;
-        // Any other filter selects the change that a discard causes.
-        let is_selective = !(types.is_empty() && offices.is_empty() && wanted.is_empty());
-        let last = is_selective.then(|| history::entries(calendars, source).into_iter().max());
         let policy = (source != uid).then(|| source.clone()).or_else(|| before.policy.clone());
         let erasures = match self.presence {
             Presence::Withheld => history::erasures(log, calendars, policy.as_ref().unwrap_or(uid)),
@@ -101,10 +97,19 @@ impl Desired<'_> {
         Sent {
             revision: self.revision(),
             decision: self.current.last_decision(),
-            history: last.flatten().map(|last| (last, self.discarded(last))),
+            history: self.last_entry().map(|last| (last, self.discarded(last))),
             erasures: erasures.len(),
             policy,
         }
+    }
+
+    /// The event's last entry. `None` if the filter selects every change, including the one that a discard causes.
+    pub(super) fn last_entry(&self) -> Option<Index> {
+        let Filter { types, offices, calendars, .. } = &self.subscription.filter;
+        let is_selective = !(types.is_empty() && offices.is_empty() && calendars.is_empty());
+        is_selective.then(|| {
+            history::entries(self.current.calendars, &self.current.source).into_iter().max()
+        })?
     }
 
     /// Whether an entry behind a sent state has since been discarded, or accepted again.

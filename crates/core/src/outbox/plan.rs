@@ -75,7 +75,9 @@ pub(super) fn is_news(known: &Known<'_>, desired: &Desired<'_>, kind: &str) -> b
         return true;
     }
     if row.sent.revision != desired.revision() {
-        return row.sent.revision.is_some() || queued.is_some() || !is_only_pending(known, desired);
+        return row.sent.revision.is_some()
+            || queued.is_some()
+            || !predates_subscription(known, desired);
     }
     let holding = match queued {
         Some(slot) => slot.flying.as_ref().and_then(|flight| flight.holding.as_ref()),
@@ -101,13 +103,13 @@ pub(super) fn is_news(known: &Known<'_>, desired: &Desired<'_>, kind: &str) -> b
     !interest.is_plain && (is_change || settles || queued.is_some())
 }
 
-/// Whether the approved version predates the subscription, and has only a pending change since.
-fn is_only_pending(known: &Known<'_>, desired: &Desired<'_>) -> bool {
+/// Whether the approved version predates the subscription, and nothing was adopted since.
+fn predates_subscription(known: &Known<'_>, desired: &Desired<'_>) -> bool {
     let Desired { current, interest, presence, .. } = desired;
     interest.filter.approved
         && *presence == Presence::Live
         && current.has_versions()
-        && !current.is_approved_as_is()
+        && !(current.is_approved_as_is() && current.is_retyped())
         && current.last_decision() < Some(known.cursor)
         && open(known, desired).next().is_none()
 }

@@ -20,6 +20,8 @@ fn a_pending_change_sends_nothing_to_an_approved_subscription_even_when_it_settl
             attempts.iter().any(|attempt| attempt.subscription.name == "ledger")
         };
         assert!(!is_sent(update(json!({"budget": 1}))), "{options} {subscribes_first}");
+        assert!(!is_sent(reject()), "{options} {subscribes_first}");
+        assert!(!is_sent(update(json!({"budget": 2}))), "{options} {subscribes_first}");
         assert!(!is_sent(propose()), "{options} {subscribes_first}");
         assert!(is_sent(approve()), "{options} {subscribes_first}");
     }
