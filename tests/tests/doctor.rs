@@ -70,7 +70,8 @@ fn findings_go_away_with_their_remedies() {
     );
     says(dir, &["system", "edit", "CRM", "--format", "plain"]);
     assert_check(dir, "policy_versions", "warning", "await approval: CRM");
-    says(dir, &["system", "edit", "CRM", "--keep-options", "--option", "effective=true"]);
+    let switch = ["system", "edit", "CRM", "--keep-options", "--option", "effective=true"];
+    fasti_tests::warns(dir, &switch, "replay NAME --since beginning");
     assert_check(dir, "policy_versions", "ok", "");
 
     let user: Value = serde_json::from_str(&says(dir, &["user", "add", "ann", "--json"])).unwrap();

@@ -85,3 +85,21 @@ fn one_header_changes_alone_and_wrong_options_are_explained() {
     system(node, "edit CRM --option timeout_s=5").unwrap();
     assert_eq!(options(node, "CRM"), json!({ "timeout_s": 5, "ca": null, "headers": [] }));
 }
+
+#[test]
+fn an_edit_that_changes_the_delivered_version_warns() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let (node, server) = (&cluster.nodes[0], TcpListener::bind("127.0.0.1:0").unwrap());
+    let host = server.local_addr().unwrap();
+    system(node, &format!("add Bus http://{host}/ --kind webhook {IN_FORCE}")).unwrap();
+    assert!(system(node, "show Bus").unwrap().contains("terms in force only"));
+    let edit = |body: Value| {
+        node.api().send("PATCH", "/v1/subscriptions/Bus", &body).unwrap()["warnings"].to_string()
+    };
+    assert_eq!(edit(json!({ "set_options": { "timeout_s": 20 } })), "null");
+    let warnings = edit(json!({ "options": { "timeout_s": 30 } }));
+    assert!(warnings.contains("removed effective, proposals;"), "{warnings}");
+    assert!(system(node, "show Bus").unwrap().contains("every edit, approved or not"));
+    let warnings = edit(json!({ "set_options": { "effective": true } }));
+    assert!(warnings.contains("replay") && !warnings.contains("removed"), "{warnings}");
+}

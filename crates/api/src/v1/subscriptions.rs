@@ -412,6 +412,8 @@ fn moment(name: &str, text: &str) -> Result<i64, Problem> {
     })
 }
 
+const NEW_VERSION: &str = "the subscription now gets other versions of policies, but the system keeps those that it has; send the new ones with `fasti subscription replay NAME --since beginning`";
+
 pub(crate) const EDIT: Doc =
     Doc::new("editSubscription", "Edit, pause or resume a subscription").path(NAME).errors(&[404]);
 
@@ -422,7 +424,7 @@ pub(crate) async fn edit(
 ) -> Result<(Extension<Did>, Json<Subscription>), Problem> {
     let system = ownership::managed(&app, system).await?;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
-    let old_kind = Kind::of(&before.target);
+    let (old_kind, replaces_options) = (Kind::of(&before.target), asked.options.is_some());
     let target = match (asked.callback_url, asked.options, asked.set_options) {
         (None, None, None) if (asked.kind, asked.direction, asked.format) == (None, None, None) => {
             None
@@ -485,6 +487,20 @@ pub(crate) async fn edit(
     let mut warnings = names.warnings(&filter);
     let moved = target.as_ref().filter(|target| target.url != before.target.url);
     warnings.extend(moved.and_then(kind::warning));
+    let [old, new] = [&before.target, target.as_ref().unwrap_or(&before.target)]
+        .map(|target| serde_json::from_str::<Value>(&target.options).unwrap_or_default());
+    let is_lost = |name: &&str| replaces_options && !old[*name].is_null() && new[*name].is_null();
+    let lost = Vec::from_iter(["effective", "proposals", "two_way"].into_iter().filter(is_lost));
+    warnings.extend((!lost.is_empty()).then(|| {
+        format!(
+            "the new options removed {}; to keep other options, use --keep-options or set_options",
+            lost.join(", ")
+        )
+    }));
+    let version = |options: &Value| (options["effective"] == true, options["proposals"] == false);
+    if version(&old) != version(&new) || filter.approved != before.filter.approved {
+        warnings.push(NEW_VERSION.into());
+    }
     let edit = SubscriptionEdit {
         name: asked.name,
         target,

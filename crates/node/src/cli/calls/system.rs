@@ -302,6 +302,15 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
     let listed = |values: Vec<String>| {
         cell(if values.is_empty() { "all".into() } else { values.join(", ") })
     };
+    let target =
+        fasti_core::outbox::Target { url: it.url.clone(), options: answer["options"].to_string() };
+    let versions = match (target.shows_effective(), answer["options"]["proposals"] == false) {
+        _ if *approved => "approved versions only",
+        (true, true) => "terms in force only",
+        (true, false) => "effective versions and first proposals",
+        (false, true) => "every edit of adopted policies, approved or not",
+        (false, false) => "every edit, approved or not",
+    };
     let mut facts = vec![
         ("state", state(it.state)),
         ("url", cell(&it.url)),
@@ -309,7 +318,7 @@ fn shown(answer: &Value) -> anyhow::Result<String> {
         ("types", listed(types.iter().cloned().collect())),
         ("calendars", listed(calendars.iter().cloned().collect())),
         ("offices", listed(offices.iter().map(ToString::to_string).collect())),
-        ("policies", cell(if *approved { "approved versions only" } else { "current versions" })),
+        ("policies", cell(versions)),
         ("pending", cell(it.pending.to_string())),
         ("dead", dead(it.dead)),
         ("confirmed", cell(format!("{} since the node started", it.confirmed))),
