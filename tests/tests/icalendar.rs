@@ -161,18 +161,18 @@ fn an_unknown_zone_is_reported_books_no_room_and_is_repaired() {
 fn a_long_list_of_policies_is_imported_once() {
     let cluster = Cluster::found(&fasti(), "Core").unwrap();
     let (core, file) = (cluster.nodes[0].dir(), cluster.root().join("policies.csv"));
-    let rows: String = (0..250).map(|number| format!("HB {number};Parks;1.2.2027\n")).collect();
+    let rows: String = (0..250).map(|number| format!("HB {number};Parks;1.2.2021\n")).collect();
     std::fs::write(&file, format!("Policy ID;Title;Start\n{rows}")).unwrap();
     let import = ["policy", "import", file.to_str().unwrap(), "--date-order", "dmy"];
     refuses(core, &import[..3], "set --date-order to dmy, mdy or ymd");
-    assert!(
-        says(core, &import).ends_with("start_date\n250 policies imported: 250 new, 0 existing\n")
-    );
+    assert!(says(core, &import).ends_with(
+        "start_date\neffect: 250 in force\n250 policies imported: 250 new, 0 existing\n"
+    ));
     let api = cluster.nodes[0].api();
-    assert_eq!(api.event("policy-HB%20249").unwrap().unwrap()["start"], "2027-02-01T00:00:00");
-    assert!(
-        says(core, &import).ends_with("start_date\n250 policies imported: 0 new, 250 existing\n")
-    );
+    assert_eq!(api.event("policy-HB%20249").unwrap().unwrap()["start"], "2021-02-01T00:00:00");
+    assert!(says(core, &import).ends_with(
+        "start_date\neffect: 250 in force\n250 policies imported: 0 new, 250 existing\n"
+    ));
     let events = api.get("/v1/events/policy-HB%20249/history").unwrap();
     assert_eq!(events["edits"].as_array().unwrap().len(), 1);
 }
