@@ -69,7 +69,9 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
         {
             assert_eq!(text.matches(phrase).count(), 1, "{phrase}: {report}");
         }
-        assert!(!text.contains("from 2026-01-01"), "{report}");
+        // Only the rejection lists the refused amendment.
+        assert!(text.contains("\"Unfunded\" | All offices, from 2026-01-01"), "{report}");
+        assert_eq!(text.matches("from 2026-01-01").count(), 1, "{report}");
     }
     assert_prints(ohio, "report --policy A --format json", "Unfunded");
 }

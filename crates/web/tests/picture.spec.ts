@@ -33,7 +33,7 @@ test('the demo’s week', async ({ browser }) => {
   await core.go('policies');
   // Every office signed off on this one, and all but the core platform have a working integration.
   await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off Confirmed by integrations' })).toHaveCount(4);
-  await expect(core.page.getByRole('rowheader')).toHaveCount(7);
+  await expect(core.page.getByRole('rowheader')).toHaveCount(8);
   if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
   await core.go('policies/PARK');
   await expect(core.page.locator('.of-text').locator('del, ins')).toHaveText(['9', '11']);
