@@ -170,7 +170,10 @@ impl Oracles {
                 ));
             };
             if known.filter.approved
-                && policy.is_some_and(|policy| runs_until_successor(policies, policy, has))
+                && policy.is_some_and(|policy| {
+                    runs_until_successor(policies, policy, has)
+                        || is_replaced_in_dispute(policy, has)
+                })
             {
                 continue;
             }
@@ -263,6 +266,14 @@ fn runs_until_successor(all: &[PolicyView], policy: &PolicyView, has: &Delivery)
         && json!(has.approval)["state"] == "superseded"
         && (has_end || is_canceled)
         && has.made < MAY_2024
+}
+
+/// A policy that was approved and superseded concurrently stays `approved`, but its successor still replaces it.
+fn is_replaced_in_dispute(policy: &PolicyView, has: &Delivery) -> bool {
+    policy.disputed
+        && policy.superseded_by.is_some()
+        && has.state == DeliveryState::Cancelled
+        && json!(has.payload)["fasti:status"] == "superseded"
 }
 
 /// A publication that changes no field is not delivered, although it changes these.
