@@ -1827,7 +1827,7 @@ export interface components {
                 name?: string | null;
                 /** @description The calendar of a source of events. Imports set it. */
                 calendar?: string | null;
-                /** @description The source that lent this one its first choices. Imports set it. */
+                /** @description The first source of a list that was recognized under this name, or an empty text if that has none. Imports set it. */
                 lender?: string | null;
                 /**
                  * Format: int64
@@ -1904,7 +1904,7 @@ export interface components {
             update_only?: boolean;
             /** @description For a row of an exported workbook: the export's ID, and hashes of the values that it had. */
             exported?: string | null;
-            /** @description The status of a policy's row, unless its dates alone decide. */
+            /** @description The status of a policy's row, if the file has one. */
             status?: components["schemas"]["ImportRowStatus"] | null;
             /** @description Whether a later row is about the same policy, and counts toward the standings instead. */
             is_followed?: boolean;
@@ -1913,6 +1913,8 @@ export interface components {
              * @description Tells apart files that share a source's name and no row. Absent for the first.
              */
             list?: number | null;
+            /** @description For a list that was recognized under a new name: its first source, whose rows are the base of each edition. */
+            first_source?: string | null;
         };
         /** @description A message about a place in a file. */
         ImportMessage: {
@@ -2017,13 +2019,14 @@ export interface components {
             stopped?: components["schemas"]["ImportStop"];
         };
         /**
-         * @description A status that keeps a policy's row out of force.
+         * @description The status of a policy's row.
          *
+         *     - `current`: Its dates decide whether it is in force.
          *     - `draft`: It has not been adopted.
          *     - `ended`: It was repealed, or has expired.
          * @enum {string}
          */
-        ImportRowStatus: "draft" | "ended";
+        ImportRowStatus: "current" | "draft" | "ended";
         /** @description How one sheet, or a CSV file, was read. */
         ImportSheet: {
             /** @description The sheet's name. Empty for CSV. */
@@ -2073,7 +2076,7 @@ export interface components {
                 name?: string | null;
                 /** @description The calendar of a source of events. Imports set it. */
                 calendar?: string | null;
-                /** @description The source that lent this one its first choices. Imports set it. */
+                /** @description The first source of a list that was recognized under this name, or an empty text if that has none. Imports set it. */
                 lender?: string | null;
                 /**
                  * Format: int64
