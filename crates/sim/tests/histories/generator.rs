@@ -85,6 +85,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     while generator.steps.len() < end {
         generator.pick(&enabled)(&mut generator);
     }
+    if generator.extended && generator.rng.chance(0.25) {
+        generator.retract_own_work();
+    }
     generator.steps
 }
 
@@ -212,6 +215,14 @@ impl Generator {
         }
         let (by, approves, choice) = (self.approver(), self.rng.chance(0.5), self.pick(&[0, 1, 2]));
         self.steps.push(Step::DecideOne { by, policy, approves, choice });
+    }
+
+    /// Random retractions rarely come from a user who has something to retract.
+    fn retract_own_work(&mut self) {
+        let (by, policy) = (self.editor(), self.policy());
+        for action in ["sign-off", "sign-off/retract", "propose", "retract"] {
+            self.steps.push(Step::Decide { by, policy, action, body: json!({}) });
+        }
     }
 
     fn succeed(&mut self) {
