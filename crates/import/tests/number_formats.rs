@@ -17,6 +17,9 @@ const CODES: &[&str] = &[
 const NUMBERS: &[f64] = &[0.0, 7.0, 4.1, 0.075, 2.5, 1.005, -1234.5, 202_714.0, 999.999];
 const DATES: &[&str] = &["mmmm yyyy", "d-mmm", "h:mm AM/PM", "hh:mm", "dddd", "yyyy-mm-dd"];
 
+/// Without it, a row whose number is hidden would have one cell, which makes it a heading.
+const START: &str = r#"<c t="inlineStr"><is><t>2027-06-14</t></is></c>"#;
+
 /// The empty policy workbook, with one row for each code and number.
 fn workbook(cases: &[(&str, f64)]) -> Vec<u8> {
     let (mut codes, mut styles, mut rows) = (String::new(), String::new(), String::new());
@@ -24,7 +27,7 @@ fn workbook(cases: &[(&str, f64)]) -> Vec<u8> {
         codes += &format!(r#"<numFmt numFmtId="{}" formatCode="{}"/>"#, row + 200, escape(*code));
         styles += &format!(r#"<xf numFmtId="{}" xfId="0" applyNumberFormat="1"/>"#, row + 200);
         rows += &format!(
-            r#"<row r="{row}"><c r="A{row}"><v>{row}</v></c><c r="C{row}" s="{}"><v>{number}</v></c></row>"#,
+            r#"<row r="{row}"><c r="A{row}"><v>{row}</v></c><c r="C{row}" s="{}"><v>{number}</v></c>{START}</row>"#,
             row + 2
         );
     }
