@@ -256,3 +256,74 @@ fn any_two_versions_can_be_compared_but_readers_see_no_draft() {
         assert_eq!(read(&format!("/v1/policies/{query}")).status, status, "{query}");
     }
 }
+
+#[test]
+fn one_change_has_its_effects_with_whole_values() {
+    let node = start();
+    let [old, new] =
+        ["50", "60"].map(|rate| format!("{} Meals: {rate}.", "Keep receipts. ".repeat(50)));
+    publish(&node, "A", json!({ "description": old }));
+    let amended = publish(&node, "A", json!({ "fasti:from": "2090-01-01", "description": new }));
+    send(&node, "POST /v1/policies/A/approve", &json!({}));
+    publish(&node, "A", json!({ "fasti:from": "2091-01-01", "limit": 60 }));
+    publish(&node, "A", json!({ "fasti:from": "2092-01-01", "limit": 70 }));
+    let compare =
+        |query: &str| common::json(&node, &format!("GET /v1/policies/A/compare?{query}"), "");
+    let values = |query: &str| {
+        let list = compare(&format!("{query}&values=true")).json();
+        assert_eq!(lines(&list).len(), 1, "{list}");
+        json!([
+            list["effects"][0]["from"],
+            list["effects"][0]["until"],
+            list["effects"][0]["values"]
+        ])
+    };
+    let edit = format!("entry={}", amended["entry"].as_str().unwrap());
+    for query in [edit.as_str(), "amendment=2090-01-01"] {
+        assert_eq!(values(query), json!(["2090-01-01", null, [old, new]]));
+        assert!(compare(query).json()["effects"][0]["values"].is_null());
+    }
+    assert_eq!(values("only=%5B%222091-01-01/limit%22%5D"), json!(["2091-01-01", null, [50, 60]]));
+    let rejection = json!({ "reason": "Too much", "only": ["2092-01-01"] });
+    let rejected = send(&node, "POST /v1/policies/A/reject", &rejection).json();
+    let entry = rejected["rejected"][0]["by"]["entry"].as_str().unwrap();
+    assert_eq!(values(&format!("entry={entry}")), json!(["2092-01-01", null, [50, 70]]));
+    for (query, status) in [
+        ("amendment=2091-01-01", 404),
+        ("only=%5B%22title%22%5D", 404),
+        ("only=title", 400),
+        ("entry=1", 400),
+        ("amendment=2090-01-01&from=1", 400),
+    ] {
+        assert_eq!(compare(query).status, status, "{query}");
+    }
+}
+
+#[test]
+fn lists_have_every_due_date_and_a_correction_keeps_its_sign_offs() {
+    let node = start();
+    publish(&node, "A", json!({ "fasti:implement_by": "2080-01-01" }));
+    send(&node, "POST /v1/policies/A/sign-off", &json!({}));
+    publish(&node, "A", json!({ "limit": 51 }));
+    let report = get(&node, "/v1/report?format=text").text;
+    let report = Vec::from_iter(report.split_whitespace()).join(" ");
+    assert!(
+        report.contains("0 signed off and 1 on an earlier version that still counts"),
+        "{report}"
+    );
+
+    publish(
+        &node,
+        "A",
+        json!({ "fasti:from": "2090-02-01", "limit": 60, "fasti:implement_by": "2090-01-15" }),
+    );
+    let row = &get(&node, "/v1/report/overview").json()["policies"][0];
+    assert_eq!(row["amendments"], json!(["2090-02-01"]));
+    assert_eq!(row["sign_off_days"], json!(["2080-01-01", "2090-01-15"]));
+    let spans = get(&node, "/v1/policy-spans?from=2090-01-01&to=2090-01-15").json();
+    let due = &spans["sign_offs"];
+    assert_eq!(
+        json!([due[0]["policy"], due[0]["request"], due[0]["due"], due[1]]),
+        json!(["A", "2090-02-01", "2090-01-15", null])
+    );
+}

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::command::{InvalidVersionName, ReadScope, VersionState};
+use fasti_core::command::{ChangeName, InvalidVersionName, ReadScope, VersionState};
 use fasti_core::policy::Effects;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -23,6 +23,16 @@ pub(crate) struct CompareQuery {
     to: Option<String>,
     /// The ID of the policy that has the older version, such as a predecessor. The default is the same policy.
     against: Option<String>,
+    /// Instead of two versions: an entry's hash from the history, for its effects on its day. For editors, a proposal or a
+    /// rejection has the effects of the change that it is about.
+    entry: Option<String>,
+    /// Instead of two versions: the day of an adopted amendment.
+    amendment: Option<String>,
+    /// Instead of two versions: a JSON array with the exact names of some `pending_changes`.
+    only: Option<String>,
+    /// Add each effect's whole `values`.
+    #[serde(default)]
+    values: bool,
 }
 
 pub(crate) const COMPARE: Doc = Doc::new(
@@ -38,12 +48,41 @@ pub(crate) const COMPARE: Doc = Doc::new(
 pub(crate) async fn compare(
     app: AppState,
     Id(policy): Id,
-    Query(CompareQuery { from, to, against }): Query<CompareQuery>,
+    Query(query): Query<CompareQuery>,
 ) -> Result<Json<Effects>, Problem> {
-    let other = against.unwrap_or_else(|| policy.clone());
-    let older = read(&app, other, from.as_deref().unwrap_or("adopted")).await?;
-    let newer = read(&app, policy, to.as_deref().unwrap_or("working")).await?;
-    Ok(Json(app.handle.aside(move || newer.effects_since(older)).await?))
+    let mut list = if let Some(name) = change_name(&query)? {
+        let detail = format!("policy {policy:?} has no such change");
+        let reading = (app.handle).read_planned(ReadScope::One(policy), move |plan, disk| {
+            plan.change_effects(disk, &name)
+        });
+        reading
+            .await?
+            .ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail))?
+    } else {
+        let other = query.against.unwrap_or_else(|| policy.clone());
+        let older = read(&app, other, query.from.as_deref().unwrap_or("adopted")).await?;
+        let newer = read(&app, policy, query.to.as_deref().unwrap_or("working")).await?;
+        app.handle.aside(move || newer.effects_since(older)).await?
+    };
+    for effect in list.effects.iter_mut().filter(|_| !query.values) {
+        effect.values = None;
+    }
+    Ok(Json(list))
+}
+
+fn change_name(query: &CompareQuery) -> Result<Option<ChangeName>, Problem> {
+    let versions = query.from.as_ref().or(query.to.as_ref()).or(query.against.as_ref());
+    let name = match (&query.entry, &query.amendment, &query.only, versions) {
+        (None, None, None, _) => return Ok(None),
+        (Some(hash), None, None, None) => hash.parse().ok().map(ChangeName::Entry),
+        (None, Some(day), None, None) => day.parse().ok().map(ChangeName::Amendment),
+        (None, None, Some(names), None) => {
+            serde_json::from_str(names).ok().map(ChangeName::Pending)
+        }
+        _ => None,
+    };
+    let expected = "expected either two versions, a hash in entry, a day in amendment, or a JSON array of names in only";
+    name.map(Some).ok_or_else(|| Problem::malformed(expected))
 }
 
 async fn read(app: &AppState, policy: String, version: &str) -> Result<VersionState, Problem> {

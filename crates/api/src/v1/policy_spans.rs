@@ -1,6 +1,9 @@
 //! The days on which policies are in force at this office, for calendars.
 
 use axum::Json;
+use fasti_core::command::{DutyView, Members};
+use fasti_core::policy::DutyState;
+use fasti_core::statement::Role;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,6 +13,8 @@ use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging, time_key};
 use crate::http::problem::Problem;
 use crate::state::AppState;
+
+const SIGN_OFFS_MAX: usize = 1000;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -31,8 +36,22 @@ pub(crate) struct PolicySpanList {
     spans: Vec<PolicySpan>,
     /// The number of spans on all pages.
     total: usize,
+    /// Up to 1,000 of this office's sign-offs that are due in the range, on every page. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    sign_offs: Vec<DueSignOff>,
     #[serde(flatten)]
     next: Next,
+}
+
+/// A sign-off request to this office.
+#[derive(Serialize, JsonSchema)]
+struct DueSignOff {
+    /// The policy ID.
+    policy: String,
+    /// The adopted title today.
+    title: String,
+    #[serde(flatten)]
+    duty: DutyView,
 }
 
 /// Consecutive days on which a policy is in force at this office.
@@ -64,9 +83,21 @@ pub(crate) async fn list(
     if range.is_empty() {
         return Err(Problem::malformed("to must not be before from"));
     }
+    let members = app.handle.ask(Members).await?;
+    let signs_off = members.iter().any(|member| member.this && member.roles != [Role::Auditor]);
     let index = app.duties.index(&app.node).await?;
-    let mut found = Vec::new();
+    let (mut found, mut sign_offs) = (Vec::new(), Vec::new());
     for (id, policy) in &index.policies {
+        let due = policy.outline.duties.iter().filter(|duty| {
+            signs_off
+                && duty.state != DutyState::NotRequired
+                && (&query.from..=&query.to).contains(&&duty.due)
+        });
+        sign_offs.extend(due.take(SIGN_OFFS_MAX - sign_offs.len()).map(|duty| DueSignOff {
+            policy: id.clone(),
+            title: policy.outline.title.clone(),
+            duty: duty.clone(),
+        }));
         for &(from, until) in &policy.outline.spans {
             if from <= *range.end() && until.is_none_or(|until| until >= *range.start()) {
                 let has_edge =
@@ -92,7 +123,7 @@ pub(crate) async fn list(
         from: from.to_string(),
         until: until.map(|day| day.to_string()),
     }));
-    Ok(Json(PolicySpanList { spans, total, next }))
+    Ok(Json(PolicySpanList { spans, total, sign_offs, next }))
 }
 
 fn day(name: &str, text: &str) -> Result<Date, Problem> {

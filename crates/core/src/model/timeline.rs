@@ -294,6 +294,9 @@ pub struct Compliance {
     /// The earliest due date of an unanswered sign-off request, or else that of the last request.
     #[serde(skip)]
     pub next_due: Option<String>,
+    /// The days of the adopted amendments.
+    #[serde(skip)]
+    pub amendments: Vec<String>,
     /// The terms on that day. Empty in an overview.
     pub fields: Vec<FieldView>,
     /// The periods, each with the most binding standing among the offices. Empty in an overview.

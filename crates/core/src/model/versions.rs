@@ -36,6 +36,18 @@ pub enum VersionName {
     Entry(EntryHash),
 }
 
+/// Selects one change to a policy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ChangeName {
+    /// An entry in the policy's history. A proposal or a rejection stands for the change that it is about.
+    Entry(EntryHash),
+    /// The adopted amendment from this day.
+    Amendment(Date),
+    /// Some of the pending changes, by their exact names.
+    Pending(Vec<String>),
+}
+
 /// A text that is no [`VersionName`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected adopted, working, a version number or an entry hash, found {0:?}")]

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use self::offices::OfficeChanges;
+use self::offices::{Duty, OfficeChanges};
 pub(crate) use self::surprises::Named;
 use super::fields::AMENDMENTS;
 use super::timeline::Timeline;
@@ -21,6 +21,8 @@ use crate::events::status::Status;
 
 /// The maximum length of a list of effects.
 const EFFECTS_MAX: usize = 100;
+/// The size of the whole values in a list of effects, as JSON.
+const VALUES_BYTES_MAX: usize = 4 << 20;
 /// The number of offices that a line of text names.
 const NAMES_MAX: usize = 10;
 
@@ -61,6 +63,17 @@ pub struct PolicyEffect {
     pub pending: bool,
     /// The effect in one line, such as `Erie, from 2027-03-01: suspended -> in force`.
     pub text: String,
+    /// Only on request, and for up to 4 MiB in a list: the whole old and new value. A term has its form in a payload, and a
+    /// duty has `state`, `due` and `signed`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values: Option<Vec<Value>>,
+}
+
+/// Whether effects have their whole values beside the text.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    Text,
+    Values,
 }
 
 /// The part of a policy that an effect changes.
@@ -137,7 +150,7 @@ pub(crate) struct Answers {
 
 /// The effects of going from one state to another. `None` is a policy that does not exist.
 pub(crate) fn effects(before: Option<&Facts>, after: Option<&Facts>, today: Date) -> Effects {
-    Comparison::new(before, after, today).effects()
+    Comparison::new(before, after, today).effects(Detail::Text)
 }
 
 /// The terms in which two versions differ: each label, with the old and the new value. Unlike effects, these are not
@@ -171,20 +184,31 @@ impl<'a> Comparison<'a> {
         Self { sides, today, offices: OfficeChanges::between(sides, today) }
     }
 
-    pub(crate) fn effects(&self) -> Effects {
+    pub(crate) fn effects(&self, detail: Detail) -> Effects {
         let ([before, after], mut list) = (self.sides, Effects::default());
         let Some(policy) = after.or(before).map(|facts| &facts.id) else { return list };
         // A draft's terms first apply with its approval.
         let before =
             before.filter(|old| old.has_applied || after.is_none_or(|new| !new.has_applied));
+        let mut size = 0;
+        let mut detailed = |effect: PolicyEffect, values: &dyn Fn() -> [Value; 2]| {
+            let values = (detail == Detail::Values && size <= VALUES_BYTES_MAX).then(values);
+            size += values.iter().flatten().map(|value| value.to_string().len()).sum::<usize>();
+            PolicyEffect {
+                values: values.filter(|_| size <= VALUES_BYTES_MAX).map(Vec::from),
+                ..effect
+            }
+        };
         for change in terms::changes([before, after].map(|side| side.map(|facts| &facts.content))) {
-            list.push(|| change.effect(policy));
+            list.push(|| detailed(change.effect(policy), &|| change.values.clone()));
         }
         for (change, offices) in &self.offices.standings {
-            list.push(|| change.effect(policy, self.offices.names(offices)));
+            let values = || change.standings.map(|standing| json!(standing));
+            list.push(|| detailed(change.effect(policy, self.offices.names(offices)), &values));
         }
         for (change, offices) in &self.offices.duties {
-            list.push(|| change.effect(policy, self.offices.names(offices)));
+            let values = || change.duties.map(|duty| duty.map_or(Value::Null, Duty::value));
+            list.push(|| detailed(change.effect(policy, self.offices.names(offices)), &values));
         }
         list
     }

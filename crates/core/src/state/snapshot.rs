@@ -6,7 +6,7 @@ use jiff::civil::Date;
 
 use crate::base::ids::OfficeIdentity;
 use crate::policy::duties::Request;
-use crate::policy::effects::{Answers, Comparison, Effects, Facts, Named, Office, differs};
+use crate::policy::effects::{Answers, Comparison, Detail, Effects, Facts, Named, Office, differs};
 use crate::policy::{self, selection};
 use crate::replication::statement::Role;
 use crate::state::approvals::{Ignoring, substance};
@@ -49,6 +49,15 @@ impl Snapshot {
 
     /// The effects of a write, and the warnings about them. For a pending change, they are those of its approval.
     pub(crate) fn compare(
+        sides: [Option<&Self>; 2],
+        named: &Named,
+        today: Date,
+    ) -> (Effects, Vec<String>) {
+        Self::compare_in(Detail::Text, sides, named, today)
+    }
+
+    pub(crate) fn compare_in(
+        detail: Detail,
         [before, after]: [Option<&Self>; 2],
         named: &Named,
         today: Date,
@@ -61,7 +70,7 @@ impl Snapshot {
         if !stays_unadopted {
             let [old, new] = [before, after].map(|side| side.map(|side| &side.adopted));
             let comparison = Comparison::new(old, new, today);
-            let effects = comparison.effects();
+            let effects = comparison.effects(detail);
             if pending.is_none() || !effects.effects.is_empty() {
                 return (effects, comparison.surprises(named));
             }
@@ -77,7 +86,7 @@ impl Snapshot {
         // The approval will warn about the changes that a decision leaves pending.
         let warnings = if named.covers_all() { Vec::new() } else { comparison.surprises(named) };
         let warnings = warnings.into_iter().map(|warning| format!("if approved, {warning}"));
-        (comparison.effects().into_pending(), warnings.collect())
+        (comparison.effects(detail).into_pending(), warnings.collect())
     }
 
     /// The state with the working copy's terms. A revoked version stays revoked.

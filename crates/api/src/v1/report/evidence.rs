@@ -1,10 +1,11 @@
 //! Phrases for a policy's versions and each office's evidence, shared by the text and HTML reports.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::{Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
 use fasti_core::policy::{DutyState, Standing};
 
+use super::overview::owes;
 use super::wording::{Section, dated, evidence_key, short_key, signer, utc};
 
 pub(super) fn heading(section: Section<'_>, position: usize) -> String {
@@ -33,7 +34,23 @@ pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) 
     }
     let due = version.implement_by.as_ref().filter(|_| requests.len() <= 1);
     let due = due.map(|day| format!("; due {day}, {overdue} overdue"));
-    format!("{receipts}, {signed_off} signed off{}", due.unwrap_or_default())
+    let earlier = match compliance.map_or(0, |compliance| earlier_sign_offs(version, compliance)) {
+        0 => String::new(),
+        count => format!(" and {count} on an earlier version that still counts"),
+    };
+    format!("{receipts}, {signed_off} signed off{earlier}{}", due.unwrap_or_default())
+}
+
+/// The offices that did not sign the current wording, and need not: a correction keeps their sign-off.
+fn earlier_sign_offs(version: &VersionReport, compliance: &Compliance) -> usize {
+    let unsigned = version.offices.iter().filter(|row| version.current && row.signed_off.is_none());
+    let unsigned = BTreeSet::from_iter(unsigned.map(|row| row.office));
+    let offices = compliance.offices.iter().filter(|office| unsigned.contains(&office.office));
+    offices
+        .filter(|office| {
+            !owes(office) && office.sign_offs.iter().any(|record| record.retracted.is_none())
+        })
+        .count()
 }
 
 /// The progress of each sign-off request, with the original one first.

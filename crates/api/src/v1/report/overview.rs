@@ -1,6 +1,6 @@
 //! A compact, paged summary of the report: one row for each policy, with each office's progress.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
@@ -91,6 +91,10 @@ pub(crate) struct OverviewPolicy {
     implement_by: Option<String>,
     /// Days by name.
     deadlines: BTreeMap<String, String>,
+    /// The days of the amendments.
+    amendments: Vec<String>,
+    /// The due dates of all sign-off requests at the listed offices.
+    sign_off_days: BTreeSet<String>,
     applies_to: Vec<usize>,
     received: Vec<usize>,
     confirmed: Vec<usize>,
@@ -217,6 +221,11 @@ impl Overview {
             end: day(Policy::end),
             implement_by: compliance.next_due.clone(),
             deadlines: deadlines.into_iter().flatten().filter_map(deadline).collect(),
+            amendments: compliance.amendments.clone(),
+            sign_off_days: (members.iter().flat_map(|(_, office)| &office.duties))
+                .filter(|duty| duty.state != DutyState::NotRequired)
+                .map(|duty| duty.due.clone())
+                .collect(),
             applies_to: select(&|_| true),
             received: select(&|office| {
                 evidence(office).is_some_and(|found| is_valid(found.received.as_ref()))
@@ -258,7 +267,7 @@ fn has_words(words: &str, fields: [&str; 3]) -> bool {
     }
 }
 
-fn owes(office: &OfficeDuties) -> bool {
+pub(super) fn owes(office: &OfficeDuties) -> bool {
     [DutyState::Overdue, DutyState::Missed, DutyState::Open]
         .into_iter()
         .any(|state| has_duty(office, state))

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use jiff::civil::Date;
+use serde_json::{Value, json};
 
 use super::{Answers, Days, EffectKind, Facts, Office, PolicyEffect, office_list};
 use crate::base::ids::{OfficeId, OfficeIdentity};
@@ -116,6 +117,12 @@ impl DutyChange {
     }
 }
 
+impl Duty {
+    pub(super) fn value(self) -> Value {
+        json!({ "state": self.state, "due": self.due.to_string(), "signed": self.signed.as_ref().map(Date::to_string) })
+    }
+}
+
 impl fmt::Display for Duty {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { state, due, signed } = self;
@@ -141,7 +148,19 @@ fn effect(
     let text = format!("{subject}: {old} -> {new}");
     let ([from, until], [before, after]) = (days.limits(), values);
     let (policy, field) = (policy.into(), field.into());
-    PolicyEffect { policy, kind, field, offices, from, until, before, after, pending: false, text }
+    PolicyEffect {
+        policy,
+        kind,
+        field,
+        offices,
+        from,
+        until,
+        before,
+        after,
+        pending: false,
+        text,
+        values: None,
+    }
 }
 
 fn groups<'a>(sides: [Option<&'a Facts>; 2], members: &[Office]) -> Vec<Group<'a>> {

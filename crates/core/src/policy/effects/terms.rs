@@ -25,7 +25,7 @@ pub(super) struct Change {
     /// The name of a deadline, or the regular day of a moved meeting.
     item: Option<String>,
     days: Days,
-    values: [Value; 2],
+    pub(super) values: [Value; 2],
 }
 
 /// The changes by their first day, and then in the order of display.
@@ -107,6 +107,7 @@ impl Change {
             after: (!values[1].is_null()).then_some(after),
             pending: false,
             text: format!("All offices, {days}: {label}: {old} -> {new}").replace('\n', " "),
+            values: None,
         }
     }
 

@@ -82,6 +82,7 @@ pub(super) fn of(
     });
     Compliance {
         next_due,
+        amendments: amendments::all(record.content()).keys().map(Date::to_string).collect(),
         day: day.to_string(),
         time_zone: terms::zone_name(scope),
         title: record.title(day).unwrap_or_default().to_owned(),

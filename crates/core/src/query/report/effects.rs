@@ -1,5 +1,6 @@
 //! The effects of a policy's past entries and versions, as they were on their day, and the comparison of two versions.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::civil::Date;
@@ -11,9 +12,11 @@ use crate::base::person::PersonRole;
 use crate::events::event;
 use crate::model::lists::Page;
 use crate::model::read_plan::{ReadPlan, ReadScope};
-use crate::model::{HistoryEntry, PolicyRefusal, VersionName, VersionState, WrittenView};
-use crate::policy::effects::{Effects, Facts, Named, effects};
-use crate::policy::{self};
+use crate::model::{
+    ChangeName, HistoryEntry, PolicyRefusal, VersionName, VersionState, WrittenView,
+};
+use crate::policy::effects::{Comparison, Detail, Effects, Facts, Named, effects};
+use crate::policy::{self, amendments, selection};
 use crate::query::viewer::Context;
 use crate::query::views;
 use crate::replication::log::graph::Index;
@@ -54,7 +57,7 @@ impl ReadPlan {
             let mut past = Past::new(Scope::now(log, calendars), uid);
             let entry = |edit: WrittenView| {
                 let at = log.graph().index(&edit.by.entry).filter(|_| has_effects);
-                let effects = at.map(|at| past.effects_of(at, self.sees_drafts()));
+                let effects = at.map(|at| past.effects_of(at, self.sees_drafts(), Detail::Text));
                 HistoryEntry { edit, effects: effects.unwrap_or_default() }
             };
             Ok(Page { items: items.into_iter().map(entry).collect(), next })
@@ -94,13 +97,56 @@ impl ReadPlan {
         })
     }
 
+    /// The effects of one change to the policy in scope, with their values. `None` if the viewer has no such change.
+    ///
+    /// # Errors
+    /// As for [`Self::version_state`].
+    pub fn change_effects(
+        &self,
+        disk: &Arc<dyn Disk>,
+        name: &ChangeName,
+    ) -> Result<Option<Effects>, CommandError> {
+        self.with_policy(disk, |record| {
+            let PolicyRecord { scope, ref uid, today, .. } = *record;
+            let adopted = record.content();
+            let sides = match name {
+                ChangeName::Entry(hash) => {
+                    let mut past = Past::new(scope, uid);
+                    let at = past.find(hash)?;
+                    let submitted =
+                        self.sees_drafts().then(|| of_submitted(record, at, Detail::Values));
+                    let own = || past.effects_of(at, self.sees_drafts(), Detail::Values);
+                    return Some(submitted.flatten().unwrap_or_else(own));
+                }
+                ChangeName::Amendment(day) => {
+                    amendments::all(adopted).get(day)?;
+                    [amendments::without(adopted, std::iter::once(*day)), adopted.clone()]
+                }
+                ChangeName::Pending(names) => {
+                    let changes = &record.pending().changes;
+                    let key = |name: &String| {
+                        Some(changes.iter().find(|change| change.name == *name)?.key.clone())
+                    };
+                    let keys: BTreeSet<String> = names.iter().map(key).collect::<Option<_>>()?;
+                    let working = record.working().event.object();
+                    [adopted.clone(), selection::combine(adopted, working, &keys).ok()?]
+                }
+            };
+            let [older, newer] = sides.map(|content| {
+                let facts = snapshot(scope, uid, content, today).map(Snapshot::into_version);
+                VersionState { facts, today }
+            });
+            Some(newer.effects_since(older))
+        })
+    }
+
     fn sees_drafts(&self) -> bool {
         self.actor.has_role(PersonRole::Editor)
     }
 }
 
 impl VersionState {
-    /// The effects of replacing an older version, or another policy's, with this one today.
+    /// The effects of replacing an older version, or another policy's, with this one today. They have their values.
     pub fn effects_since(self, older: Self) -> Effects {
         let mut sides = [older.facts, self.facts];
         if let [Some(old), Some(new)] = &mut sides {
@@ -111,15 +157,19 @@ impl VersionState {
                 new.timeline.successors.clear();
             }
         }
-        effects(sides[0].as_ref(), sides[1].as_ref(), self.today)
+        Comparison::new(sides[0].as_ref(), sides[1].as_ref(), self.today).effects(Detail::Values)
     }
 }
 
 /// The effects that approving the working copy would have today.
-pub(super) fn of_approval(record: &PolicyRecord<'_>) -> Option<Effects> {
+pub(super) fn of_approval(record: &PolicyRecord<'_>, detail: Detail) -> Option<Effects> {
     let Snapshot { adopted, pending, .. } = Snapshot::of(record)?;
     let approved = Facts { has_applied: true, ..pending? };
-    Some(effects(Some(&adopted), Some(&approved), record.today).into_pending())
+    Some(
+        Comparison::new(Some(&adopted), Some(&approved), record.today)
+            .effects(detail)
+            .into_pending(),
+    )
 }
 
 /// The effects of each listed version on its day, compared with the previous one.
@@ -154,20 +204,25 @@ pub(super) fn of_versions(record: &PolicyRecord<'_>) -> Vec<Effects> {
 
 /// Gives the latest rejections the effects that the refused content would have had on their day.
 pub(super) fn add_to_refusals(record: &PolicyRecord<'_>, refusals: &mut [PolicyRefusal]) {
-    let (scope, graph) = (record.scope, record.scope.log.graph());
-    let effects = |refusal: &PolicyRefusal| {
-        let at = graph.index(&refusal.by.entry)?;
-        let What::Rejected { content, .. } = &record.statements.said.get(&at)?.what else {
-            return None;
-        };
-        let includes = |other| other != at && scope.precedes(other, at);
-        let before = Scope { includes: &includes, ..scope };
-        let refused = WorkingCopy::new(&record.uid, None, content.object(graph));
-        of_approval(&PolicyRecord::at(before, &record.uid, scope.day_of(at)).with_working(refused))
-    };
     for refusal in refusals.iter_mut().rev().take(REFUSALS_MAX) {
-        refusal.effects = effects(refusal).unwrap_or_default();
+        let at = record.scope.log.graph().index(&refusal.by.entry);
+        refusal.effects =
+            at.and_then(|at| of_submitted(record, at, Detail::Text)).unwrap_or_default();
     }
+}
+
+/// The effects that approving a proposal's or a rejection's content would have had on its day.
+fn of_submitted(record: &PolicyRecord<'_>, at: Index, detail: Detail) -> Option<Effects> {
+    let (What::Proposed(content) | What::Rejected { content, .. }) =
+        &record.statements.said.get(&at)?.what
+    else {
+        return None;
+    };
+    let (scope, uid) = (record.scope, &record.uid);
+    let includes = |other| other != at && scope.precedes(other, at);
+    let before = Scope { includes: &includes, ..scope };
+    let submitted = WorkingCopy::new(uid, None, content.object(scope.log.graph()));
+    of_approval(&PolicyRecord::at(before, uid, scope.day_of(at)).with_working(submitted), detail)
 }
 
 /// The state in a scope, if the working copy had this content.
@@ -192,19 +247,23 @@ impl<'a> Past<'a> {
         Self { scope, uid, edits, merged: (Vec::new(), None) }
     }
 
-    fn effects_of(&mut self, entry: Index, sees_drafts: bool) -> Effects {
+    fn effects_of(&mut self, entry: Index, sees_drafts: bool, detail: Detail) -> Effects {
         let day = self.scope.day_of(entry);
         let [before, after] = [false, true].map(|is_after| self.snapshot(entry, is_after, day));
         if !sees_drafts && after.as_ref().is_some_and(|after| after.is_draft) {
             return Effects::default();
         }
-        Snapshot::compare([before.as_ref(), after.as_ref()], &Named::ALL, day).0
+        Snapshot::compare_in(detail, [before.as_ref(), after.as_ref()], &Named::ALL, day).0
+    }
+
+    fn find(&self, hash: &EntryHash) -> Option<Index> {
+        let entries = history::entries(self.scope.calendars, self.uid);
+        self.scope.log.graph().index(hash).filter(|at| entries.contains(at))
     }
 
     /// The working copy after an entry in the policy's history.
     fn content_after(&mut self, hash: &EntryHash, sees_drafts: bool) -> Option<Object> {
-        let entries = history::entries(self.scope.calendars, self.uid);
-        let entry = self.scope.log.graph().index(hash).filter(|at| entries.contains(at))?;
+        let entry = self.find(hash)?;
         let snapshot = self.snapshot(entry, true, self.scope.day_of(entry))?;
         (sees_drafts || !snapshot.is_draft).then(|| snapshot.into_version().content)
     }

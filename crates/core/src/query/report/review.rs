@@ -10,6 +10,7 @@ use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{AsOf, DutyView, NumberedVersion, OwedSignOff, PolicyReview};
 use crate::policy::DutyState;
 use crate::policy::duties::Request;
+use crate::policy::effects::Detail;
 use crate::query::views;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::permissions::check_public;
@@ -48,7 +49,7 @@ impl ReadPlan {
         self.with_policy(disk, |record| PolicyReview {
             version: record.view().version.clone(),
             sign_offs: owed(&record.if_approved()),
-            effects: super::effects::of_approval(record).unwrap_or_default(),
+            effects: super::effects::of_approval(record, Detail::Text).unwrap_or_default(),
         })
     }
 
