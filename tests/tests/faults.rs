@@ -9,6 +9,34 @@ fn patch(api: &Api, patch: &Value) {
 }
 
 #[test]
+fn a_node_knows_its_own_and_its_peers_links() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver", "Boston"]).unwrap();
+    let name =
+        |key: &Value| cluster.nodes.iter().find(|node| *key == node.office).unwrap().name.as_str();
+    let links_at_core = || {
+        let status = cluster.nodes[0].api().get("/v1/status?topology=true").unwrap();
+        let mut links = Vec::new();
+        for known in status["topology"]["links"].as_array().unwrap() {
+            let peers = known["peers"].as_array().unwrap().iter();
+            links.extend(peers.map(|peer| format!("{}>{}", name(&known["office"]), name(peer))));
+        }
+        links.sort();
+        links.join(" ")
+    };
+    let expect = |links: &str| wait_for(links, || Ok(links_at_core() == links)).unwrap();
+    expect("Boston>Core Boston>Denver Core>Boston Core>Denver Denver>Boston Denver>Core");
+
+    // Boston's own report is no longer available, but Denver still reports the link.
+    let cut = json!({ "cut": [cluster.nodes[2].office] });
+    cluster.nodes[0].api().send("PUT", "/v1/faults", &cut).unwrap();
+    expect("Core>Denver Denver>Boston Denver>Core");
+
+    cluster.divide(&[&[0, 1], &[2]]).unwrap();
+    expect("Core>Denver Denver>Core");
+    assert_eq!(cluster.nodes[0].api().get("/v1/status").unwrap().get("topology"), None);
+}
+
+#[test]
 fn two_halves_edit_apart_and_show_the_same_once_they_meet() {
     let cluster = Cluster::of(&fasti(), &["Core", "Denver", "Boston", "Austin"]).unwrap();
     let api = |at: usize| cluster.nodes[at].api();

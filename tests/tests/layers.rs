@@ -133,7 +133,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "access",
             "state",
             "guard",
-            "v1 caldav page openapi",
+            "v1 caldav page openapi demo",
             "routes",
             "server",
             "compat",

@@ -13,6 +13,7 @@
 //! | `server`, `routes` | connections with their limits; which path leads where, and who may go there |
 //! | `guard`, `access` | who asks, and what foreign pages may not do; people, sessions, feeds |
 //! | `v1`, `caldav`, `page` | for programs, for calendar apps, for people |
+//! | `demo` | the controls that only the nodes of `fasti demo` have |
 //! | `http`, `listing`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
 //! | `document`, `document_keeper` | the policy calendar as an Automerge document |
@@ -25,6 +26,7 @@ mod access;
 mod caldav;
 mod client;
 mod compat;
+mod demo;
 pub mod doctor;
 mod document;
 mod document_keeper;

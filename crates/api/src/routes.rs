@@ -28,7 +28,7 @@ use crate::v1::{
     users,
 };
 use crate::v1::{compare, credentials, hand_over, tickets};
-use crate::{caldav, openapi, page};
+use crate::{caldav, demo, openapi, page};
 
 /// The OpenAPI 3.1 description that every node serves at `/v1/openapi.json`.
 ///
@@ -272,6 +272,16 @@ async fn require_for_apps(
     caldav::as_webdav_error(role, auth::pass(&app, role, &[], request, next).await)
 }
 
+/// Empty on an ordinary node. The controls use the token of every node of the demo, so they are for operators.
+fn demo_routes(app: &ServerState) -> Router<ServerState> {
+    let Some(controls) = app.node.services().demo.clone() else { return Router::new() };
+    let scopes: &[scopes::Scope] = &[];
+    Router::new()
+        .route("/demo", demo::controls(controls))
+        .route_layer(from_fn_with_state(dry_run::Rule::undescribed(), dry_run::guard))
+        .route_layer(from_fn_with_state((app.clone(), PersonRole::Operator, scopes), auth::require))
+}
+
 pub(crate) fn router(app: ServerState) -> Router {
     let apps = from_fn_with_state(app.clone(), require_for_apps);
     let of_apps = |to: fn() -> MethodRouter<ServerState>, paths: &[&str]| {
@@ -299,7 +309,8 @@ pub(crate) fn router(app: ServerState) -> Router {
         let guard = |role| from_fn_with_state((app.clone(), role, scopes), auth::require);
         router.route(path, role.map_or(to.clone(), |role| to.route_layer(guard(role))))
     });
-    api.merge(of_apps(|| any(caldav::serve), &APPS))
+    api.merge(demo_routes(&app))
+        .merge(of_apps(|| any(caldav::serve), &APPS))
         // What iOS asks there, whatever it was told.
         .merge(of_apps(|| any(caldav::elsewhere), &["/principals", "/principals/"]))
         // Where apps that know nothing but the host begin (RFC 6764, section 5). They don't log in for this.

@@ -49,6 +49,8 @@ pub struct Services {
     pub targets: Arc<dyn Targets>,
     /// Fault injection.
     pub faults: Arc<dyn Faults>,
+    /// The demo's controls. `None` on an ordinary node.
+    pub demo: Option<Arc<dyn Demo>>,
 }
 
 /// A service's own error type. The API shows its message to the operator.
@@ -147,4 +149,19 @@ pub trait Faults: Send + Sync + 'static {
 
     /// Makes the engine's next step panic.
     fn panic_once(&self) -> bool;
+}
+
+/// The controls of `fasti demo`, which act on all of its nodes. Their JSON is not a stable interface. Both methods block.
+pub trait Demo: Send + Sync + 'static {
+    /// The state of the demo's nodes.
+    ///
+    /// # Errors
+    /// If the nodes cannot be found.
+    fn state(&self) -> Result<serde_json::Value, ServiceError>;
+
+    /// Performs an action, and returns its result.
+    ///
+    /// # Errors
+    /// If the action is unknown or not possible now, or a node refuses it.
+    fn act(&self, action: serde_json::Value) -> Result<serde_json::Value, ServiceError>;
 }

@@ -52,5 +52,6 @@ pub(crate) mod subscriptions;
 pub(crate) mod tickets;
 pub(crate) mod timeline;
 pub(crate) mod tokens;
+mod topology;
 pub(crate) mod undo;
 pub(crate) mod users;

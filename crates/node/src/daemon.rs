@@ -8,7 +8,9 @@ mod sign_on;
 mod systemd;
 
 use std::path::Path;
+use std::sync::Arc;
 
+use fasti_api::services::Demo;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::LevelFilter;
@@ -29,7 +31,12 @@ const PANIC_STATUS: i32 = 101;
 pub(crate) type Greet = fn(&Path) -> anyhow::Result<()>;
 
 /// Runs the node until it is told to stop.
-pub(crate) fn run(dir: &Path, args: RunArgs, greet: Greet) -> anyhow::Result<()> {
+pub(crate) fn run(
+    dir: &Path,
+    args: RunArgs,
+    greet: Greet,
+    demo: Option<Arc<dyn Demo>>,
+) -> anyhow::Result<()> {
     folder::require_node(dir)?;
     folder::encryption::check(&args.backup_recipients)?;
     let log = LogWriter::start()?;
@@ -40,6 +47,7 @@ pub(crate) fn run(dir: &Path, args: RunArgs, greet: Greet) -> anyhow::Result<()>
     let options = DaemonOptions {
         backup_recipients: args.backup_recipients.clone(),
         dropped_log_lines: log.dropped.clone(),
+        demo,
     };
     let greet = std::io::IsTerminal::is_terminal(&std::io::stdout()).then_some(greet);
     let config = config::from_args(dir, args)?;

@@ -2,11 +2,15 @@
 //! over loopback. Publishes a policy, cuts two offices off, lets both sides edit, heals, kills an office in the middle of a
 //! burst, and shows that all end with the same. Each office's node delivers to a scheduling system, of which one stops
 //! answering for a while. A policy with a weekly meeting is approved, changed during a partition, approved again and reported.
+//! Two offices ask for one room, and a copy of the Automerge document follows a change.
 
 mod acts;
+pub(crate) mod controls;
+mod document;
 mod meeting;
 mod menu;
 mod people;
+mod room;
 mod show;
 mod systems;
 mod week;
@@ -19,7 +23,8 @@ use crate::cluster::{Cluster, Fasti};
 use show::Show;
 use systems::Systems;
 
-/// Set in the environment of what the demo starts: a program that is only the demo then acts as `fasti`.
+/// Set in the environment of what the demo starts: a program that is only the demo then acts as `fasti`, and its node has the
+/// demo's [`controls`].
 pub(crate) const AS_FASTI: &str = "FASTI_IN_DEMO";
 
 /// Plays all acts. Fails if nodes end with different frontiers, or anything was lost.
@@ -38,6 +43,8 @@ pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     acts::kill_in_a_burst(&mut show, &mut cluster)?;
     meeting::move_one(&mut show, &cluster)?;
     meeting::play(&mut show, &cluster)?;
+    room::play(&mut show, &cluster)?;
+    document::play(&mut show, &cluster)?;
     let equal = acts::compare(&mut show, &cluster)?;
     let complete = systems.compare(&mut show, &cluster)?;
     if args.keep {

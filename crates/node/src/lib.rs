@@ -132,7 +132,10 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Member { call } => calls::member::call(&client()?, call, json),
         Call::Key { call: KeyCall::Replace(args) } => calls::key::replace(&dir, &args, json),
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),
-        Call::Run(args) => daemon::run(&dir, *args, calls::login::greet).map(|()| String::new()),
+        Call::Run(args) => {
+            daemon::run(&dir, *args, calls::login::greet, demo::controls::for_node(&dir))
+                .map(|()| String::new())
+        }
         Call::Backup(args) => calls::backup::backup(&dir, &args, json),
         Call::Restore(args) if args.skip_catch_up => {
             calls::restore::skip_catch_up(&client()?, json)

@@ -21,6 +21,11 @@ pub trait Health: Send + Sync + 'static {
         HostFacts::default()
     }
 
+    /// The last dial error of each office that has not connected since. Never waits for the disk.
+    fn dial_errors(&self) -> BTreeMap<OfficeId, String> {
+        BTreeMap::new()
+    }
+
     /// The value of [`fasti_core::destroyed`] at the last compaction, or `None` for a store that needs none. Blocks.
     fn compacted(&self) -> Option<u64> {
         None

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::documents::status::{self as documents, DocumentStatus};
 use super::reach::{self, PolicyReach};
+use super::topology::{self, Topology};
 use crate::Backups;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::{Id, Query};
@@ -168,6 +169,9 @@ pub(crate) async fn succeed(
 pub(crate) struct StatusQuery {
     /// A policy ID or an event UID. The response's `policy` then lists the offices and external systems that have it.
     policy: Option<String>,
+    /// Whether to include `topology` in the response.
+    #[serde(default)]
+    topology: bool,
 }
 
 /// A summary of a node's state.
@@ -192,6 +196,13 @@ pub(crate) struct NodeStatus {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PolicyReach")]
     policy: Option<PolicyReach>,
+    /// Present if the request asks for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Topology")]
+    topology: Option<Topology>,
+    /// Present, and true, only on a node that `fasti demo` started.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    demo: bool,
 }
 
 /// The status of scheduled backups.
@@ -240,6 +251,8 @@ pub(crate) async fn status(
         catching_up: super::backup::is_catching_up(&app).await.unwrap_or(false),
         backups: app.handle.services().backups.schedule().map(BackupStatus::from),
         policy,
+        topology: if query.topology { Some(topology::read(&app).await?) } else { None },
+        demo: app.handle.services().demo.is_some(),
     }))
 }
 

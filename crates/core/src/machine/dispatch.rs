@@ -373,6 +373,7 @@ impl Dispatcher<'_> {
             Command::Members(query) => {
                 query.reply(|_| Ok(views::members(log, gossip, actor, now.wall)))
             }
+            Command::Links(query) => query.reply(|_| Ok(views::links(log, gossip))),
             Command::FormerMembers(query) => query.reply(|_| Ok(views::former_members(log))),
             Command::CountConflicts(query) => {
                 query.reply(|query| Ok(views::conflicts::count(cx, query.from)))

@@ -70,6 +70,7 @@ pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
 };
+pub use crate::model::{Links, OfficeLinks};
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
 use crate::replication::statement::{Admit, Invite, Remove, Succeed};
@@ -188,6 +189,8 @@ commands! {
     Office(OfficeView) for ReplaceKey;
     /// The encoded message.
     Introduction(Vec<u8>) for Introduce, AcceptIntroduction;
+    /// This office first.
+    Links(Vec<OfficeLinks>) for Links;
     /// The node at a glance.
     Status(StatusView) for Status, StatusWithoutConflicts;
     /// The subscription as it stands now.

@@ -12,8 +12,19 @@ requests! {
     StatusWithoutConflicts {} for Anyone, query = true;
     /// How the node and the network fare.
     Status {} for Anyone, query = true;
+    /// The links of this node and of its peers.
+    Links {} for Anyone, query = true;
     /// Let a restored node deliver and grant bookings without catching up.
     SkipCatchUp {} for Anyone;
+}
+
+/// The offices with which one office has a direct link.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OfficeLinks {
+    /// The office's public key.
+    pub office: OfficeId,
+    /// The other ends of its links.
+    pub peers: Vec<OfficeId>,
 }
 
 /// A summary of a node's state.

@@ -20,8 +20,8 @@ use crate::base::person::PersonRole;
 use crate::events::parsed::Event;
 use crate::model::lists::Page;
 use crate::model::{
-    Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, StatusView,
-    UnusedTicket, WrittenView,
+    Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, OfficeLinks,
+    StatusView, UnusedTicket, WrittenView,
 };
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
@@ -104,6 +104,11 @@ fn decision(what: &What) -> Decision {
         What::Superseded(_) => Decision::Replaced,
         What::Rejected { .. } => Decision::Rejected,
     }
+}
+
+pub(crate) fn links(log: &Replica, gossip: &Gossip) -> Vec<OfficeLinks> {
+    let known = gossip.known_links(log).into_iter();
+    known.map(|(office, peers)| OfficeLinks { office, peers }).collect()
 }
 
 /// Those who were members, by their keys.

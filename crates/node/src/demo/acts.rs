@@ -10,7 +10,7 @@ use super::show::{Show, millis, millis_fact};
 use crate::cluster::{Api, Cluster, Fasti, Node, Stream, wait_for};
 
 pub(crate) const UID: &str = "policy-YSP-2024";
-const PATH: &str = "/v1/events/policy-YSP-2024";
+pub(crate) const PATH: &str = "/v1/events/policy-YSP-2024";
 const BURST: usize = 300;
 
 pub(crate) fn start(show: &mut Show, fasti: &Fasti, names: &[String]) -> anyhow::Result<Cluster> {

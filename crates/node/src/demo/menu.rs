@@ -6,16 +6,12 @@ use std::io::{BufRead as _, Write as _};
 use anyhow::Context as _;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::acts::{UID, edit, text};
+use super::room;
 use super::show::Show;
-use crate::cluster::{Cluster, Node, wait_for};
-
-/// The first two offices, behind the core platform. The room is the first one's.
-const ONE: usize = 1;
-const OTHER: usize = 2;
-const ROOM: &str = "Meeting room";
+use crate::cluster::{Cluster, Node};
 
 /// What one can do, and what it is called.
 const KEYS: [(&str, &str); 6] = [
@@ -35,6 +31,7 @@ pub(crate) fn show_pages(show: &mut Show, cluster: &Cluster) -> anyhow::Result<(
         "All offices are in sync. {late} is overdue on Background Checks for Coaches."
     ));
     show.say("An amendment to Park Hours awaits approval at the core platform.");
+    show.say("Each link opens the Network view, where you can publish, disconnect an office and reconnect it.");
     say_links(show, cluster)
 }
 
@@ -51,16 +48,16 @@ fn say_links(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A link that logs in once, and opens the compliance table.
+/// A link that logs in once, and opens the Network view.
 fn page(node: &Node) -> anyhow::Result<String> {
     let answer = node.api().send("POST", "/v1/session/link", &json!({}))?;
     let path = answer["path"].as_str().context("the response has no login link")?;
-    Ok(format!("{}{path}/policies", node.api().address().0))
+    Ok(format!("{}{path}/network", node.api().address().0))
 }
 
 /// Asks what is to happen, until that is nothing more. All are linked in the end.
 pub(crate) fn run(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    let stage = &mut Stage::new(cluster)?;
+    let stage = &mut Stage { cluster, apart: false, round: 0, booked: Vec::new() };
     show.act(&format!("Try a scenario with {} and {}", stage.one().name, stage.other().name));
     say_keys(show);
     let mut lines = std::io::stdin().lock().lines();
@@ -108,21 +105,12 @@ struct Stage<'a> {
 }
 
 impl<'a> Stage<'a> {
-    /// Both offices know the room.
-    fn new(cluster: &'a Cluster) -> anyhow::Result<Self> {
-        let stage = Self { cluster, apart: false, round: 0, booked: Vec::new() };
-        let room = json!({ "name": ROOM });
-        stage.one().api().send("POST", "/v1/resources", &room)?;
-        cluster.wait_until_equal()?;
-        Ok(stage)
-    }
-
     fn one(&self) -> &'a Node {
-        &self.cluster.nodes[ONE]
+        room::offices(self.cluster)[0]
     }
 
     fn other(&self) -> &'a Node {
-        &self.cluster.nodes[OTHER]
+        room::offices(self.cluster)[1]
     }
 
     fn divide(&mut self, show: &Show) -> anyhow::Result<()> {
@@ -130,21 +118,13 @@ impl<'a> Stage<'a> {
             show.say("The offices are already disconnected. Enter h to reconnect them.");
             return Ok(());
         }
-        let near = [0, ONE];
-        let far: Vec<usize> = (OTHER..self.cluster.nodes.len()).collect();
-        self.cluster.divide(&[&near, &far])?;
+        room::divide(self.cluster)?;
         self.apart = true;
-        wait_for("the partition", || {
-            let status = self.one().api().get("/v1/status")?;
-            Ok(status["peers"].as_array().map_or(0, Vec::len) + 1 == near.len())
-        })?;
-        let names = |side: &[usize]| {
-            side.iter()
-                .map(|at| self.cluster.nodes[*at].name.as_str())
-                .collect::<Vec<_>>()
-                .join(", ")
-        };
-        show.say(&format!("On one side: {}. On the other: {}.", names(&near), names(&far)));
+        show.say(&format!(
+            "The core platform and {} are on one side, and {} is on the other.",
+            self.one().name,
+            self.other().name
+        ));
         show.say("Each web UI shows which offices are offline. Changes stay on their side until you reconnect.");
         Ok(())
     }
@@ -165,41 +145,17 @@ impl<'a> Stage<'a> {
         // Tomorrow from nine on, and so on the day after.
         let (day, hour) = ((self.round - 1) / 8 + 1, (self.round - 1) % 8 + 9);
         let day = TimeZone::UTC.to_datetime(Timestamp::now()).date().checked_add(day.days())?;
-        let start = format!("{day}T{hour:02}:00:00");
-        for node in [self.one(), self.other()] {
-            let title = format!("{}'s meeting {}", node.name, self.round);
-            let event = json!({ "@type": "Event", "title": title, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
-            let body = json!({ "resource": ROOM, "zone": "Etc/UTC", "event": event });
-            let made = node.api().send("POST", "/v1/bookings", &body)?;
-            show.aside(&format!(
-                "{} books the {} for {day} {hour:02}:00 UTC: {}",
-                node.name,
-                ROOM.to_lowercase(),
-                text(&made["bookings"][0], "state")
-            ));
-            self.booked.push(title);
-        }
-        let (owner, other) = (&self.one().name, &self.other().name);
-        show.say(&format!(
-            "{owner} owns the room, so its booking is settled. {other}'s is tentative until {owner} responds."
-        ));
+        let start = day.at(hour.try_into()?, 0, 0, 0);
+        let subject = format!("meeting {}", self.round);
+        self.booked.extend(room::book_at_both(show, self.cluster, start, &subject)?);
         show.say("After you enter h, both web UIs show it as displaced, with the room's next free times.");
         Ok(())
     }
 
     fn heal(&mut self, show: &Show) -> anyhow::Result<()> {
-        let all: Vec<usize> = (0..self.cluster.nodes.len()).collect();
-        self.cluster.divide(&[&all])?;
+        room::reconnect(self.cluster)?;
         self.apart = false;
-        self.cluster.wait_until_linked()?;
-        self.cluster.wait_until_equal()?;
         let booked = std::mem::take(&mut self.booked);
-        wait_for("the bookings to be decided", || {
-            Ok(!self
-                .states(&booked)?
-                .iter()
-                .any(|row| row[1..].iter().any(|state| state == "tentative")))
-        })?;
         let title =
             |node: &Node| anyhow::Ok(text(&node.api().event(UID)?.context("no policy")?, "title"));
         show.say(&format!(
@@ -207,14 +163,7 @@ impl<'a> Stage<'a> {
             title(self.one())?
         ));
         if !booked.is_empty() {
-            let names = [
-                "booking",
-                &format!("at {}", self.one().name),
-                &format!("at {}", self.other().name),
-            ];
-            let mut rows = vec![names.map(String::from).to_vec()];
-            rows.extend(self.states(&booked)?);
-            show.table(&rows);
+            room::show_decisions(show, self.cluster, &booked)?;
         }
         let conflicts = self.one().api().get("/v1/conflicts")?;
         let conflicts = conflicts["conflicts"].as_array().map_or(0, Vec::len);
@@ -228,22 +177,5 @@ impl<'a> Stage<'a> {
     fn be_apart(&mut self, show: &Show) -> anyhow::Result<()> {
         self.round += 1;
         if self.apart { Ok(()) } else { self.divide(show) }
-    }
-
-    /// Each of these bookings, and its state at both offices.
-    fn states(&self, titles: &[String]) -> anyhow::Result<Vec<Vec<String>>> {
-        let list = |node: &Node| node.api().get("/v1/bookings?limit=1000");
-        let lists = [list(self.one())?, list(self.other())?];
-        let state = |list: &Value, title: &String| {
-            let found =
-                list["bookings"].as_array()?.iter().find(|it| it["title"] == title.as_str())?;
-            Some(text(found, "state"))
-        };
-        let row = |title: &String| {
-            let states =
-                lists.iter().map(|list| state(list, title).unwrap_or_else(|| "tentative".into()));
-            std::iter::once(title.clone()).chain(states).collect()
-        };
-        Ok(titles.iter().map(row).collect())
     }
 }

@@ -88,7 +88,12 @@ impl Systems {
         let office = office.clone();
         show.act(&format!("Stop {office}'s scheduling system, and move the policy to May 1"));
         system.stop();
-        core.api().publish("YSP-2024", "2024-05-01", "Youth Sports Grants")?;
+        let payload = json!({ "policy_id": "YSP-2024", "start_date": "2024-05-01", "title": "Youth Sports Funding" });
+        core.api().send(
+            "POST",
+            "/v1/publish",
+            &json!({ "type": "policy_update", "payload": payload }),
+        )?;
         let has_failed_twice = || {
             let owed = node.api().get(&format!("/v1/deliveries?uid={UID}&status=pending"))?;
             anyhow::Ok(owed["deliveries"][0]["attempts"].as_u64().unwrap_or(0) >= 2)

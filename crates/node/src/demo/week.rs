@@ -134,8 +134,6 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
         series["recurrenceRules"] = json!([{ "@type": "RecurrenceRule", "frequency": "weekly" }]);
         post(node, "/v1/events", &series)?;
     }
-    let ended = json!({ "policy_id": "YSP-2024", "end_date": "2024-12-31" });
-    post(core, "/v1/publish", &json!({ "type": "policy_end", "payload": ended }))?;
     let date = |days: i64| (monday + days.days()).to_string();
     for Policy { id, title, text, days, sign_off_due, deadline, .. } in POLICIES {
         let payload = json!({

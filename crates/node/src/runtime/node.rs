@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicU64;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use fasti_api::services::Demo;
 use fasti_api::{
     Client, DocumentInventory, DocumentKeeper, DocumentStore as _, Handle, ReaderThreads,
 };
@@ -46,6 +47,7 @@ const BLOCKING_TASKS_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct DaemonOptions {
     pub(crate) backup_recipients: Vec<String>,
     pub(crate) dropped_log_lines: Arc<AtomicU64>,
+    pub(crate) demo: Option<Arc<dyn Demo>>,
 }
 
 /// The caller's side of a node that is ready.
@@ -185,7 +187,7 @@ impl Parts {
             Arc::clone(&options.dropped_log_lines),
         )?;
         let services = Arc::new(services);
-        let (handle, core_end) = Handle::with_services(services.for_api());
+        let (handle, core_end) = Handle::with_services(services.for_api(options.demo.clone()));
         let inventory = DocumentInventory::open(config.dir.join(documents::FOLDER));
         let inventory = Arc::new(inventory.map_err(StartError::System)?);
         let handle = handle.with_inventory(Arc::clone(&inventory));

@@ -14,6 +14,7 @@ mod targets;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
+use fasti_api::services::Demo;
 use fasti_core::DiskError;
 use fasti_delivery::Deliverer;
 use fasti_net as net;
@@ -71,7 +72,7 @@ impl NodeServices {
         })
     }
 
-    pub(crate) fn for_api(&self) -> fasti_api::services::Services {
+    pub(crate) fn for_api(&self, demo: Option<Arc<dyn Demo>>) -> fasti_api::services::Services {
         fasti_api::services::Services {
             network: self.addresses.clone(),
             peers: self.peers.clone(),
@@ -83,6 +84,7 @@ impl NodeServices {
             reports: self.reports.clone(),
             targets: self.targets.clone(),
             faults: self.faults.clone(),
+            demo,
         }
     }
 }

@@ -32,6 +32,7 @@ impl From<Arc<dyn Node>> for Services {
             reports: adapter.clone(),
             targets: adapter.clone(),
             faults: adapter,
+            demo: None,
         }
     }
 }

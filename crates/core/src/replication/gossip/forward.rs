@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::{Gossip, Peer};
 use crate::base::ids::OfficeId;
-use crate::replication::gossip::overlay::{RINGS, distance};
+use crate::replication::gossip::overlay::{Overlay, RINGS, distance};
 use crate::replication::replica::Replica;
 
 /// In large networks an office that lacks so many of its neighbours may lack all who push to it.
@@ -20,6 +20,21 @@ impl Gossip {
     pub(super) fn unlinked(&self) -> BTreeSet<OfficeId> {
         let neighbours = self.overlay.neighbours.iter();
         neighbours.filter(|it| !self.peers.contains_key(it)).copied().collect()
+    }
+
+    /// This office's peers, and then the peers of each peer that has reported its missing links.
+    ///
+    /// A peer reports only on its neighbors, so its substitute links with other offices are absent.
+    pub(crate) fn known_links(&self, replica: &Replica) -> Vec<(OfficeId, Vec<OfficeId>)> {
+        let members = replica.roster().places();
+        let reported = self.peers.iter().filter_map(|(office, peer)| {
+            let unlinked = peer.unlinked.as_ref()?;
+            let mut linked = Overlay::new(members.iter(), office).neighbours;
+            linked.retain(|neighbor| !unlinked.contains(neighbor));
+            linked.insert(self.office);
+            Some((*office, linked.into_iter().collect()))
+        });
+        std::iter::once((self.office, self.peers().collect())).chain(reported).collect()
     }
 
     /// Whether a peer on the rings gets what is new from us: a successor does, and whoever lacks neighbours, or has not

@@ -1,5 +1,6 @@
 //! The node's readiness and metrics.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -117,6 +118,11 @@ impl Health for Monitor {
         self.not_admitted.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    fn dial_errors(&self) -> BTreeMap<OfficeId, String> {
+        let errors = self.net.dial_errors().into_iter();
+        errors.map(|(key, error)| (OfficeId(key.0), error)).collect()
+    }
+
     fn compacted(&self) -> Option<u64> {
         let stored =
             self.background.store.setting(crate::folder::settings::DESTROYED).ok().flatten();
@@ -133,12 +139,7 @@ impl Health for Monitor {
         };
         let mut facts = host::facts(dir, Some(*office));
         facts.repairs = damaged::repairs(dir, &*self.background.store);
-        facts.dial_errors = self
-            .net
-            .dial_errors()
-            .into_iter()
-            .map(|(key, error)| (OfficeId(key.0), error))
-            .collect();
+        facts.dial_errors = self.dial_errors();
         facts.write_error = self.failure();
         facts.certificate_expires =
             certificate.as_ref().and_then(|certificate| certificate.expires());

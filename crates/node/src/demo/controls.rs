@@ -1,0 +1,150 @@
+//! The controls in the demo's Network view. They run inside each node, because the demo's own process may have ended. A node
+//! finds the others in the directories beside its own, and uses their HTTP APIs.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context as _, ensure};
+use fasti_api::services::{Demo, ServiceError};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::AS_FASTI;
+use super::acts::{PATH, UID, text};
+use crate::cluster::Api;
+use crate::folder::NodeFile;
+
+/// The policies that visitors publish, in turn.
+const TITLES: [&str; 4] =
+    ["Field Lighting", "Heat Safety", "Referee Training", "Concussion Protocol"];
+
+/// The controls for the node in `dir`, or `None` unless the demo started it.
+pub(crate) fn for_node(dir: &Path) -> Option<Arc<dyn Demo>> {
+    std::env::var_os(AS_FASTI)?;
+    Some(Arc::new(Controls { dir: dir.to_owned() }))
+}
+
+struct Controls {
+    dir: PathBuf,
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case", deny_unknown_fields)]
+enum Action {
+    /// Publishes a new policy at this node.
+    Publish,
+    /// Cuts all links of one office, and restores all others.
+    Disconnect { office: String },
+    /// Edits the demo's policy at a disconnected office and at another one.
+    Edit,
+    /// Restores all links.
+    Reconnect,
+}
+
+/// A running node of the demo.
+struct Office {
+    id: String,
+    name: String,
+    is_disconnected: bool,
+    api: Api,
+}
+
+impl Demo for Controls {
+    fn state(&self) -> Result<Value, ServiceError> {
+        let offices = self.offices()?;
+        let copies = sides(&offices).into_iter().flatten().map(Office::policy);
+        Ok(json!({ "sides": copies.collect::<anyhow::Result<Vec<_>>>()? }))
+    }
+
+    fn act(&self, action: Value) -> Result<Value, ServiceError> {
+        let offices = self.offices()?;
+        let policy = match serde_json::from_value(action)? {
+            Action::Publish => Some(publish(&offices)?),
+            Action::Disconnect { office } => isolate(&offices, Some(&office)).map(|()| None)?,
+            Action::Edit => edit(&offices).map(|()| Some(UID.to_owned()))?,
+            Action::Reconnect => isolate(&offices, None).map(|()| None)?,
+        };
+        Ok(json!({ "uid": policy }))
+    }
+}
+
+impl Controls {
+    /// The nodes that respond: this one, and then the others by name.
+    fn offices(&self) -> anyhow::Result<Vec<Office>> {
+        let root = self.dir.parent().context("the demo's directory is missing")?;
+        let mut dirs: Vec<_> = root.read_dir()?.flatten().map(|entry| entry.path()).collect();
+        dirs.sort_by_key(|dir| (*dir != self.dir, dir.clone()));
+        Ok(dirs.iter().filter_map(|dir| Office::open(dir).ok()).collect())
+    }
+}
+
+impl Office {
+    fn open(dir: &Path) -> anyhow::Result<Self> {
+        let api = Api::new(&NodeFile::read(dir)?)?;
+        let status = api.get("/v1/status")?;
+        let is_disconnected = status["peers"] == json!([]);
+        Ok(Self { id: text(&status, "office"), name: text(&status, "name"), is_disconnected, api })
+    }
+
+    /// The fields that [`edit`] changes, as this office has them.
+    fn policy(&self) -> anyhow::Result<Value> {
+        let event = self.api.get(PATH)?;
+        Ok(json!({
+            "office": self.id, "name": self.name, "disconnected": self.is_disconnected,
+            "title": event["title"], "description": event["description"],
+            "budget": event["fasti:policy"]["payload"]["budget"],
+        }))
+    }
+}
+
+/// A connected office, and a disconnected one if there is any. Otherwise the second is another connected office.
+fn sides(offices: &[Office]) -> Option<[&Office; 2]> {
+    let far = offices.iter().find(|office| office.is_disconnected).or(offices.last())?;
+    Some([offices.iter().find(|office| office.id != far.id)?, far])
+}
+
+/// Returns the new policy's UID.
+fn publish(offices: &[Office]) -> anyhow::Result<String> {
+    let api = &offices.first().context("no node is running")?.api;
+    let now = Timestamp::now();
+    let count = api.get("/v1/policies")?["policies"].as_array().map_or(0, Vec::len);
+    // The time keeps IDs unique when visitors publish on both sides of a partition.
+    let id = format!("DEMO-{}", now.as_millisecond());
+    let today = TimeZone::UTC.to_datetime(now).date();
+    let written = api.publish(&id, &today.to_string(), TITLES[count % TITLES.len()])?;
+    Ok(text(&written, "uid"))
+}
+
+fn isolate(offices: &[Office], isolated: Option<&str>) -> anyhow::Result<()> {
+    let is_isolated = |office: &Office| isolated == Some(office.id.as_str());
+    ensure!(isolated.is_none() || offices.iter().any(is_isolated), "that office is not running");
+    for office in offices {
+        let others = offices.iter().filter(|other| is_isolated(other) != is_isolated(office));
+        let cut: Vec<_> = others.map(|other| &other.id).collect();
+        office.api.send("PUT", "/v1/faults", &json!({ "cut": cut }))?;
+    }
+    Ok(())
+}
+
+/// Each side changes one field of its own, which merges, and the title, which conflicts.
+fn edit(offices: &[Office]) -> anyhow::Result<()> {
+    let sides = sides(offices).filter(|[_, far]| far.is_disconnected);
+    let [near, far] = sides.context("disconnect an office first")?;
+    let (here, there) = (near.policy()?, far.policy()?);
+    let budget = here["budget"].as_u64().unwrap_or(0).saturating_add(25_000);
+    let title = other_than(&here["title"], ["Youth Sports Grants", "Youth Sports Fund"]);
+    let patch = json!({ "title": title, "fasti:policy": { "payload": { "budget": budget } } });
+    near.api.send("PATCH", PATH, &patch)?;
+
+    let title = other_than(&there["title"], ["Young Athletes Fund", "Young Athletes Program"]);
+    let descriptions = ["Schools may apply too.", "Clubs and schools may apply."];
+    let description = other_than(&there["description"], descriptions);
+    far.api.send("PATCH", PATH, &json!({ "title": title, "description": description }))?;
+    Ok(())
+}
+
+fn other_than(current: &Value, [first, second]: [&'static str; 2]) -> &'static str {
+    if *current == first { second } else { first }
+}
