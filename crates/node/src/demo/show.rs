@@ -71,7 +71,7 @@ impl Show {
         self.fact("kept", root.display().to_string());
         self.act("The nodes are still running");
         self.say("Check their status:");
-        // `fasti` may not be installed yet, and the `cluster` example cannot stand in for it.
+        // `fasti` may not be installed yet, and a program that is only the demo cannot stand in for it.
         let program = match std::env::current_exe() {
             Ok(path) if path.file_stem().is_some_and(|name| name == "fasti") => {
                 path.display().to_string()

@@ -152,6 +152,13 @@ impl Node {
         Changes::open(self.0.handle.clone(), since).await
     }
 
+    /// Simulates a partition, for tests and examples: drops and refuses direct links with these offices.
+    ///
+    /// Each call replaces the previous list, so an empty one reconnects. A restart does too.
+    pub fn disconnect_from(&self, offices: impl IntoIterator<Item = OfficeId>) {
+        self.0.services.faults.disconnect_from(offices);
+    }
+
     /// Stops the node, and waits until its directory and ports are free. Later calls return the same result.
     ///
     /// # Errors

@@ -18,6 +18,10 @@ impl FaultInjector {
         Self { net, enabled, panic_requested: AtomicBool::new(false) }
     }
 
+    pub(crate) fn disconnect_from(&self, offices: impl IntoIterator<Item = OfficeId>) {
+        self.net.cut(offices.into_iter().map(|office| net::Key(office.0)).collect());
+    }
+
     pub(crate) fn panic_if_requested(&self) {
         assert!(!self.panic_requested.swap(false, Relaxed), "panic requested by fault injection");
     }
@@ -27,7 +31,7 @@ impl Faults for FaultInjector {
     fn cut(&self, offices: BTreeSet<OfficeId>) -> bool {
         if self.enabled {
             tracing::warn!(?offices, "dropping connections for fault injection");
-            self.net.cut(offices.into_iter().map(|office| net::Key(office.0)).collect());
+            self.disconnect_from(offices);
         }
         self.enabled
     }
