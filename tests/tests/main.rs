@@ -65,6 +65,7 @@ mod repair;
 mod restore;
 mod roles;
 mod secrets;
+mod sessions;
 mod shared_meeting;
 mod sign_on;
 mod spreadsheets;

@@ -21,6 +21,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::Handle;
 use crate::access::places::{Place, Places};
+use crate::access::sessions::SessionStore;
 use crate::guard::auth::Peer;
 use crate::http::unread_body;
 use crate::routes::router;
@@ -79,6 +80,13 @@ pub async fn serve(
     // Dropping the set ends the task.
     let mut background = JoinSet::new();
     background.spawn(Arc::clone(&app.people).follow_erasures());
+    let sessions = SessionStore::open(
+        Arc::clone(&app.sessions),
+        Arc::clone(&app.people),
+        Arc::clone(&app.node.services().access),
+        &app.token,
+    );
+    background.spawn(Arc::clone(&sessions).follow());
     let router = router(app);
     let tls = guard.tls.map(TlsAcceptor::from);
     let places = Places::new(CONNECTIONS_MAX);
@@ -153,6 +161,8 @@ pub async fn serve(
     if tokio::time::timeout(STOP_TIMEOUT, finished).await.is_err() {
         tracing::warn!("aborted HTTP requests that did not finish in time");
     }
+    // A disk that does not respond must not delay the shutdown.
+    let _ = tokio::time::timeout(STOP_TIMEOUT, sessions.save()).await;
     Ok(())
 }
 

@@ -84,7 +84,7 @@ pub trait Storage: Send + Sync + 'static {
     fn last_change(&self) -> u64;
 }
 
-/// Durable storage for the serialized users, tokens and feeds, which contain no plaintext secrets. All methods block.
+/// Durable storage for the serialized users, tokens, feeds and sessions, which contain no plaintext secrets. All methods block.
 pub trait AccessStore: Send + Sync + 'static {
     /// The users that were saved last, if any.
     ///
@@ -124,6 +124,22 @@ pub trait AccessStore: Send + Sync + 'static {
     /// If the database cannot be written. By default, a node cannot store tokens.
     fn save_tokens(&self, _tokens: &[u8]) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// The web UI's sessions that were saved last, if any.
+    ///
+    /// # Errors
+    /// If the database cannot be read.
+    fn load_sessions(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(None)
+    }
+
+    /// Replaces the sessions. By default they are not stored, and end with a restart.
+    ///
+    /// # Errors
+    /// If the database cannot be written.
+    fn save_sessions(&self, _sessions: &[u8]) -> io::Result<()> {
+        Ok(())
     }
 }
 

@@ -1,8 +1,9 @@
 //! Sessions of the web page: who logged in once, and is known by a cookie from then on.
 //!
-//! They are kept in memory, as hashes of what the cookies hold: a node that starts anew knows none, and what
-//! leaks out of memory opens nothing. A person's session is worth as much as the password that began it, and
-//! ends with that at once.
+//! The node keeps only hashes of the cookies, in memory and, for a restart, on disk (`saved`). A user's session is worth as
+//! much as the password that began it, and ends with that at once.
+
+mod saved;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,10 +12,12 @@ use std::time::{Duration, Instant};
 
 use data_encoding::{BASE32_NOPAD, BASE64URL_NOPAD};
 use fasti_core::command::PersonRole;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
+pub(crate) use self::saved::SessionStore;
 use crate::access::people::Proof;
 
 /// Random bytes in a cookie: 256 bits.
@@ -37,6 +40,7 @@ const SESSIONS_EACH_MAX: usize = 16;
 const USE_EVERY: Duration = Duration::from_secs(60);
 
 /// How long a session goes on without a request or an open page, and how long at the most.
+#[derive(Clone, Copy, Serialize, Deserialize)]
 struct Limits {
     idle: Duration,
     whole: Duration,
@@ -52,7 +56,7 @@ const PERSON: Limits =
     Limits { idle: Duration::from_secs(24 * 3600), whole: Duration::from_secs(7 * 24 * 3600) };
 
 /// Whose session it is.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Whose {
     Operator,
     /// A person, and what it began with: another password begins nothing of the old one's.
@@ -66,15 +70,15 @@ pub(crate) enum Whose {
 const SIGNED_ON: Limits =
     Limits { idle: Duration::from_secs(12 * 3600), whole: Duration::from_secs(12 * 3600) };
 
-fn limits_of(whose: &Whose, role: PersonRole) -> &'static Limits {
+fn limits_of(whose: &Whose, role: PersonRole) -> Limits {
     match whose {
-        _ if role == PersonRole::Operator => &OPERATOR,
-        Whose::Person { proof: Proof::Subject(_), .. } => &SIGNED_ON,
-        _ => &PERSON,
+        _ if role == PersonRole::Operator => OPERATOR,
+        Whose::Person { proof: Proof::Subject(_), .. } => SIGNED_ON,
+        _ => PERSON,
     }
 }
 
-/// Names a session within this process.
+/// Names a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SessionId([u8; 32]);
 
@@ -87,7 +91,7 @@ impl SessionId {
 
 struct Session {
     whose: Whose,
-    limits: &'static Limits,
+    limits: Limits,
     begun: Instant,
     used: Instant,
 }
@@ -95,7 +99,7 @@ struct Session {
 impl Session {
     fn is_over(&self, now: Instant) -> bool {
         let Limits { idle, whole } = self.limits;
-        now.duration_since(self.used) >= *idle || now.duration_since(self.begun) >= *whole
+        now.duration_since(self.used) >= idle || now.duration_since(self.begun) >= whole
     }
 }
 
@@ -108,13 +112,13 @@ struct Kept {
 
 pub(crate) struct Sessions {
     kept: Mutex<Kept>,
-    /// Changes whenever a session is ended.
-    ended: watch::Sender<()>,
+    /// Changes whenever a session begins or is ended.
+    changed: watch::Sender<()>,
 }
 
 impl Sessions {
     pub(crate) fn new() -> Self {
-        Self { kept: Mutex::default(), ended: watch::Sender::new(()) }
+        Self { kept: Mutex::default(), changed: watch::Sender::new(()) }
     }
 
     /// Begins a session; gives what its cookie holds, which is kept nowhere, and how long it lasts at the most.
@@ -134,9 +138,9 @@ impl Sessions {
         if theirs.clone().count() >= SESSIONS_EACH_MAX {
             let oldest = theirs.min_by_key(|(_, session)| session.used).map(|(id, _)| *id);
             oldest.and_then(|id| kept.sessions.remove(&id));
-            self.ended.send_replace(());
         }
         kept.sessions.insert(id_of(&cookie), Session { whose, limits, begun: now, used: now });
+        self.changed.send_replace(());
         Ok((cookie, limits.whole))
     }
 
@@ -156,7 +160,7 @@ impl Sessions {
     /// Ends a session, and whatever is open for it.
     pub(crate) fn end(&self, id: SessionId) {
         self.lock().sessions.remove(&id);
-        self.ended.send_replace(());
+        self.changed.send_replace(());
     }
 
     /// The open sessions, with their ages.
@@ -171,15 +175,15 @@ impl Sessions {
     pub(crate) fn end_all(&self, user: &str) {
         let is_theirs = |whose: &Whose| matches!(whose, Whose::Person { name, .. } if name == user);
         self.lock().sessions.retain(|_, session| !is_theirs(&session.whose));
-        self.ended.send_replace(());
+        self.changed.send_replace(());
     }
 
     /// Completes when a session has ended. Until then it counts as used: the page is open.
     pub(crate) async fn over(&self, id: SessionId) {
-        let mut ended = self.ended.subscribe();
+        let mut changes = self.changed.subscribe();
         while self.touch(id, Instant::now()).is_some() {
             tokio::select! {
-                _ = ended.changed() => {}
+                _ = changes.changed() => {}
                 () = tokio::time::sleep(USE_EVERY) => {}
             }
         }
@@ -239,13 +243,13 @@ mod tests {
             let (used, _) = sessions.begin(whose.clone(), role, begun).unwrap();
             assert_ne!(left, used);
             let mut now = begun;
-            while now + *idle / 2 < begun + *whole {
-                now += *idle / 2;
+            while now + idle / 2 < begun + whole {
+                now += idle / 2;
                 let found = sessions.find(&used, now).map(|(_, whose)| whose);
                 assert_eq!(found.as_ref(), Some(&whose));
             }
-            assert!(sessions.find(&left, begun + *idle).is_none(), "nobody used it");
-            assert!(sessions.find(&used, begun + *whole).is_none(), "it is old");
+            assert!(sessions.find(&left, begun + idle).is_none(), "nobody used it");
+            assert!(sessions.find(&used, begun + whole).is_none(), "it is old");
         }
     }
 

@@ -24,6 +24,9 @@ pub(crate) const USERS: &str = "users";
 /// Named API tokens.
 pub(crate) const TOKENS: &str = "tokens";
 
+/// The web UI's sessions. A backup omits them, so that a restore revives none that has ended.
+pub(crate) const SESSIONS: &str = "sessions";
+
 /// Read-only addresses of calendars.
 pub(crate) const FEEDS: &str = "feeds";
 
@@ -34,4 +37,4 @@ pub(crate) const RENEWED: &str = "renewed";
 pub(crate) const DESTROYED: &str = "destroyed";
 
 /// Those that mean nothing elsewhere, and are left out of backups.
-pub(crate) const OF_THIS_MACHINE: [&str; 4] = [FILE, RESTORED, RENEWED, DESTROYED];
+pub(crate) const OF_THIS_MACHINE: [&str; 5] = [FILE, RESTORED, RENEWED, DESTROYED, SESSIONS];

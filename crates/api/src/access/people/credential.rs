@@ -25,7 +25,7 @@ impl AppPassword {
 }
 
 /// By what somebody is known.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Proof {
     Password(Hash),
     /// They entered the chosen password that has this salt.

@@ -65,6 +65,14 @@ impl AccessStore for Database {
         self.store.set(settings::TOKENS, tokens).map_err(io::Error::other)
     }
 
+    fn load_sessions(&self) -> io::Result<Option<Vec<u8>>> {
+        self.store.setting(settings::SESSIONS).map_err(io::Error::other)
+    }
+
+    fn save_sessions(&self, sessions: &[u8]) -> io::Result<()> {
+        self.store.set(settings::SESSIONS, sessions).map_err(io::Error::other)
+    }
+
     fn load_feeds(&self) -> io::Result<Option<Vec<u8>>> {
         self.store.setting(settings::FEEDS).map_err(io::Error::other)
     }
