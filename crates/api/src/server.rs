@@ -26,6 +26,7 @@ use crate::guard::auth::Peer;
 use crate::http::unread_body;
 use crate::routes::router;
 use crate::state::{Guard, ServerState};
+use crate::v1::departures;
 
 /// Connections at a time; for further ones others end, see [`Places`]. Each costs some 100 kB at most, besides
 /// the body that it sends.
@@ -46,6 +47,9 @@ const BUFFER_BYTES_MAX: usize = 64 * 1024;
 /// How long requests under way may take once the server stops: a commit takes milliseconds, a slow
 /// upload is cut off.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How often the times of last use are stored. A crash loses the later ones.
+const SAVE_USES_EVERY: Duration = Duration::from_secs(3600);
 
 /// Pause after a connection that could not be accepted: the usual cause, too many open files, passes.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -87,7 +91,9 @@ pub async fn serve(
         &app.token,
     );
     background.spawn(Arc::clone(&sessions).follow());
-    let router = router(app);
+    background.spawn(departures::disable_expired(app.clone()));
+    background.spawn(save_uses_regularly(app.clone()));
+    let router = router(app.clone());
     let tls = guard.tls.map(TlsAcceptor::from);
     let places = Places::new(CONNECTIONS_MAX);
     let local_slots = Arc::new(Semaphore::new(LOCAL_MAX));
@@ -162,8 +168,16 @@ pub async fn serve(
         tracing::warn!("aborted HTTP requests that did not finish in time");
     }
     // A disk that does not respond must not delay the shutdown.
-    let _ = tokio::time::timeout(STOP_TIMEOUT, sessions.save()).await;
+    let saving = async { tokio::join!(sessions.save(), app.save_uses()) };
+    let _ = tokio::time::timeout(STOP_TIMEOUT, saving).await;
     Ok(())
+}
+
+async fn save_uses_regularly(app: ServerState) {
+    loop {
+        tokio::time::sleep(SAVE_USES_EVERY).await;
+        app.save_uses().await;
+    }
 }
 
 /// Answers the requests of one connection.

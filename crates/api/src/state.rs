@@ -24,6 +24,7 @@ use crate::access::sessions::Sessions;
 use crate::access::sign_on::SignOn;
 use crate::access::sockets::Sockets;
 use crate::access::streams::Streams;
+use crate::access::token_reads::TokenReads;
 use crate::access::tokens::Tokens;
 use crate::duties::Duties;
 use crate::http::operation::Input;
@@ -77,6 +78,11 @@ impl FromRequestParts<ServerState> for AppState {
 }
 
 impl AppState {
+    /// The state for work that the node does by itself.
+    pub(crate) fn of_node(server: ServerState) -> Self {
+        Self { handle: Client::new(&server.node, Viewer::Office), server }
+    }
+
     /// The caller's name, if it is a named token.
     pub(crate) fn token_name(&self) -> Option<&str> {
         Person::token_name(self.handle.viewer.name())
@@ -124,6 +130,7 @@ pub(crate) struct Shared {
     pub(crate) hasher: Arc<Hasher>,
     pub(crate) feeds: Feeds,
     pub(crate) tokens: Tokens,
+    pub(crate) token_reads: TokenReads,
     pub(crate) sockets: Sockets,
     pub(crate) streams: Streams,
     pub(crate) sessions: Arc<Sessions>,
@@ -148,6 +155,14 @@ pub(crate) struct Shared {
 }
 
 impl ServerState {
+    /// Stores the times at which users and tokens were last used.
+    pub(crate) async fn save_uses(&self) {
+        let saved = [self.people.save_uses().await, self.tokens.save_uses(&self.node).await];
+        for problem in saved.into_iter().filter_map(Result::err) {
+            tracing::warn!(error = problem.detail(), "cannot store the times of last use");
+        }
+    }
+
     pub(crate) fn new(
         handle: Handle,
         guard: &Guard,
@@ -159,6 +174,7 @@ impl ServerState {
             hasher: Arc::new(Hasher::new()),
             feeds: Feeds::load(&handle)?,
             tokens: Tokens::load(&handle)?,
+            token_reads: TokenReads::default(),
             sockets: Sockets::default(),
             streams: Streams::default(),
             sessions: Arc::new(Sessions::new()),

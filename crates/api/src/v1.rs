@@ -12,6 +12,7 @@ pub(crate) mod compare;
 pub(crate) mod conflicts;
 pub(crate) mod credentials;
 pub(crate) mod deliveries;
+pub(crate) mod departures;
 pub(crate) mod doctor;
 pub(crate) mod documents;
 pub(crate) mod duties;

@@ -627,7 +627,7 @@ pub enum FeedCall {
 /// `fasti undo`
 #[derive(Debug, Args)]
 pub struct UndoArgs {
-    /// The user whose edits to revert [default: edits made with the node's token, including the command line's]
+    /// The user, or token:NAME, whose edits to revert [default: edits made with the node's token, including the command line's]
     #[arg(long, value_name = "NAME")]
     pub person: Option<String>,
     /// Start of the period: a time today, a date, or a date and time
@@ -650,7 +650,7 @@ pub struct AuditArgs {
     /// The last day, or a local date-time
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// Filter by user
+    /// Filter by user, or by token:NAME
     #[arg(long, value_name = "NAME")]
     pub person: Option<String>,
 }
@@ -674,6 +674,9 @@ pub enum UserCall {
         /// Accept addresses that another user has or had; their meetings, including private ones, pass to this user
         #[arg(long)]
         reuse_addresses: bool,
+        /// Disable the user at the end of this day, or at this local date and time
+        #[arg(long, value_name = "WHEN")]
+        expires: Option<Local>,
     },
     /// Change a user's role; passwords stay valid
     Edit {

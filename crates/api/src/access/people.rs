@@ -2,6 +2,7 @@
 //!
 //! Methods identify a user by their author name, as in [`Account::author`], unless they say otherwise.
 
+mod activity;
 mod assignees;
 mod credential;
 mod erasure;
@@ -13,6 +14,7 @@ mod sign_ons;
 mod user;
 
 use std::io;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -48,6 +50,7 @@ pub(crate) struct People {
     /// For how long app passwords of those who sign on are good afterwards.
     lapse: Duration,
     users: Mutex<Registry>,
+    has_unsaved_uses: AtomicBool,
     /// Changes whenever somebody may do less than before.
     removed: watch::Sender<()>,
     /// The current and the removed accounts that the core has.
@@ -61,6 +64,7 @@ impl People {
             handle: Client::new(handle, Viewer::Office),
             lapse,
             users: Mutex::new(load(handle)?),
+            has_unsaved_uses: AtomicBool::new(false),
             removed: watch::Sender::new(()),
             announced: tokio::sync::Mutex::default(),
         }))
@@ -103,7 +107,7 @@ impl People {
         self.users()
             .current
             .values()
-            .filter(|user| user.disabled.is_none())
+            .filter(|user| !user.is_disabled())
             .map(|user| user.name.clone())
             .collect()
     }
@@ -282,9 +286,12 @@ fn apply(
             user.disabled.get_or_insert_with(now);
             (user.passwords, user.chosen) = (Vec::new(), None);
         }
-        Some(false) => user.disabled = None,
+        Some(false) => {
+            (user.disabled, user.expires) = (None, user.expires.filter(|end| *end > now()));
+        }
         None => {}
     }
+    user.expires = edit.expires.unwrap_or(user.expires);
     users.put(user.clone());
     Ok(user)
 }

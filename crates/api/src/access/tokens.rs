@@ -1,7 +1,8 @@
 //! Named API tokens, which are stored as hashes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -13,12 +14,16 @@ use subtle::ConstantTimeEq as _;
 use tokio::sync::watch;
 
 use super::feeds::hash;
+use super::last_use::LastUse;
 use super::scopes::Scope;
 use crate::Handle;
 use crate::http::problem::Problem;
 
 /// The longest time, in milliseconds, for which a stream overlooks a jump of the clock.
 const RECHECK: i64 = 60_000;
+
+/// The number of revoked tokens that the audit log can still name.
+const REVOKED_MAX: usize = 200;
 
 /// A token without its secret.
 #[derive(Clone, Serialize, Deserialize)]
@@ -33,6 +38,8 @@ pub(crate) struct Token {
     /// The author name of the user who created it.
     #[serde(default)]
     pub(crate) creator: String,
+    #[serde(default)]
+    pub(crate) last_used: LastUse,
 }
 
 impl Token {
@@ -40,15 +47,48 @@ impl Token {
         self.milliseconds_left() <= 0
     }
 
+    /// The author that the token with this name acts as.
+    fn person(&self, name: &str) -> Person {
+        let role = match self.scope {
+            Scope::Read | Scope::Metrics => PersonRole::Reader,
+            Scope::Integration | Scope::Publisher => PersonRole::Editor,
+        };
+        Person::token(name, role, self.scope == Scope::Publisher)
+    }
+
     fn milliseconds_left(&self) -> i64 {
         self.expires.map_or(i64::MAX, |end| end.saturating_sub(Timestamp::now().as_millisecond()))
     }
 }
 
-/// All tokens, by name.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Stored {
+    /// By name, which has no colon.
+    #[serde(flatten)]
+    tokens: BTreeMap<String, Token>,
+    /// The hash and the author name of each revoked token, oldest first.
+    #[serde(rename = "fasti:revoked", default)]
+    revoked: VecDeque<(String, String)>,
+}
+
+impl Stored {
+    fn replace(&mut self, tokens: BTreeMap<String, Token>) {
+        for (name, old) in std::mem::replace(&mut self.tokens, tokens) {
+            if !old.hash.is_empty() && self.tokens.get(&name).is_none_or(|new| new.hash != old.hash)
+            {
+                let author = old.person(&name).name;
+                self.revoked.push_back((old.hash, author));
+            }
+        }
+        self.revoked.drain(..self.revoked.len().saturating_sub(REVOKED_MAX));
+    }
+}
+
+/// All tokens.
 #[derive(Clone)]
 pub(crate) struct Tokens {
-    current: watch::Sender<BTreeMap<String, Token>>,
+    current: watch::Sender<Stored>,
+    has_unsaved_uses: Arc<AtomicBool>,
     /// Orders changes, so that authentication never waits for the disk.
     writing: Arc<Mutex<()>>,
 }
@@ -57,13 +97,17 @@ impl Tokens {
     pub(crate) fn load(handle: &Handle) -> io::Result<Self> {
         let tokens = match handle.services().access.load_tokens()? {
             Some(bytes) => serde_json::from_slice(&bytes)?,
-            None => BTreeMap::new(),
+            None => Stored::default(),
         };
-        Ok(Self { current: watch::Sender::new(tokens), writing: Arc::default() })
+        Ok(Self {
+            current: watch::Sender::new(tokens),
+            has_unsaved_uses: Arc::default(),
+            writing: Arc::default(),
+        })
     }
 
     pub(crate) fn list(&self) -> BTreeMap<String, Token> {
-        self.current.borrow().clone()
+        self.current.borrow().tokens.clone()
     }
 
     /// Applies a change once it is durable.
@@ -75,8 +119,10 @@ impl Tokens {
         let (tokens, store) = (self.clone(), Arc::clone(&handle.services().access));
         let write = move || -> Result<(), Problem> {
             let _turn = tokens.writing.lock().unwrap_or_else(PoisonError::into_inner);
-            let mut changed = tokens.list();
-            change(&mut changed)?;
+            let mut changed = Stored::clone(&tokens.current.borrow());
+            let mut list = changed.tokens.clone();
+            change(&mut list)?;
+            changed.replace(list);
             let bytes = serde_json::to_vec(&changed).map_err(io::Error::from);
             bytes.and_then(|bytes| store.save_tokens(&bytes)).map_err(|error| {
                 let detail = format!("the change could not be stored: {error}; try again");
@@ -90,18 +136,39 @@ impl Tokens {
 
     /// The token with this secret, even if it has expired, and the author that it acts as.
     pub(crate) fn find(&self, secret: &str) -> Option<(Person, Token)> {
-        let (hash, tokens) = (hash(secret), self.current.borrow());
+        let (hash, stored) = (hash(secret), self.current.borrow());
+        let mut all = stored.tokens.iter();
         let (name, token) =
-            tokens.iter().find(|(_, token)| token.hash.as_bytes().ct_eq(hash.as_bytes()).into())?;
-        let role = match token.scope {
-            Scope::Read | Scope::Metrics => PersonRole::Reader,
-            Scope::Integration | Scope::Publisher => PersonRole::Editor,
-        };
-        Some((Person::token(name, role, token.scope == Scope::Publisher), token.clone()))
+            all.find(|(_, token)| token.hash.as_bytes().ct_eq(hash.as_bytes()).into())?;
+        Some((token.person(name), token.clone()))
+    }
+
+    /// The author name of the token with this secret, even if it was revoked.
+    pub(crate) fn author_of(&self, secret: &str) -> Option<String> {
+        self.find(secret).map(|(person, _)| person.name).or_else(|| {
+            let (hash, stored) = (hash(secret), self.current.borrow());
+            let (_, author) = stored.revoked.iter().find(|(revoked, _)| *revoked == hash)?;
+            Some(author.clone())
+        })
+    }
+
+    /// Notes in memory that a token was used.
+    pub(crate) fn note_use(&self, token: &Token) {
+        token.last_used.set_to_now();
+        self.has_unsaved_uses.store(true, Ordering::Relaxed);
+    }
+
+    /// Stores the times of last use, if any has changed.
+    pub(crate) async fn save_uses(&self, handle: &Handle) -> Result<(), Problem> {
+        if !self.has_unsaved_uses.swap(false, Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.change(handle, |_| Ok(())).await
     }
 
     pub(crate) fn is_valid(&self, token: &Token) -> bool {
-        !token.is_expired() && self.current.borrow().values().any(|other| other.hash == token.hash)
+        !token.is_expired()
+            && self.current.borrow().tokens.values().any(|other| other.hash == token.hash)
     }
 
     /// Waits until a token is revoked or expires.

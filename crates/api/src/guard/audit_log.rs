@@ -36,9 +36,39 @@ pub(crate) async fn write(
     answering.await.unwrap_or_else(|_| Problem::unexpected().into_response())
 }
 
+/// Records an action that the node took by itself.
+pub(crate) async fn write_internal(app: ServerState, did: String) {
+    tracing::info!("the node {did}");
+    let record = Record {
+        time: now(),
+        person: None,
+        role: None,
+        from: "local".into(),
+        request: Record::INTERNAL.into(),
+        did,
+        status: StatusCode::OK.as_u16(),
+        refused: None,
+        unrecorded: 0,
+    };
+    append(app, record).await;
+}
+
+async fn append(app: ServerState, record: Record) {
+    let handle = app.node.clone();
+    let written = app.node.aside(move || handle.services().audit.append(&record));
+    if let Err(error) = written.await.map_err(std::io::Error::other).flatten() {
+        tracing::error!(%error, "cannot write the audit log");
+    }
+}
+
+fn now() -> String {
+    Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string()
+}
+
 async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
     let source = auth::source(&app, &request);
-    let mut asked = format!("{} {}", request.method(), request.uri().path());
+    let uri = request.uri().clone();
+    let mut asked = format!("{} {}", request.method(), uri.path());
     asked.truncate(asked.floor_char_boundary(REQUEST_BYTES_MAX));
     let shown = request.headers().get(AUTHORIZATION).filter(|it| !it.is_empty()).cloned();
     let is_write = !request.method().is_safe();
@@ -58,7 +88,12 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
         .flatten();
     let did = did.or_else(|| claimed.as_ref().map(|_| Did("failed to authenticate".into())));
     let is_notable_token = caller.as_ref().is_some_and(|caller| {
-        is_write && Person::token_name(&caller.name).is_some() || is_bulk && caller.name.is_empty()
+        if Person::token_name(&caller.name).is_none() {
+            return is_bulk && caller.name.is_empty();
+        }
+        is_write
+            || status.is_success()
+                && app.token_reads.is_first(&caller.name, source, uri.path(), Instant::now())
     });
     let is_of_note =
         did.is_some() || is_notable_token || took.is_some_and(|it| it.0 >= PersonRole::Approver);
@@ -71,7 +106,7 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
     };
     let Some(unrecorded) = unrecorded else { return response };
     let record = Record {
-        time: Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
+        time: now(),
         person: caller
             .as_ref()
             .map(|it| it.name.clone())
@@ -94,13 +129,7 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
         tracing::info!(from = %source, "{by} {}", record.did);
     }
     let is_diagnosis = record.request == "GET /v1/doctor" && status.is_success();
-    let written = async move {
-        let handle = app.node.clone();
-        let written = app.node.aside(move || handle.services().audit.append(&record));
-        if let Err(error) = written.await.map_err(std::io::Error::other).flatten() {
-            tracing::error!(%error, "cannot write the audit log");
-        }
-    };
+    let written = append(app, record);
     if is_diagnosis {
         let _ = tokio::time::timeout(DIAGNOSIS_TIMEOUT, tokio::spawn(written)).await;
     } else {

@@ -210,8 +210,24 @@ impl Doorkeeper for Visitor {
     }
 }
 
-/// Finds out who asks.
+/// Identifies the caller, and notes the use of their credential.
 pub(crate) async fn identify(
+    app: &ServerState,
+    method: &Method,
+    headers: &HeaderMap,
+    source: Source,
+) -> Result<Known, Problem> {
+    let known = authenticate(app, method, headers, source).await?;
+    if let Some(token) = &known.token {
+        app.tokens.note_use(token);
+    }
+    if let Some(proof) = &known.proof {
+        app.people.note_use(&known.caller.name, proof);
+    }
+    Ok(known)
+}
+
+async fn authenticate(
     app: &ServerState,
     method: &Method,
     headers: &HeaderMap,
@@ -375,11 +391,11 @@ pub(crate) fn wrong(
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too-many-attempts", detail).retry_after(seconds)
 }
 
-/// The existing user or token that an `Authorization` header names.
+/// The user, or the current or revoked token, that an `Authorization` header names.
 pub(crate) fn claimed_account(app: &ServerState, authorization: &HeaderValue) -> Option<Claimed> {
     let (scheme, secret) = authorization.to_str().ok()?.split_once(' ')?;
     if scheme.eq_ignore_ascii_case("bearer") {
-        return app.tokens.find(secret.trim()).map(|(person, _)| Claimed(person.name));
+        return app.tokens.author_of(secret.trim()).map(Claimed);
     }
     claimed_user(app, &name_and_password(secret.trim())?.0)
 }

@@ -55,6 +55,11 @@ pub struct Record {
     pub unrecorded: u64,
 }
 
+impl Record {
+    /// The `request` of an action that the node took by itself.
+    pub const INTERNAL: &'static str = "internal";
+}
+
 fn is_zero(count: &u64) -> bool {
     *count == 0
 }

@@ -33,6 +33,8 @@ pub(crate) struct Credential {
     label: String,
     /// The creation time (Unix milliseconds), if it is known.
     added: Option<i64>,
+    /// For an app password: the time of its last use (Unix milliseconds), if one was recorded.
+    last_used: Option<i64>,
     #[serde(skip)]
     author: String,
     #[serde(skip)]
@@ -63,6 +65,7 @@ impl Credential {
             kind,
             label: label.into(),
             added,
+            last_used: None,
             author: author.into(),
             target,
         }
@@ -134,12 +137,9 @@ pub(super) fn local(app: &AppState) -> Vec<Credential> {
     for user in app.people.list() {
         let author = user.account.author();
         for password in &user.passwords {
-            all.push(Credential::new(
-                Target::Password(password.id().into()),
-                author,
-                &password.label,
-                Some(password.added),
-            ));
+            let target = Target::Password(password.id().into());
+            let credential = Credential::new(target, author, &password.label, Some(password.added));
+            all.push(Credential { last_used: password.last_used.time(), ..credential });
         }
         if user.has_chosen_password() {
             all.push(Credential::new(
@@ -206,13 +206,6 @@ pub(super) async fn revoke_all(
                 credential.id,
                 problem.detail()
             )),
-        }
-    }
-    for (name, token) in app.tokens.list() {
-        if account.has_author(&token.creator) && !token.is_expired() {
-            effects.warnings.push(format!(
-                "the user created token {name:?}, which stays valid; replace it if they kept a copy"
-            ));
         }
     }
     effects

@@ -144,7 +144,7 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor,
         Some(user) if user.account.id() == from.account.id() => {
             return Err(invalid("to", "expected another user"));
         }
-        Some(user) if user.disabled.is_some() => {
+        Some(user) if user.is_disabled() => {
             return Err(invalid("to", format!("{} is disabled", user.label())));
         }
         Some(user) if user.role < PersonRole::Editor => {

@@ -222,6 +222,9 @@ pub(crate) fn begin_session(
     whose: Whose,
     role: PersonRole,
 ) -> Result<HeaderValue, Problem> {
+    if let Whose::Person { name, proof } = &whose {
+        app.people.note_use(name, proof);
+    }
     let begun = app.sessions.begin(whose, role, Instant::now());
     let (secret, lasts) = begun.map_err(|_| Problem::unexpected())?;
     let (name, secure) = cookie_name(app, browser::is_https(app, headers));

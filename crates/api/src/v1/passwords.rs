@@ -48,6 +48,8 @@ pub(crate) struct Password {
     label: String,
     /// The creation time (Unix milliseconds).
     added: i64,
+    /// The time of the last request (Unix milliseconds). Null if none was recorded.
+    last_used: Option<i64>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -71,6 +73,7 @@ pub(crate) async fn list(
         id: password.id().to_owned(),
         label: password.label,
         added: password.added,
+        last_used: password.last_used.time(),
     };
     let all = passwords.into_iter().map(summary).collect();
     let (passwords, next) = paging.page(all, |password| time_key(password.added, &password.id))?;

@@ -63,7 +63,7 @@ pub(crate) async fn list(
         .map(|member| (domain(&address::of_person("user", &member.name)).to_owned(), &member.name))
         .collect();
     let enabled =
-        app.people.list().into_iter().filter(|user| user.disabled.or(user.removed).is_none());
+        app.people.list().into_iter().filter(|user| !user.is_disabled() && user.removed.is_none());
     let local = enabled.map(|user| Colleague {
         address: address::of_account(&user.account, &here).into_iter().next().unwrap_or_default(),
         name: Some(user.name),

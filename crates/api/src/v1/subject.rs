@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fasti_core::address;
-use fasti_core::command::{Account, AddressNames, OwnKeys, UserAddresses};
+use fasti_core::command::{Account, AddressNames, OwnKeys, Person, UserAddresses};
 use fasti_core::query::Subject;
 
 use crate::access::people::User;
@@ -25,6 +25,7 @@ pub(super) struct Match {
 pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem> {
     let (office, users) = (app.address_name().await?, app.people.list());
     let mut subject = Subject::named(person);
+    subject.names.extend(Person::token_authors(person));
     subject.keys = app.handle.ask(OwnKeys).await?;
     subject.offices = app.handle.ask(AddressNames).await?;
     subject.offices.retain(|key, _| !subject.keys.contains(key));

@@ -241,13 +241,14 @@ pub(crate) async fn add(
     Idempotent(key, wanted): Idempotent<SubscribeBody>,
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
     let new = parse(&app, wanted).await?;
-    let done = audit::did(format!("added system {:?} {}", new.name, destination(&new.target)));
+    let done = audit::did(format!("added system {:?} ({})", new.name, destination(&new.target)));
     let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter);
     warnings.extend(kind::warning(&new.target));
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
     ownership::check(&app, &stored.target)?;
+    app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
     Ok((done, Created(Json(Subscription { secret: text, warnings, ..shown(&app, view) }))))
 }
@@ -295,9 +296,9 @@ async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription,
 }
 
 /// Describes a target for the audit log. The rest of its URL can be a credential.
-fn destination(target: &Target) -> String {
+pub(super) fn destination(target: &Target) -> String {
     let token = target.token().map(|name| format!(", token={name:?}")).unwrap_or_default();
-    format!("({}, private={}{token})", redact::url(&target.url), target.gets_private_details())
+    format!("{}, private={}{token}", redact::url(&target.url), target.gets_private_details())
 }
 
 /// Whether the target gets no deliveries.
@@ -476,7 +477,7 @@ pub(crate) async fn edit(
     let changes = [
         target.as_ref().map(|target| {
             let subject = if target.url == before.target.url { "options" } else { "URL" };
-            format!("; new {subject} {}", destination(target))
+            format!("; new {subject} ({})", destination(target))
         }),
         asked.name.as_ref().map(|name| format!("; new name {name:?}")),
         (filter != before.filter).then(|| "; new filter".to_owned()),
@@ -501,6 +502,7 @@ pub(crate) async fn edit(
     if version(&old) != version(&new) || filter.approved != before.filter.approved {
         warnings.push(NEW_VERSION.into());
     }
+    let sets_target = target.is_some();
     let edit = SubscriptionEdit {
         name: asked.name,
         target,
@@ -509,6 +511,9 @@ pub(crate) async fn edit(
         secret: None,
     };
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
+    if sets_target {
+        app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
+    }
     Ok((done, Json(Subscription { warnings, ..shown(&app, view) })))
 }
 

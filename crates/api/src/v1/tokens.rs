@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
-use fasti_core::command::{EditSubscription, StatusWithoutConflicts, Subscriptions};
+use fasti_core::command::{EditSubscription, Person, StatusWithoutConflicts, Subscriptions};
 use fasti_core::level::Level;
 use fasti_core::outbox::{SubscriptionEdit, Target};
 use fasti_core::statement::Role;
@@ -14,6 +14,7 @@ use serde_json::json;
 use zeroize::Zeroizing;
 
 use crate::access::feeds::hash;
+use crate::access::last_use::LastUse;
 use crate::access::scopes::Scope;
 use crate::access::tokens::Token;
 use crate::guard::audit::{self, Did};
@@ -42,12 +43,21 @@ pub(crate) struct TokenSummary {
     /// The expiration time (Unix milliseconds). Null if it never expires.
     expires: Option<i64>,
     expired: bool,
+    /// The time of the last request (Unix milliseconds). Null if none was recorded.
+    last_used: Option<i64>,
 }
 
 impl TokenSummary {
     fn new(name: String, token: &Token) -> Self {
         let Token { scope, added, expires, .. } = *token;
-        Self { name, scope, added, expires, expired: token.is_expired() }
+        Self {
+            name,
+            scope,
+            added,
+            expires,
+            expired: token.is_expired(),
+            last_used: token.last_used.time(),
+        }
     }
 }
 
@@ -123,6 +133,7 @@ pub(crate) async fn add(
         added,
         expires,
         creator: app.handle.viewer.name().to_owned(),
+        last_used: LastUse::default(),
     };
     let summary = TokenSummary::new(name.clone(), &token);
     let validity = ttl_s.map(|seconds| format!(", valid for {seconds} s")).unwrap_or_default();
@@ -177,6 +188,7 @@ pub(crate) async fn remove(
     app: AppState,
     Id(name): Id,
 ) -> Result<(Extension<Did>, Json<RemovedToken>), Problem> {
+    let name = Person::token_name(&name).unwrap_or(&name).to_owned();
     // The token expires first and is removed last, so that a request that fails in between can be repeated.
     let key = name.clone();
     let expiring = app.tokens.change(&app.node, move |tokens| {

@@ -18,7 +18,7 @@ use crate::v1::effects::Mode;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UndoBody {
-    /// The user whose edits to undo. The default is the caller. An empty string means all API tokens and this office's
+    /// The user whose edits to undo, or `token:NAME` for a named token. The default is the caller. An empty string means all API tokens and this office's
     /// external systems.
     person: Option<String>,
     /// The start of the period, as an RFC 3339 time by this office's clock.

@@ -2,14 +2,15 @@
 
 use axum::{Extension, Json};
 use fasti_core::address;
-use fasti_core::command::{PersonRole, PrivateHandOver};
+use fasti_core::command::PersonRole;
+use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use zeroize::Zeroizing;
 
-use super::credentials::{self, Revocations};
-use super::hand_over;
+use super::credentials;
+use super::departures::{Offboarding, depart};
 use crate::access::people::{User, UserEdit};
 use crate::doctor::Check;
 use crate::guard::audit::{self, Did};
@@ -38,7 +39,12 @@ pub(crate) struct UserSummary {
     calendar_addresses: Vec<String>,
     /// Whether the user shares an address with another user, because an earlier release confused their names.
     ambiguous: bool,
+    /// Whether an operator disabled the user, or the account has expired.
     disabled: bool,
+    /// The time at which the account expires (Unix milliseconds). Null if it never does.
+    expires: Option<i64>,
+    /// The time of the user's last request (Unix milliseconds). Null if none was recorded.
+    last_used: Option<i64>,
     /// Whether the user is responsible for the office's sign-offs.
     responsible: bool,
     /// The time of removal (Unix milliseconds). Null for a current user.
@@ -56,13 +62,15 @@ impl UserSummary {
     fn new(user: User, office: &str) -> Self {
         Self {
             id: user.account.id().to_string(),
+            disabled: user.is_disabled(),
+            expires: user.expires,
+            last_used: user.last_used.time(),
             name: user.name,
             author: user.account.author().to_owned(),
             authors: user.account.authors.clone(),
             calendar_addresses: address::of_account(&user.account, office),
             ambiguous: address::shared_by(&user.account, office).is_some(),
             addresses: user.account.addresses,
-            disabled: user.disabled.is_some(),
             responsible: user.responsible,
             removed: user.removed,
             role: user.role,
@@ -121,6 +129,8 @@ pub(crate) struct AddUserBody {
     /// Accept addresses that another user has or had. The meetings at those addresses, including private ones, pass to this user.
     #[serde(default)]
     reuse_addresses: bool,
+    /// The time at which the user is disabled automatically (Unix milliseconds). The default is never.
+    expires: Option<i64>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -139,19 +149,25 @@ pub(crate) const ADD: Doc = Doc::new("addUser", "Add a user with an app password
 
 pub(crate) async fn add(
     app: AppState,
-    JsonBody(AddUserBody { name, role, addresses, reuse_addresses }): JsonBody<AddUserBody>,
+    JsonBody(AddUserBody { name, role, addresses, reuse_addresses, expires }): JsonBody<
+        AddUserBody,
+    >,
 ) -> Result<(Extension<Did>, Created<Json<AddedUser>>), Problem> {
+    let expiry = expires.map(future_time).transpose()?;
     let edit = UserEdit {
         name: Some(name),
         role: Some(role),
         addresses: Some(addresses),
         reuse_addresses,
+        expires: Some(expires),
         ..UserEdit::default()
     };
     let (user, password) = app.people.change(move |people| people.add(&edit)).await?;
     let (id, warnings) = (user.account.id().to_string(), Vec::from_iter(namesake_warning(&user)));
+    app.people.note_set_up(app.handle.viewer.name(), id.clone()).await;
+    let expiry = expiry.map(|time| format!(", until {time}")).unwrap_or_default();
     let done = audit::did(format!(
-        "added user {:?} with the role {}, the addresses {:?} and the ID {id}",
+        "added user {:?} with the role {}, the addresses {:?} and the ID {id}{expiry}",
         user.name,
         json!(role),
         user.account.addresses
@@ -164,7 +180,7 @@ pub(crate) struct EditedUser {
     #[serde(flatten)]
     user: UserSummary,
     #[serde(flatten)]
-    effects: Revocations,
+    effects: Offboarding,
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editUser", "Change, rename, disable or enable a user")
@@ -184,7 +200,12 @@ pub(crate) async fn edit(
             "a reader cannot sign off; give the user the role editor",
         ));
     }
+    let expiry = edit.expires.map(|time| time.map(future_time).transpose()).transpose()?;
     let actions = [
+        expiry.map(|time| {
+            let time = time.map_or_else(|| "never".to_owned(), |time| time.to_string());
+            format!("set the expiry of {} to {time}", before.label())
+        }),
         edit.responsible.map(|is_on| {
             format!(
                 "made {} {}responsible for sign-offs",
@@ -206,17 +227,20 @@ pub(crate) async fn edit(
     let (author, disabled) = (before.account.author().to_owned(), edit.disabled);
     let held = credentials::local(&app);
     let user = app.people.change(move |people| people.edit(&author, &edit)).await?;
-    let mut effects = Revocations::default();
-    if disabled == Some(true) {
-        effects = depart(&app, &user, held).await;
-    } else if disabled.is_some() && user.passwords.is_empty() && user.signs_on.is_none() {
-        effects
-            .warnings
-            .push("the user has no password; create one with fasti user reset-password".into());
+    let mut effects = match disabled {
+        Some(true) => depart(&app, &user, held).await,
+        _ => Offboarding::default(),
+    };
+    let warnings = &mut effects.revocations.warnings;
+    if disabled == Some(false) && user.passwords.is_empty() && user.signs_on.is_none() {
+        warnings.push("the user has no password; create one with fasti user reset-password".into());
+    }
+    if expiry.is_some() && disabled.is_none() && user.is_disabled() {
+        warnings.push("the user stays disabled; to change that, run fasti user enable".into());
     }
     if user.name != before.name {
         app.sessions.end_all(before.account.author());
-        effects.warnings.extend(namesake_warning(&user));
+        warnings.extend(namesake_warning(&user));
     }
     app.people.announce().await?;
     let done = audit::did(actions.join("; ") + &effects.for_audit());
@@ -239,6 +263,7 @@ pub(crate) async fn reset_password(
         (audit::did(format!("reset the password of user {name:?}")), account.id().to_string());
     let author = account.author().to_owned();
     let (password, role) = app.people.change(move |people| people.reset_password(&author)).await?;
+    app.people.note_set_up(app.handle.viewer.name(), id.clone()).await;
     credentials::remove_feeds(&app, move |_, feed| feed.belongs_to(&account)).await?;
     Ok((done, Created(Json(AddedUser { id, name, role, password, warnings: Vec::new() }))))
 }
@@ -248,7 +273,7 @@ pub(crate) struct RemovedUser {
     name: String,
     id: String,
     #[serde(flatten)]
-    effects: Revocations,
+    effects: Offboarding,
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeUser", "Remove a user")
@@ -264,7 +289,7 @@ pub(crate) async fn remove(
     app.people.change(move |people| people.remove(&author, false)).await?;
     let mut effects = depart(&app, &user, held).await;
     if user.signs_on.is_some() {
-        effects.warnings.push("single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here".into());
+        effects.revocations.warnings.push("single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here".into());
     }
     let done = audit::did(format!("removed {}{}", user.label(), effects.for_audit()));
     Ok((done, Json(RemovedUser { id: user.account.id().to_string(), name: user.name, effects })))
@@ -287,16 +312,13 @@ pub(super) async fn check_ambiguous(app: &AppState) -> Option<Check> {
     (!listed.is_empty()).then(|| Check::warning("ambiguous_users", summary, remedy))
 }
 
-/// Revokes the credentials of a disabled or removed user, and lists the remaining work.
-async fn depart(app: &AppState, user: &User, held: Vec<credentials::Credential>) -> Revocations {
-    let mut effects = credentials::revoke_all(app, &user.account, held).await;
-    let placeholder = (address::of_person("successor", "office"), None);
-    let left = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
-    if let Some(count) = left.ok().map(|events| events.len()).filter(|count| *count > 0) {
-        let id = user.account.id();
-        effects.warnings.push(format!("upcoming meetings and private events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
-    }
-    effects
+/// An expiry revokes credentials for good, so a mistyped date must not cause one.
+fn future_time(milliseconds: i64) -> Result<Timestamp, Problem> {
+    let time =
+        Timestamp::from_millisecond(milliseconds).ok().filter(|time| *time > Timestamp::now());
+    time.ok_or_else(|| {
+        invalid("expires", "expected a future time; to end the user's access now, disable them")
+    })
 }
 
 fn namesake_warning(user: &User) -> Option<String> {

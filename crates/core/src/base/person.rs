@@ -54,6 +54,12 @@ impl Person {
         author.strip_prefix(TOKEN_PREFIX).or_else(|| Self::publisher_name(author))
     }
 
+    /// Both author names that a named API token can have, given either of them. Empty for any other author.
+    pub fn token_authors(author: &str) -> Vec<String> {
+        let both = |name| [TOKEN_PREFIX, PUBLISHER_PREFIX].map(|prefix| format!("{prefix}{name}"));
+        Self::token_name(author).into_iter().flat_map(both).collect()
+    }
+
     /// The token's own name, if an author is a publisher token.
     pub fn publisher_name(author: &str) -> Option<&str> {
         author.strip_prefix(PUBLISHER_PREFIX)

@@ -2,6 +2,8 @@
 
 use clap::Subcommand;
 
+use super::times::Local;
+
 /// Further commands of `fasti user`.
 #[derive(Debug, Subcommand)]
 #[non_exhaustive]
@@ -41,9 +43,22 @@ pub enum AccountCall {
         new_name: String,
     },
     /// Refuse a user's sign-in, and revoke their passwords, sessions, streams, feeds and tickets
+    ///
+    /// Lists the tokens, subscriptions and users that they set up, which keep working.
     Disable {
         /// The user's name or ID
         name: String,
+    },
+    /// Set the time at which a user is disabled automatically
+    Expire {
+        /// The user's name or ID
+        name: String,
+        /// The last day of access, or a local date and time
+        #[arg(required_unless_present = "never")]
+        when: Option<Local>,
+        /// Remove the expiry instead
+        #[arg(long, conflicts_with = "when")]
+        never: bool,
     },
     /// Let a disabled user sign in again; revoked credentials stay revoked
     Enable {

@@ -15,7 +15,7 @@ use jiff::tz::TimeZone;
 pub(crate) const FOLDER: &str = "audit";
 
 /// The `request` of a record that the node wrote about its own action.
-pub(crate) const INTERNAL: &str = "internal";
+pub(crate) const INTERNAL: &str = Record::INTERNAL;
 
 /// Priorities of syslog (RFC 5424, section 6.2.1): of the facility for security, what is to be noted, and what is a warning.
 const NOTICE: u8 = 10 * 8 + 5;

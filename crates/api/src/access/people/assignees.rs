@@ -96,5 +96,5 @@ impl Staff {
 }
 
 fn can_act(user: &User) -> bool {
-    user.disabled.is_none() && user.role >= PersonRole::Editor
+    !user.is_disabled() && user.role >= PersonRole::Editor
 }

@@ -5,12 +5,16 @@ use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use zeroize::Zeroizing;
 
+use crate::access::last_use::LastUse;
+
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct AppPassword {
     pub(super) hash: Hash,
     /// What it is for, as its owner calls that.
     pub(crate) label: String,
     pub(crate) added: i64,
+    #[serde(default)]
+    pub(crate) last_used: LastUse,
 }
 
 impl AppPassword {

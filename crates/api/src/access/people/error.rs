@@ -72,7 +72,7 @@ impl From<PeopleError> for Problem {
             PeopleError::Disabled => (
                 StatusCode::FORBIDDEN,
                 "disabled",
-                "this user is disabled; an operator can run fasti user enable NAME".into(),
+                "this user is disabled, or their account has expired; an operator can run fasti user enable NAME".into(),
             ),
             PeopleError::UnknownPassword => (
                 StatusCode::NOT_FOUND,

@@ -11,6 +11,7 @@ use zeroize::Zeroizing;
 use super::credential::{AppPassword, Hash, Proof, Unknown};
 use super::{NAME_BYTES_MAX, PASSWORDS_EACH_MAX, People, PeopleError, User, now};
 use crate::access::chosen::ChosenPassword;
+use crate::access::last_use::LastUse;
 
 /// Letters and digits that aren't taken for each other (Crockford's base 32), 5 bits each.
 const LETTERS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
@@ -24,7 +25,7 @@ impl People {
     pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Person, Unknown> {
         let users = self.users();
         let user = users.current.get(name).ok_or(Unknown::Wrong)?;
-        if !user.accepts(proof) || user.disabled.is_some() {
+        if !user.accepts(proof) || user.is_disabled() {
             return Err(Unknown::Wrong);
         }
         if self.time_left(user).is_none() {
@@ -44,7 +45,7 @@ impl People {
     ) -> Result<(Zeroizing<String>, PersonRole), PeopleError> {
         let mut users = self.users();
         let user = users.current.get(name).ok_or(PeopleError::Unknown)?.clone();
-        if user.disabled.is_some() {
+        if user.is_disabled() {
             return Err(PeopleError::Disabled);
         }
         let (role, (password, kept)) = (user.role, new_password(String::new())?);
@@ -123,7 +124,12 @@ impl People {
 
 pub(super) fn new_password(label: String) -> Result<(Zeroizing<String>, AppPassword), PeopleError> {
     let password = draw().map_err(PeopleError::Storage)?;
-    let kept = AppPassword { hash: Hash::of(&password), label, added: now() };
+    let kept = AppPassword {
+        hash: Hash::of(&password),
+        label,
+        added: now(),
+        last_used: LastUse::default(),
+    };
     Ok((password, kept))
 }
 

@@ -85,7 +85,7 @@ impl People {
         self.time_left(user).map(|_| user.account.author().to_owned())
     }
 
-    /// Waits until a user's sign-on lapses. Use [`Self::removals`] for other changes.
+    /// Waits until a user's account expires or their sign-on lapses. Use [`Self::removals`] for other changes.
     pub(crate) async fn lapsed(&self, author: &str) {
         let time_left = || self.time_left(self.users().with_author(author)?);
         while let Some(left) = time_left() {
@@ -93,7 +93,7 @@ impl People {
         }
     }
 
-    /// `None` if the user is disabled, or their sign-on has lapsed.
+    /// The time until the account expires or the user's sign-on lapses. `None` if the user has no access.
     pub(super) fn time_left(&self, user: &User) -> Option<Duration> {
         let age = |sign_on: &SignsOn| {
             Duration::from_millis(now().saturating_sub(sign_on.last).max(0).unsigned_abs())
@@ -102,14 +102,15 @@ impl People {
             .signs_on
             .as_ref()
             .map_or(Some(Duration::MAX), |sign_on| self.lapse.checked_sub(age(sign_on)));
-        left.filter(|_| user.disabled.is_none())
+        let until_expiry = user.expires.map_or(u64::MAX, |end| end.abs_diff(now()));
+        Some(left?.min(Duration::from_millis(until_expiry))).filter(|_| !user.is_disabled())
     }
 }
 
 /// The enabled user with a subject.
 fn by_subject<'a>(users: &'a Registry, subject: &str) -> Option<(&'a str, &'a User)> {
     let user =
-        users.current.values().find(|user| user.has_subject(subject) && user.disabled.is_none())?;
+        users.current.values().find(|user| user.has_subject(subject) && !user.is_disabled())?;
     Some((user.account.author(), user))
 }
 
@@ -125,7 +126,7 @@ fn first_sign_on(
         user.has_subject(&who.subject)
             || who.subject.starts_with(PROXY_SUBJECT) && subject == Some(who.subject.to_lowercase())
     };
-    if users.current.values().any(|user| user.disabled.is_some() && is_same(user)) {
+    if users.current.values().any(|user| user.is_disabled() && is_same(user)) {
         return Err(PeopleError::Disabled);
     }
     let mut user = User::new(PersonRole::default(), Vec::new(), None);

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{AppPassword, EACH_MAX, Proof, now};
 use crate::access::chosen::ChosenPassword;
+use crate::access::last_use::LastUse;
+use crate::http::json::nullable;
 
 /// An operator's change to a user. Absent fields stay as they are.
 #[derive(Default, Deserialize, schemars::JsonSchema)]
@@ -26,6 +28,9 @@ pub(crate) struct UserEdit {
     pub(crate) reuse_addresses: bool,
     /// Disabling revokes all of the user's credentials and refuses single sign-on. Enabling restores no credentials.
     pub(crate) disabled: Option<bool>,
+    /// The time at which the user is disabled automatically (Unix milliseconds). Null removes it.
+    #[serde(default, deserialize_with = "nullable")]
+    pub(crate) expires: Option<Option<i64>>,
     /// Whether the user is responsible for the office's sign-offs. Requires at least the role editor.
     pub(crate) responsible: Option<bool>,
 }
@@ -40,8 +45,15 @@ pub(crate) struct User {
     /// Addresses that are no longer assigned, latest first. Reports still search for them.
     #[serde(default)]
     pub(super) former_addresses: Vec<String>,
-    /// The time of disabling.
-    pub(crate) disabled: Option<i64>,
+    /// The time of disabling. Use [`Self::is_disabled`] to decide on access.
+    pub(super) disabled: Option<i64>,
+    /// The time from which the user counts as disabled.
+    pub(crate) expires: Option<i64>,
+    #[serde(default)]
+    pub(crate) last_used: LastUse,
+    /// The IDs of the subscriptions whose targets this user set, and of the users whose passwords they saw. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) set_up: Vec<String>,
     /// The time of removal.
     pub(crate) removed: Option<i64>,
     /// Whether single sign-on with the same subject restores this removed user.
@@ -91,6 +103,11 @@ impl User {
     pub(crate) fn label(&self) -> String {
         let state = if self.removed.is_some() { "removed " } else { "" };
         format!("{state}user {:?} (ID {})", self.name, self.account.id())
+    }
+
+    /// Whether an operator disabled the user, or the account has expired.
+    pub(crate) fn is_disabled(&self) -> bool {
+        self.disabled.is_some() || self.expires.is_some_and(|end| end <= now())
     }
 
     pub(crate) fn has_chosen_password(&self) -> bool {

@@ -11,7 +11,7 @@ use self::approvals::Reversal;
 use super::events::write;
 use crate::base::error::{CommandError, Condition, Written, invalid};
 use crate::base::ids::OfficeId;
-use crate::base::person::{PersonRole, is_author};
+use crate::base::person::{Person, PersonRole, is_author};
 use crate::events::event::{self, FieldEdits};
 use crate::events::overwrite;
 use crate::events::place::is_calendar;
@@ -82,7 +82,7 @@ pub(crate) fn undo(
     }
     let selection = Selection {
         request,
-        authors: account.authors,
+        authors: [account.authors, Person::token_authors(&request.person)].concat(),
         keys: tx.log().roster().keys(&tx.log().origin()),
     };
     let (uids, omitted) = selection.events(tx);

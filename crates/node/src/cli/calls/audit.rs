@@ -69,8 +69,11 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
 
 /// The names under which the log has a user, a token or another caller. Says on standard error what matched.
 fn authors_of(dir: &Path, person: &str) -> Vec<String> {
-    if person == NODE_TOKEN || Person::token_name(person).is_some() {
+    if person == NODE_TOKEN {
         return vec![person.to_owned()];
+    }
+    if Person::token_name(person).is_some() {
+        return Person::token_authors(person);
     }
     let note = |text: String| anstream::eprintln!("{}", clean(&text));
     let Ok(mut users) = users(dir) else {

@@ -43,7 +43,9 @@ fn list(tokens: &[Value]) -> String {
             Some(true) => styled(format!("{} (expired)", at("expires")), RED),
             _ => cell(at("expires")),
         };
-        [cell(plain(&token["name"])), cell(plain(&token["scope"])), cell(at("added")), expires]
+        let last_used = cell(token["last_used"].as_i64().map(time).unwrap_or_default());
+        let [name, scope] = ["name", "scope"].map(|field| cell(plain(&token[field])));
+        [name, scope, cell(at("added")), last_used, expires]
     });
-    table(["NAME", "SCOPE", "ADDED", "EXPIRES"], rows.collect())
+    table(["NAME", "SCOPE", "ADDED", "LAST USED", "EXPIRES"], rows.collect())
 }

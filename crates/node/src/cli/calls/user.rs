@@ -3,9 +3,10 @@
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
 use fasti_core::address::in_uri;
+use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use crate::args::{AccountCall, UserCall};
+use crate::args::{AccountCall, Local, UserCall};
 use crate::cli::client::Client;
 use crate::cli::print::DRY_RUN;
 use crate::cli::print::{cell, clean, fact, plain, pretty, table, texts, time, warnings};
@@ -15,12 +16,15 @@ type Output = anyhow::Result<(String, Value)>;
 
 pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Result<String> {
     let (text, answer) = match call {
-        UserCall::Add { name, role, addresses, reuse_addresses } => {
+        UserCall::Add { name, role, addresses, reuse_addresses, expires } => {
             let mut body = json!({ "name": name, "role": role });
             // A node of an earlier release refuses these fields.
             if !addresses.is_empty() {
                 body["addresses"] = json!(addresses);
                 body["reuse_addresses"] = json!(reuse_addresses);
+            }
+            if let Some(end) = &expires {
+                body["expires"] = json!(milliseconds(end)?);
             }
             password(client.post("/v1/users", &body)?)
         }
@@ -93,6 +97,12 @@ fn account(client: &Client, call: AccountCall) -> Output {
         AccountCall::Disable { name } => {
             edit(client, &name, &json!({ "disabled": true }), "is disabled")
         }
+        AccountCall::Expire { name, when, .. } => {
+            let expires = when.as_ref().map(milliseconds).transpose()?;
+            let result = expires
+                .map_or_else(|| "never expires".into(), |end| format!("expires at {}", time(end)));
+            edit(client, &name, &json!({ "expires": expires }), &result)
+        }
         AccountCall::Enable { name } => {
             edit(client, &name, &json!({ "disabled": false }), "is enabled")
         }
@@ -116,10 +126,16 @@ fn account(client: &Client, call: AccountCall) -> Output {
         }
         AccountCall::Credentials { name } => {
             let answer = client.get(&(path(&name) + "/credentials"))?;
-            let row =
-                |credential: &Value| ["id", "label", "added"].map(|field| text(&credential[field]));
+            let row = |credential: &Value| {
+                ["id", "label", "added", "last_used"].map(|field| text(&credential[field]))
+            };
             Ok((
-                rows(&answer["credentials"], ["ID", "FOR", "ADDED"], row, "no credentials"),
+                rows(
+                    &answer["credentials"],
+                    ["ID", "FOR", "ADDED", "LAST USED"],
+                    row,
+                    "no credentials",
+                ),
                 answer,
             ))
         }
@@ -147,12 +163,15 @@ fn list(client: &Client, query: &str, if_empty: &str) -> Output {
         let flag =
             ["disabled", "ambiguous", "responsible"].into_iter().find(|flag| user[*flag] == true);
         let state = if user["removed"].is_null() { flag.unwrap_or("active") } else { "removed" };
-        let [name, role, added, signed_on, id] =
-            ["name", "role", "added", "signed_on", "id"].map(|field| text(&user[field]));
+        let [name, role, added, last_used, expires, signed_on, id] =
+            ["name", "role", "added", "last_used", "expires", "signed_on", "id"]
+                .map(|field| text(&user[field]));
         [
             name,
             role,
             if user["added"] == 0 { "unknown".to_owned() } else { added },
+            last_used,
+            expires,
             signed_on,
             plain(&user["passwords"]),
             state.to_owned(),
@@ -160,7 +179,18 @@ fn list(client: &Client, query: &str, if_empty: &str) -> Output {
             id,
         ]
     };
-    let head = ["NAME", "ROLE", "ADDED", "LAST SSO SIGN-IN", "PASSWORDS", "STATE", "ADDRESS", "ID"];
+    let head = [
+        "NAME",
+        "ROLE",
+        "ADDED",
+        "LAST USED",
+        "EXPIRES",
+        "LAST SSO SIGN-IN",
+        "PASSWORDS",
+        "STATE",
+        "ADDRESS",
+        "ID",
+    ];
     Ok((rows(&answer["users"], head, row, if_empty), answer))
 }
 
@@ -178,12 +208,24 @@ fn password(answer: Value) -> (String, Value) {
     (fact("password", &plain(&answer["password"]), false), answer)
 }
 
+/// The credentials that a request ended, and what their user had set up.
 fn revoked(answer: &Value) -> String {
     let line = |credential: &Value| {
         let line = format!("revoked {} {}", text(&credential["id"]), text(&credential["label"]));
         clean(line.trim_end()) + "\n"
     };
-    items(&answer["revoked"]).iter().map(line).collect()
+    let mut lines: String = items(&answer["revoked"]).iter().map(line).collect();
+    if !items(&answer["set_up"]).is_empty() {
+        let row = |item: &Value| ["kind", "name", "detail"].map(|field| text(&item[field]));
+        lines += "Set up by this user, and still working:\n";
+        lines += &rows(&answer["set_up"], ["KIND", "NAME", "DETAIL"], row, "");
+    }
+    lines
+}
+
+/// The end of a day or a local time, in Unix milliseconds.
+fn milliseconds(end: &Local) -> anyhow::Result<i64> {
+    Ok(end.end(&TimeZone::system())?.as_millisecond())
 }
 
 fn path(name: &str) -> String {

@@ -84,6 +84,7 @@ impl Group {
         if let Some(Value::Object(users)) = stored.remove("fasti:users") {
             stored = users.into_iter().collect();
         }
+        stored.remove("fasti:revoked");
         let items = stored.into_iter().map(|(key, item)| {
             [item[fields[0]].as_str().map_or(key, str::to_owned), print::plain(&item[fields[1]])]
         });

@@ -1,0 +1,130 @@
+//! Ends the access of a user who is disabled, removed or expired, and lists what they set up.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use fasti_core::address;
+use fasti_core::command::{PrivateHandOver, Subscriptions};
+use fasti_core::outbox::Target;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::json;
+
+use super::credentials::{self, Credential, Revocations};
+use super::{hand_over, subscriptions};
+use crate::access::people::{User, UserEdit};
+use crate::guard::{audit, audit_log};
+use crate::http::problem::Problem;
+use crate::state::{AppState, ServerState};
+
+/// An expired account has no access at once. Its shared feeds and tickets end with the next check.
+const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The result of a change to a user.
+#[derive(Default, Serialize, JsonSchema)]
+pub(crate) struct Offboarding {
+    #[serde(flatten)]
+    pub(super) revocations: Revocations,
+    /// After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working.
+    set_up: Vec<SetUp>,
+}
+
+/// A token, subscription or user that a departing user set up.
+#[derive(Serialize, JsonSchema)]
+struct SetUp {
+    /// `token`, `subscription` or `user`.
+    kind: &'static str,
+    name: String,
+    /// A token's scope, a subscription's destination or a user's role.
+    detail: String,
+}
+
+impl Offboarding {
+    /// The end of an audit record.
+    pub(super) fn for_audit(&self) -> String {
+        let names = self.set_up.iter().map(|item| format!("{} {}", item.kind, item.name));
+        let set_up = match &Vec::from_iter(names)[..] {
+            [] => String::new(),
+            names => format!("; the user had set up {}", audit::uids(names)),
+        };
+        self.revocations.for_audit() + &set_up
+    }
+}
+
+/// Revokes the credentials of a disabled or removed user, and lists the remaining work. `held` is the result of
+/// [`credentials::local`] before the change.
+pub(super) async fn depart(app: &AppState, user: &User, held: Vec<Credential>) -> Offboarding {
+    let mut revocations = credentials::revoke_all(app, &user.account, held).await;
+    let warnings = &mut revocations.warnings;
+    let set_up = set_up_by(app, user).await.unwrap_or_else(|problem| {
+        warnings.push(format!("cannot list what the user set up: {}", problem.detail()));
+        Vec::new()
+    });
+    for (kind, advice) in [
+        ("token", "replace each token of which they may have a copy"),
+        ("subscription", "check their URLs, and rotate their secrets"),
+        ("user", "reset each password that they may know"),
+    ] {
+        let of_kind = set_up.iter().filter(|item| item.kind == kind);
+        let names = Vec::from_iter(of_kind.map(|item| item.name.clone()));
+        if !names.is_empty() {
+            let names = audit::uids(&names);
+            warnings
+                .push(format!("the user set up the {kind}s {names}, which keep working; {advice}"));
+        }
+    }
+    let placeholder = (address::of_person("successor", "office"), None);
+    let left = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
+    if let Some(count) = left.ok().map(|events| events.len()).filter(|count| *count > 0) {
+        let id = user.account.id();
+        warnings.push(format!("upcoming meetings and private events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
+    }
+    Offboarding { revocations, set_up }
+}
+
+/// Disables each user whose account has expired, as an operator would. Runs until it is dropped.
+pub(crate) async fn disable_expired(server: ServerState) {
+    let app = AppState::of_node(server.clone());
+    loop {
+        tokio::time::sleep(EXPIRY_CHECK_INTERVAL).await;
+        for user in app.people.newly_expired() {
+            let (author, held) = (user.account.author().to_owned(), credentials::local(&app));
+            let edit = UserEdit { disabled: Some(true), ..UserEdit::default() };
+            if let Err(problem) = app.people.change(move |people| people.edit(&author, &edit)).await
+            {
+                tracing::warn!(
+                    error = problem.detail(),
+                    "cannot disable an expired user; retrying"
+                );
+                continue;
+            }
+            let result = depart(&app, &user, held).await.for_audit();
+            let did = format!("disabled {}, whose account has expired{result}", user.label());
+            audit_log::write_internal(server.clone(), did).await;
+        }
+    }
+}
+
+async fn set_up_by(app: &AppState, user: &User) -> Result<Vec<SetUp>, Problem> {
+    let (ids, mut found) = (BTreeSet::from_iter(&user.set_up), Vec::new());
+    let word = |value: serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+    for (name, token) in app.tokens.list() {
+        if user.account.has_author(&token.creator) && !token.is_expired() {
+            found.push(SetUp { kind: "token", name, detail: word(json!(token.scope)) });
+        }
+    }
+    for view in app.handle.ask(Subscriptions).await? {
+        if ids.contains(&view.id.to_string()) {
+            let target = Target { url: view.url, options: view.options };
+            let detail = subscriptions::destination(&target);
+            found.push(SetUp { kind: "subscription", name: view.name, detail });
+        }
+    }
+    for other in app.people.list() {
+        let has_access = other.removed.is_none() && !other.is_disabled();
+        if has_access && ids.contains(&other.account.id().to_string()) {
+            found.push(SetUp { kind: "user", name: other.name, detail: word(json!(other.role)) });
+        }
+    }
+    Ok(found)
+}
