@@ -7,6 +7,7 @@ pub mod backup;
 mod config;
 mod directory;
 mod dispatch;
+mod disputes;
 #[cfg(test)]
 pub(crate) mod faults;
 mod following;
@@ -49,6 +50,7 @@ use crate::model::{Appended, PrivateVisibility};
 use crate::outbox::{Outbox, StepContext};
 use crate::query::views;
 use crate::replication::bodies::receipts::Claim;
+use crate::replication::gossip::contacts::Contacts;
 use crate::replication::gossip::message::Message;
 use crate::replication::gossip::{Gossip, Load};
 use crate::replication::notice::SignedNotice;
@@ -148,6 +150,7 @@ impl Core {
         }
         log.set_rebuilding(Recovery::is_rebuilding(&pages));
         let mut gossip = Gossip::new(log.office(), rng.next(), version, now);
+        gossip.contacts = Contacts::load(&pages);
         for notice in pages.collect(Table::Notices, &[], |_, row| SignedNotice::decode(row).ok()) {
             if !log.roster().removed().contains_key(&notice.office) {
                 gossip.latest.reload(notice);
@@ -267,6 +270,7 @@ impl Core {
         // A record is on disk before the response is sent.
         effects.splice(..0, records.into_iter().map(Effect::Audit));
         self.announcer.store_write_access(log, pages);
+        gossip.contacts.save(pages, now.monotonic);
         // Notices are not worth a commit of their own until they are due.
         let has_writes = self.all_pages().any(|pages| pages.len() > 0);
         for notice in self.gossip.take_unsaved(now, has_writes) {

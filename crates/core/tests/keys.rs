@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Introduce, Members, Offices,
-    Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal,
+    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Erase, ErasureBacklog, Introduce,
+    Members, Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal,
 };
 use fasti_core::level::Level;
 use fasti_core::message::Message;
@@ -378,4 +378,74 @@ fn only_the_holder_of_a_key_gets_a_response_to_its_introduction() {
     for message in [genuine, chain] {
         world.ask(founder, AcceptIntroduction { message, dialed: None }).unwrap();
     }
+}
+
+#[test]
+fn an_erasure_does_not_wait_for_an_unused_key() {
+    let (mut world, all @ [founder, _, erie, _]) = network();
+    world.publish(founder, "P", "2030-04-01");
+    world.ask(erie, Succeed::new(&world.network, &erie, &signer(50))).unwrap();
+    world.settle();
+    isolate(&mut world, &[erie]);
+    world.ask(founder, Erase { uids: ["policy-P".to_owned()].into(), keep: false }).unwrap();
+    world.settle();
+    assert_eq!(world.ask(founder, ErasureBacklog).unwrap().len(), 1, "the old key is awaited");
+    link(&mut world, &all);
+    for at in all {
+        assert_eq!(world.ask(at, ErasureBacklog).unwrap(), []);
+    }
+}
+
+#[test]
+fn both_sides_of_a_takeover_name_the_revoked_key() {
+    for thief_rotates in [false, true] {
+        let (mut world, all @ [founder, admin, erie, waco]) = network();
+        isolate(&mut world, &all);
+        let stolen = world.offices[&founder].disk.clone();
+        let new = restart_as(&mut world, founder, 60);
+        replace(&mut world, admin, founder, 60).unwrap();
+        link(&mut world, &[admin, new]);
+        // An office that has only missed the replacement is no dispute.
+        introduce(&mut world, new, erie);
+        assert_eq!(world.status(new).disputes, []);
+        assert_eq!(world.status(erie).disputes, []);
+
+        let mut thief = world.start_again_as(1, stolen);
+        assert_eq!(thief, founder);
+        if thief_rotates {
+            thief = rotate(&mut world, thief, 70);
+        }
+        world.ask(thief, Remove { office: admin }).unwrap();
+        relay(&mut world, thief, erie);
+        for genuine in [admin, new] {
+            introduce(&mut world, genuine, erie);
+            let [dispute] = &world.status(genuine).disputes[..] else { panic!("expected one") };
+            assert_eq!(
+                (dispute.office, dispute.revoked_key, dispute.rejected_key),
+                (erie, founder, admin)
+            );
+        }
+        let [dispute] = &world.status(erie).disputes[..] else { panic!("expected one") };
+        assert_eq!((dispute.revoked_key, dispute.rejected_key), (admin, thief));
+        introduce(&mut world, waco, admin);
+        assert_eq!(world.status(waco).disputes, []);
+    }
+}
+
+#[test]
+fn removing_the_admin_after_its_replacement_of_a_key_is_no_dispute() {
+    let (mut world, [founder, admin, erie, waco]) = network();
+    let new = restart_as(&mut world, erie, 60);
+    let junior = world.join_as(admin, 5, &[Role::Admin]);
+    link(&mut world, &[founder, admin, junior]);
+    replace(&mut world, junior, erie, 60).unwrap();
+    let edit = EditMember { office: new, name: None, role: Some(Role::Admin), approver: None };
+    link(&mut world, &[founder, admin, junior, new, waco]);
+    world.ask(founder, edit).unwrap();
+    world.settle();
+    isolate(&mut world, &[waco, junior]);
+    world.ask(new, Remove { office: junior }).unwrap();
+    introduce(&mut world, new, waco);
+    assert_eq!(world.status(new).disputes, []);
+    assert_eq!(world.status(waco).disputes, []);
 }

@@ -8,6 +8,7 @@ mod approval;
 mod bookings;
 mod collection;
 mod conflicts;
+mod contacts;
 mod copies;
 mod effective;
 mod effects;

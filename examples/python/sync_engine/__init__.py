@@ -10,6 +10,7 @@ from .errors import (
     RequestError,
     SyncEngineError,
 )
+from .network import NetworkStatus, OfficeContact
 from .policies import (
     Evidence,
     Meeting,
@@ -33,7 +34,9 @@ __all__ = [
     "Effect",
     "Evidence",
     "Meeting",
+    "NetworkStatus",
     "NodeUnavailableError",
+    "OfficeContact",
     "OfficeDuties",
     "OfficeEvidence",
     "Outcome",

@@ -15,6 +15,7 @@ from .discovery import Locator
 from .documents import Document
 from .effects import effects_in
 from .errors import DeliveryTimeoutError, PublishWarning, RequestError, SyncEngineError
+from .network import NetworkStatus
 from .policies import Meeting, Policy, PolicyReport, SignOff
 from .results import DeliveryStatus, Outcome, Publication, Subscription, SystemStatus
 from .timeline import Terms
@@ -423,6 +424,10 @@ class SyncEngine:
         query = _query(policy=policy_id, as_of=as_of)
         report = self._transport.request("GET", f"/v1/report?{query}")
         return tuple(map(PolicyReport.from_json, report["policies"]))
+
+    def network_status(self) -> NetworkStatus:
+        """Returns when this node last heard from each other office."""
+        return NetworkStatus.from_json(self._transport.request("GET", "/v1/status"))
 
     def delivery_status(self, policy_id: str) -> DeliveryStatus:
         """Returns the status, at all offices, of the newest version that this node has."""

@@ -19,6 +19,7 @@ from flask import Flask, request
 from sync_engine import (
     DeliveryTimeoutError,
     Meeting,
+    NetworkStatus,
     NodeUnavailableError,
     PublishWarning,
     RequestError,
@@ -58,6 +59,16 @@ class NodeTest(unittest.TestCase):
 
 
 class ClientTest(NodeTest):
+    def test_the_network_status_agrees_with_the_node(self):
+        engine, status = SyncEngine(), json.loads(call("GET", "/v1/status"))
+        self.assertEqual(engine.network_status().isolated, status["isolated"])
+        away = {"name": "Erie", "self": False, "connected": False, "last_seen": 86400000}
+        status["members"] = [status["members"][0] | away]
+        network = NetworkStatus.from_json(status)
+        self.assertTrue(network.isolated)
+        self.assertFalse(network.offices[0].up_to_date)
+        self.assertEqual(network.last_contact, datetime(1970, 1, 2, tzinfo=UTC))
+
     def test_a_publication_with_a_base_keeps_newer_fields(self):
         app, deliveries = Flask("office"), queue.Queue()
 

@@ -318,9 +318,8 @@ impl Dispatcher<'_> {
             Command::Introduce(query) => {
                 query.reply(|query| introductions::message(log, &query.peer, None))
             }
-            Command::AcceptIntroduction(request) => {
-                request.reply(|request| self.introductions.accept(log, gossip, request))
-            }
+            Command::AcceptIntroduction(request) => request
+                .reply(|request| self.introductions.accept(log, gossip, request, self.now.wall)),
             Command::ActivateLevel(request) => {
                 self.write(actor, request, |tx, request| levels::activate(tx, gossip, request))
             }
@@ -506,7 +505,10 @@ impl Dispatcher<'_> {
     fn status_without_conflicts(&self, actor: &Actor) -> StatusView {
         let (log, calendars) = (&*self.log, &*self.calendars);
         let local = (self.outbox.count(), self.upkeep.retention_status(log, calendars));
-        views::status(log, calendars, self.gossip, actor, self.now.wall, local)
+        StatusView {
+            disputes: self.introductions.disputes.view(log, self.gossip, self.now.wall),
+            ..views::status(log, calendars, self.gossip, actor, self.now.wall, local)
+        }
     }
 
     fn refresh_bookings(&mut self) {

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use super::disputes::{self, Disputes};
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::AcceptIntroduction;
@@ -32,6 +33,7 @@ pub(super) struct Introductions {
     /// The peers that have reported this node's key as revoked since it last had a link.
     refusing: BTreeSet<OfficeId>,
     has_changed: bool,
+    pub(super) disputes: Disputes,
 }
 
 #[derive(Clone)]
@@ -42,7 +44,7 @@ struct Guest {
     address: Option<String>,
 }
 
-/// A request or a response. Trailing bytes are ignored, so that later releases can append fields.
+/// A request or a response. The sender's revocations may follow it. Other trailing bytes are ignored, so that later releases can append fields.
 #[derive(Serialize, Deserialize)]
 struct Message {
     key: OfficeId,
@@ -56,7 +58,13 @@ struct Message {
 
 impl Introductions {
     pub(super) fn new(bootstrap: BTreeSet<OfficeId>) -> Self {
-        Self { bootstrap, guests: VecDeque::new(), refusing: BTreeSet::new(), has_changed: false }
+        Self {
+            bootstrap,
+            guests: VecDeque::new(),
+            refusing: BTreeSet::new(),
+            has_changed: false,
+            disputes: Disputes::default(),
+        }
     }
 
     pub(super) fn accept(
@@ -64,20 +72,26 @@ impl Introductions {
         log: &Replica,
         gossip: &Gossip,
         request: AcceptIntroduction,
+        wall: i64,
     ) -> Result<Vec<u8>, CommandError> {
         let (peer, address) = request.dialed.unzip();
-        let received = Some(request.message.as_slice())
+        let (received, rest) = Some(request.message.as_slice())
             .filter(|bytes| bytes.len() <= MESSAGE_BYTES_MAX)
-            .and_then(|bytes| postcard::from_bytes::<Message>(bytes).ok())
-            .filter(|received| peer.is_none_or(|peer| peer == received.key))
-            .filter(|received| {
+            .and_then(|bytes| postcard::take_from_bytes::<Message>(bytes).ok())
+            .filter(|(received, _)| peer.is_none_or(|peer| peer == received.key))
+            .filter(|(received, _)| {
                 let claim = claim(log, &log.office());
                 log.context().verifier.verify(&received.key, &claim, &received.proof)
             })
             .ok_or_else(|| invalid("message", "expected the peer's introduction"))?;
         let key = received.key;
         let (signers, revocation) = (self.verify(log, &received), revocation(log, &received));
-        if signers.is_none() && revocation.is_none() {
+        let theirs = postcard::from_bytes(rest).unwrap_or_default();
+        let is_disputed = std::iter::once(key)
+            .chain(admissions(log, &received).map(|(signer, _)| signer))
+            .find(|key| log.roster().known(key).is_some())
+            .is_some_and(|known| self.disputes.compare(log, known, &theirs, wall));
+        if signers.is_none() && revocation.is_none() && !is_disputed {
             // The response names other offices' keys.
             return Err(invalid("message", "no known member has admitted the peer's key"));
         }
@@ -189,7 +203,12 @@ pub(super) fn message(
     }
     let proof = log.writer().signer.sign(&claim(log, recipient));
     let message = Message { key: log.office(), proof, chain, revocation };
-    Ok(postcard::to_stdvec(&message).unwrap_or_default())
+    let mut bytes = postcard::to_stdvec(&message).unwrap_or_default();
+    let revocations = disputes::revocations(log);
+    if !revocations.is_empty() {
+        bytes.extend(postcard::to_stdvec(&revocations).unwrap_or_default());
+    }
+    Ok(bytes)
 }
 
 /// The entry that revoked the sender's key, or the earlier key from which the sender rotated concurrently.

@@ -84,12 +84,22 @@ pub struct MemberView {
     pub this: bool,
     /// Whether it is reachable, directly or through a peer. True for this node.
     pub connected: bool,
+    /// Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
+    #[serde(default)]
+    pub up_to_date: bool,
     /// Whether it has acknowledged every entry that this node holds.
     pub acknowledged: bool,
     /// The number of entries that it has not acknowledged.
     pub behind: u64,
-    /// The time of the last direct or indirect contact (Unix milliseconds). Null if there was none since startup.
+    /// The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
+    /// it can be a minute too early.
     pub last_seen: Option<i64>,
+    /// Whether two running nodes use this key. Only those nodes and the offices that they link to can tell.
+    #[serde(default)]
+    pub duplicate: bool,
+    /// Whether this is an office's new key, which its node uses from the next restart.
+    #[serde(default)]
+    pub unused_key: bool,
     /// Its advertised addresses.
     pub addresses: Vec<String>,
     /// Its advertised program version.

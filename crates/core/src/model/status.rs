@@ -64,6 +64,15 @@ pub struct StatusView {
     pub clock: Option<ClockView>,
     /// The directly connected offices.
     pub peers: Vec<OfficeId>,
+    /// Whether the network has other offices and none is reachable. This node's data may then be outdated.
+    #[serde(default)]
+    pub isolated: bool,
+    /// The time of the last contact with any other office (Unix milliseconds). Null if none is recorded.
+    #[serde(default)]
+    pub last_contact: Option<i64>,
+    /// The offices that follow a key that is revoked here, as after a takeover with a stolen admin key.
+    #[serde(default)]
+    pub disputes: Vec<DisputeView>,
     /// All members.
     pub members: Vec<MemberView>,
     /// The number of open conflicts.
@@ -83,6 +92,25 @@ pub struct StatusView {
     pub deliveries: Deliveries,
     /// The external systems of all offices, as those offices report them.
     pub systems: Vec<SystemView>,
+}
+
+/// An office that follows a revoked key, and rejects the admin that revoked it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Dispute")]
+#[non_exhaustive]
+pub struct DisputeView {
+    /// The office's key. If this node does not know that key, the key that admitted it.
+    pub office: OfficeId,
+    /// The office's name.
+    pub name: String,
+    /// The key that is revoked here.
+    pub revoked_key: OfficeId,
+    /// The name of that key's office.
+    pub revoked_name: String,
+    /// The key that revoked it.
+    pub rejected_key: OfficeId,
+    /// The name of that key's office.
+    pub rejected_name: String,
 }
 
 /// The numbers of unconfirmed deliveries.

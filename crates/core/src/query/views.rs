@@ -204,18 +204,23 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
                     ),
                 ],
             );
+            let connected = this
+                || gossip.is_in_touch(office)
+                || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall));
             MemberView {
                 may,
                 office: *office,
                 name: member.name.clone(),
                 roles: member.roles.clone(),
                 this,
-                connected: this
-                    || gossip.is_in_touch(office)
-                    || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall)),
+                connected,
+                up_to_date: connected && behind == 0,
                 acknowledged: behind == 0,
                 behind,
-                last_seen: if this { Some(wall) } else { gossip.last_seen(office) },
+                last_seen: if this { Some(wall) } else { gossip.contacts.last(office) },
+                duplicate: gossip.contacts.is_duplicate(office, wall)
+                    || this && log.writer().elsewhere > 0,
+                unused_key: log.is_unused_key(office),
                 addresses,
                 version,
                 tzdb,
@@ -241,7 +246,7 @@ fn lag(log: &Replica, ack: Option<&Acknowledgement>, wall: i64) -> i64 {
     missing.map(|at| wall.saturating_sub(graph.node(at).time)).max().unwrap_or(0)
 }
 
-/// The caller adds the numbers of conflicts.
+/// The caller adds the numbers of conflicts, and the disputes.
 pub(crate) fn status(
     log: &Replica,
     calendars: &CalendarState,
@@ -252,7 +257,12 @@ pub(crate) fn status(
 ) -> StatusView {
     let members = members(log, gossip, actor, wall);
     let office = log.office();
+    let own_keys = log.roster().office_keys(&log.admitted_key());
+    let others = || members.iter().filter(|member| !own_keys.contains(&member.office));
     StatusView {
+        isolated: others().next().is_some() && !others().any(|member| member.connected),
+        last_contact: others().filter_map(|member| member.last_seen).max(),
+        disputes: Vec::new(),
         office,
         name: log.name_of(&office),
         network: log.network(),

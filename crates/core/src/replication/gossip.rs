@@ -7,6 +7,7 @@
 
 pub(crate) mod catch_up;
 pub(crate) mod clocks;
+pub(crate) mod contacts;
 mod fetch;
 mod forward;
 pub(crate) mod known;
@@ -25,6 +26,7 @@ mod rounds;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::clocks::Clocks;
+use self::contacts::Contacts;
 use self::parts::Parts;
 use self::polls::Polls;
 use self::present::Present;
@@ -125,6 +127,7 @@ pub(crate) struct Gossip {
     peers: BTreeMap<OfficeId, Peer>,
     pub(crate) clocks: Clocks,
     last_seen: BTreeMap<OfficeId, i64>,
+    pub(crate) contacts: Contacts,
     /// What was taken from members: see `push`.
     pub(crate) taken: BTreeMap<OfficeId, Allowance>,
     pending: Pending,
@@ -166,6 +169,7 @@ impl Gossip {
             peers: BTreeMap::new(),
             clocks: Clocks::new(now),
             last_seen: BTreeMap::new(),
+            contacts: Contacts::default(),
             taken: BTreeMap::new(),
             pending: Pending::default(),
             fetch: None,
@@ -256,12 +260,6 @@ impl Gossip {
         !self.overlay.mesh && !self.peers.is_empty() && !lost_link && lag() < patience
     }
 
-    /// When we last heard from an office, or through others: wall clock, milliseconds since 1970.
-    pub(crate) fn last_seen(&self, office: &OfficeId) -> Option<i64> {
-        let linked = self.peers.get(office).map(|peer| peer.last_seen);
-        linked.or_else(|| self.last_seen.get(office).copied().max(self.latest.last_heard(office)))
-    }
-
     pub(crate) fn take_alarms(&mut self) -> Vec<String> {
         std::mem::take(&mut self.alarms)
     }
@@ -292,6 +290,7 @@ impl Gossip {
         }
         let state = self.peers.entry(peer).or_default();
         state.last_seen = now.wall;
+        self.contacts.note(peer, now.wall, now);
         // It may have what nobody else had.
         replica.retry_missing_bodies();
         self.hello(replica, vec![peer]);
@@ -321,6 +320,7 @@ impl Gossip {
         for office in offices {
             self.latest.forget(office);
             self.polls.forget(office);
+            self.contacts.forget(office);
             self.taken.remove(office);
             self.peers.remove(office);
             self.clocks.forget(office);
@@ -361,9 +361,12 @@ impl Gossip {
     ) -> Option<Vec<(String, String)>> {
         let peer = self.peers.get_mut(&from)?;
         peer.last_seen = now.wall;
+        self.contacts.note(from, now.wall, now);
         match message {
             Message::Hello { boot, time, frontier, notices } => {
                 self.note_boot(from, boot);
+                self.contacts.note_boot(from, boot, now.wall);
+                self.note_contacts_through(&from, now);
                 if replica.roster().member(&from).is_some() && self.clocks.heard(from, time) {
                     // It has forgotten what it knew of ours.
                     self.hello(replica, vec![from]);
@@ -398,6 +401,7 @@ impl Gossip {
             }
             Message::Notices { unlinked, notices } => {
                 peer.unlinked = Some(unlinked.into_iter().take(MESH_MAX).collect());
+                self.note_contacts_through(&from, now);
                 self.take_notices(replica, now, from, notices);
             }
             Message::Poll(notice) => self.take_poll(replica, now, from, notice),

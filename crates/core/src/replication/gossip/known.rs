@@ -34,6 +34,7 @@ pub(crate) fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
     members
         .filter(move |(office, it)| **office != own && it.roles != [Role::Auditor])
         .map(|it| it.0)
+        .filter(move |key| !replica.is_unused_key(key))
 }
 
 impl Gossip {
@@ -113,7 +114,7 @@ impl Gossip {
             *office == replica.office()
                 || self.is_in_touch(office)
                 || !self.overlay.mesh
-                    && self.last_seen(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX))
+                    && self.contacts.last(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX))
         };
         let mut members = replica.roster().members().iter();
         let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);

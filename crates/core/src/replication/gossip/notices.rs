@@ -135,7 +135,11 @@ impl Gossip {
                 && Topic::STORED.contains(&notice.topic)
             {
                 let is_own = notice.office == replica.office();
+                let (office, counter) = (notice.office, notice.counter);
                 let is_new = self.latest.learn(notice, from, now.wall, replica.context().verifier);
+                if is_new {
+                    self.contacts.note_notice(replica, office, counter, now);
+                }
                 learnt |= is_new;
                 own |= is_new && is_own;
             }

@@ -41,6 +41,13 @@ impl Replica {
         self.roster().is_same_office(key, &self.admitted_key())
     }
 
+    /// Whether a key comes from a rotation, and its node has not restarted with it yet. Until then, the old key speaks for the office.
+    pub(crate) fn is_unused_key(&self, key: &OfficeId) -> bool {
+        *key != self.office()
+            && !self.roster().old_keys(key).is_empty()
+            && self.graph().last_of(*key).next().is_none()
+    }
+
     /// Whether this node can retract a key's proposals. Below level 3, only that key can.
     pub(crate) fn acts_for(&self, key: &OfficeId) -> bool {
         *key == self.office()

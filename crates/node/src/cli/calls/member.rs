@@ -154,7 +154,13 @@ pub(crate) fn roster(members: &[MemberView]) -> String {
     let mut text = table(names, members.iter().map(|member| row(member, now)).collect());
     for name in duplicate_names(members) {
         text += &format!(
-            "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME (after a key rotation, restart its node instead)\n"
+            "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME\n"
+        );
+    }
+    for member in members.iter().filter(|member| member.duplicate) {
+        text += &format!(
+            "{RED}error:{RED:#} two nodes use the key of {:?}; see fasti doctor\n",
+            member.name
         );
     }
     text
@@ -168,16 +174,19 @@ fn row(member: &MemberView, now: Timestamp) -> [Cell; 7] {
     let link = match (member.this, member.connected) {
         (true, _) => cell("this node"),
         (false, true) => styled("connected", GREEN),
+        (false, false) if member.unused_key => cell("new key, awaits a restart"),
         (false, false) => styled("offline", YELLOW),
     };
-    let holds = match member.acknowledged {
-        true => styled("up to date", GREEN),
-        false => styled(format!("{} behind", member.behind), YELLOW),
+    let holds = match (member.behind, member.connected) {
+        (0, true) => styled("up to date", GREEN),
+        _ if member.unused_key => cell(""),
+        (0, false) => styled("unknown", YELLOW),
+        (behind, _) => styled(format!("{behind} behind"), YELLOW),
     };
     let seen = match member.last_seen {
         _ if member.this => "now".into(),
         Some(time) => ago(time, now),
-        None => "not since startup".into(),
+        None => "unknown".into(),
     };
     let name = match member.shared_ticket {
         true => styled(format!("{} (ticket used twice!)", member.name), RED),

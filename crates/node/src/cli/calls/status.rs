@@ -42,6 +42,14 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             styled(format!("{pending} pending, {dead} dead"), if dead > 0 { RED } else { PLAIN }),
         ),
     ];
+    facts.extend(isolation(&status).map(|text| ("contact", styled(text, RED))));
+    for dispute in &status.disputes {
+        let text = format!(
+            "{} follows a revoked key of {}: fasti doctor",
+            dispute.name, dispute.revoked_name
+        );
+        facts.push(("revoked key", styled(text, RED)));
+    }
     if status.members.is_empty() {
         facts.push(("level", cell("unknown until this node has caught up")));
     } else {
@@ -132,6 +140,21 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     Ok(card(&status.name, facts) + "\n" + &members + &systems(&status.systems) + &kept)
 }
 
+/// A warning if no other office is reachable.
+fn isolation(status: &StatusView) -> Option<String> {
+    let since = status.last_contact.map_or_else(String::new, |time| {
+        let moment = Timestamp::from_millisecond(time).unwrap_or_default();
+        format!(
+            " since {} ({})",
+            moment.strftime("%Y-%m-%d %H:%M UTC"),
+            ago(time, Timestamp::now())
+        )
+    });
+    status
+        .isolated
+        .then(|| format!("no contact with other offices{since}, so newer changes may be missing"))
+}
+
 /// This node's time zone database version, and the offices that have another.
 fn time_zones(members: &[MemberView]) -> Option<Cell> {
     let own = members.iter().find(|member| member.this)?.tzdb.as_deref()?;
@@ -186,6 +209,9 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         reach.confirmed_by,
         reach.systems,
     );
+    if let Some(warning) = isolation(&status) {
+        let _ = writeln!(out, "{YELLOW}{warning}{YELLOW:#}");
+    }
     if answer["policy"]["awaits_approval"] == true {
         let _ = writeln!(
             out,

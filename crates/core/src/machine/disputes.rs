@@ -1,0 +1,93 @@
+//! Detects a network that has split over a stolen admin key.
+//!
+//! An admin revokes a key, and a thief uses that key to remove the admin at an office that has not heard of it. The two sides
+//! then refuse each other's connections, so their logs never merge. Introductions still pass, and list the sender's revocations.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::ids::OfficeId;
+use crate::model::DisputeView;
+use crate::replication::gossip::Gossip;
+use crate::replication::replica::Replica;
+
+/// They take 64 KiB of an introduction.
+const REVOCATIONS_MAX: usize = 1024;
+
+/// A running peer repeats its introduction far more often.
+const LIFETIME_MS: u64 = 3_600_000;
+
+/// A key that another office has revoked.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Revocation {
+    key: OfficeId,
+    /// The permanent ID, because a thief may rotate to keys that the other side does not know.
+    by: OfficeId,
+}
+
+/// At most one for each known key.
+#[derive(Clone, Default)]
+pub(super) struct Disputes(BTreeMap<OfficeId, Dispute>);
+
+#[derive(Clone)]
+struct Dispute {
+    revoked_key: OfficeId,
+    rejected_key: OfficeId,
+    time: i64,
+}
+
+impl Disputes {
+    /// Compares a peer's revocations with this node's. Returns whether they contradict each other.
+    pub(super) fn compare(
+        &mut self,
+        log: &Replica,
+        peer: OfficeId,
+        theirs: &BTreeSet<Revocation>,
+        wall: i64,
+    ) -> bool {
+        let office = |key: &OfficeId| log.roster().identity(key).first_key();
+        // A full list may lack revocations that the peer has.
+        let is_complete = (1..REVOCATIONS_MAX).contains(&theirs.len());
+        let found = revoked(log).filter(|_| is_complete).find(|(key, admin)| {
+            theirs.contains(&Revocation { key: *admin, by: office(key) })
+                && !theirs.contains(&Revocation { key: *key, by: office(admin) })
+        });
+        self.0.remove(&peer);
+        if let Some((revoked_key, rejected_key)) = found {
+            self.0.insert(peer, Dispute { revoked_key, rejected_key, time: wall });
+        }
+        found.is_some()
+    }
+
+    /// A link to the peer ends a dispute, because the logs then merge.
+    pub(super) fn view(&self, log: &Replica, gossip: &Gossip, wall: i64) -> Vec<DisputeView> {
+        let open = self.0.iter().filter(|(peer, dispute)| {
+            dispute.time.abs_diff(wall) < LIFETIME_MS && !gossip.is_connected(peer)
+        });
+        open.map(|(peer, dispute)| DisputeView {
+            office: *peer,
+            name: log.name_of(peer),
+            revoked_key: dispute.revoked_key,
+            revoked_name: log.name_of(&dispute.revoked_key),
+            rejected_key: dispute.rejected_key,
+            rejected_name: log.name_of(&dispute.rejected_key),
+        })
+        .collect()
+    }
+}
+
+/// The revocations for this node's introduction.
+pub(super) fn revocations(log: &Replica) -> BTreeSet<Revocation> {
+    let first = revoked(log).take(REVOCATIONS_MAX);
+    first.map(|(key, by)| Revocation { key, by: log.roster().identity(&by).first_key() }).collect()
+}
+
+/// Each key that another office has revoked, with that office's key.
+fn revoked(log: &Replica) -> impl Iterator<Item = (OfficeId, OfficeId)> {
+    let removals =
+        log.roster().removed().iter().flat_map(|(key, member)| {
+            member.removals.values().map(move |removal| (*key, removal.by))
+        });
+    removals.filter(move |(key, by)| !log.roster().is_same_office(key, by))
+}
