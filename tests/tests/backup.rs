@@ -447,6 +447,10 @@ fn two_nodes_with_one_key_are_told_on_every_side_and_lose_nothing() {
     let mut twin = Node::new(&fasti(), "Twin", &dir);
     twin.start().unwrap();
     cluster.nodes.push(twin);
+    // Before either has written.
+    for node in &cluster.nodes {
+        crate::doctor::assert_check(node.dir(), "duplicate_nodes", "error", "Denver");
+    }
     for (at, name) in [(1, "one"), (3, "two"), (1, "three"), (3, "four")] {
         cluster.nodes[at].api().publish(name, "2024-04-01", "").unwrap();
     }

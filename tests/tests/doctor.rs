@@ -1,6 +1,7 @@
 //! `fasti doctor` and `/readyz` on real nodes.
 #![allow(clippy::unwrap_used)]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -30,6 +31,36 @@ pub(crate) fn assert_check(dir: &Path, id: &str, status: &str, words: &str) {
     assert!(result.is_ok(), "expected {status} with {words:?}: {last}");
 }
 
+/// The checks in the manual, those of the doctor and those that a metrics token reads are the same, with the same results.
+fn assert_every_check_is_a_metric(node: &Node) {
+    let manual = fasti_tests::tests_dir().join("../docs/reference/monitoring.md");
+    let manual = fs::read_to_string(manual).unwrap();
+    let rows = manual
+        .split("## Metrics")
+        .next()
+        .unwrap()
+        .lines()
+        .filter_map(|line| line.split('|').nth(1));
+    let documented: BTreeSet<&str> =
+        rows.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
+    let token = node.call(&["token", "add", "prometheus", "--scope", "metrics"]).unwrap();
+    let token = format!("Bearer {}", token.trim());
+    let request = ureq::get(format!("{}/metrics", node.api().address().0));
+    let scrape =
+        request.header("authorization", token).call().unwrap().body_mut().read_to_string().unwrap();
+    let report = node.api().get("/v1/doctor").unwrap();
+    let checks = report["checks"].as_array().unwrap();
+    assert_eq!(
+        BTreeSet::from_iter(checks.iter().map(|check| check["id"].as_str().unwrap())),
+        documented
+    );
+    for check in checks {
+        let value = ["ok", "warning", "error"].iter().position(|status| check["status"] == *status);
+        let line = format!("\nfasti_check_status{{check={}}} {}\n", check["id"], value.unwrap());
+        assert_eq!(scrape.matches(&line).count(), 1, "{line} in {scrape}");
+    }
+}
+
 #[test]
 fn findings_go_away_with_their_remedies() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
@@ -56,6 +87,12 @@ fn findings_go_away_with_their_remedies() {
     let url = format!("{}/hook", cluster.nodes[1].api().address().0);
     cluster.nodes[1].stop().unwrap();
     assert_check(dir, "peers", "error", "fasti member address OFFICE ADDRESS");
+    cluster.nodes[0].stop().unwrap();
+    cluster.nodes[0].start().unwrap();
+    let status = says(dir, &["status"]);
+    assert!(status.contains("no contact with other offices since 20"), "{status}");
+    let denver = status.lines().find(|line| line.starts_with("Denver")).unwrap();
+    assert!(denver.contains(" ago") && !denver.contains("up to date"), "{status}");
     cluster.nodes[0].call(&["system", "add", "CRM", &url, "--kind", "webhook"]).unwrap();
     cluster.nodes[0].api().publish("A", "2090-04-01", "Undeliverable").unwrap();
     wait_for("a failing system", || {
@@ -73,6 +110,12 @@ fn findings_go_away_with_their_remedies() {
     let switch = ["system", "edit", "CRM", "--keep-options", "--option", "effective=true"];
     fasti_tests::warns(dir, &switch, "replay NAME --since beginning");
     assert_check(dir, "policy_versions", "ok", "");
+
+    // A metrics token cannot see this event, but its checks must.
+    let secret = serde_json::json!({ "title": "Review", "start": "2090-04-01T09:00:00", "privacy": "secret" });
+    cluster.nodes[0].api().send("PUT", "/v1/events/review", &secret).unwrap();
+    says(dir, &["retention", "--event", "review", "--hold", "Audit"]);
+    assert_every_check_is_a_metric(&cluster.nodes[0]);
 
     let user: Value = serde_json::from_str(&says(dir, &["user", "add", "ann", "--json"])).unwrap();
     let login = format!("ann:{}", user["password"].as_str().unwrap());

@@ -8,6 +8,8 @@ use fasti_tests::mocks::WebhookSink;
 use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
 use serde_json::{Value, json};
 
+use crate::doctor::assert_check;
+
 #[track_caller]
 fn call(node: &Node, line: &str) -> String {
     node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
@@ -79,10 +81,19 @@ fn a_branch_restored_from_before_the_rotation_rejoins_in_either_direction() {
     let restore = |node: &mut Node| {
         node.stop().unwrap();
         fs::remove_dir_all(node.dir()).unwrap();
-        node.call(&["restore", backup.to_str().unwrap()]).unwrap();
+        let output = node.call(&["restore", backup.to_str().unwrap()]).unwrap();
+        assert!(output.contains("http.crt"), "{output}");
     };
     erie.call(&["backup", backup.to_str().unwrap()]).unwrap();
+    // As under sudo: the command's user is not the node's.
+    let database = hub.dir().join("fasti.redb");
+    let _ = std::os::unix::fs::chown(&database, Some(4242), None);
     call(hub, "key rotate");
+    let owner = |file| std::os::unix::fs::MetadataExt::uid(&fs::metadata(file).unwrap());
+    assert_eq!(owner(hub.dir().join("office.key.successor")), owner(database));
+    for id in ["peers", "duplicate_names"] {
+        assert_check(erie.dir(), id, "ok", "");
+    }
     hub.stop().unwrap();
 
     // Only the hub knows the other's address.
@@ -308,4 +319,34 @@ fn the_wait_of_erasures_for_a_replaced_founder_key_is_reported() {
         }
     }
     assert!(warnings(erie, &["member", "remove", "Hub", "--yes"]).contains("is an admin"));
+}
+
+#[test]
+fn a_takeover_with_the_founders_old_key_is_an_error_at_every_office() {
+    let mut cluster = Cluster::of(&fasti(), &["Hub", "Denver", "Erie"]).unwrap();
+    call(&cluster.nodes[0], "member edit Denver --role admin");
+    cluster.wait_until_equal().unwrap();
+    let backup = cluster.root().join("hub.backup");
+    let mut thief = Node::new(&fasti(), "Thief", &cluster.folder_of("Thief"));
+    let [hub, denver, erie] = &mut cluster.nodes[..] else { unreachable!() };
+    let stolen = hub.office.clone();
+    hub.call(&["backup", backup.to_str().unwrap()]).unwrap();
+    erie.stop().unwrap();
+    let request = call(hub, "key replace");
+    call(denver, &format!("member replace-key Hub {request} --yes"));
+    restart(hub);
+    wait_for("the replacement", || Ok(not_admitted(hub).is_null())).unwrap();
+    hub.stop().unwrap();
+    denver.stop().unwrap();
+
+    erie.start().unwrap();
+    thief.call(&["restore", backup.to_str().unwrap()]).unwrap();
+    thief.start().unwrap();
+    call(&thief, "member remove Denver --yes");
+    wait_for("the takeover", || Ok(!call(erie, "member list").contains("Denver"))).unwrap();
+    hub.start().unwrap();
+    denver.start().unwrap();
+    for node in &cluster.nodes {
+        assert_check(node.dir(), "revoked_keys", "error", &stolen);
+    }
 }

@@ -70,6 +70,38 @@ fn the_numbers_and_rules_are_as_prometheus_wants_them() {
 }
 
 #[test]
+fn one_rule_alerts_on_every_check_with_its_severity() {
+    if !is_there() {
+        return;
+    }
+    let series = |check: &str, value: u8| {
+        let series = format!("fasti_check_status{{check=\"{check}\",instance=\"erie\"}}");
+        json!({ "series": series, "values": format!("{value}+0x10") })
+    };
+    let alert = |check: &str, severity: &str| {
+        json!({
+            "exp_labels": { "check": check, "instance": "erie", "severity": severity },
+            "exp_annotations": {
+                "summary": format!("The {check} check fails at erie"),
+                "description": "Run `fasti doctor` there for the finding and its remedy.",
+            },
+        })
+    };
+    let alerts = [alert("certificate", "warning"), alert("duplicate_nodes", "critical")];
+    let test = json!({
+        "rule_files": [docs().join("alerts.yml")],
+        "tests": [{
+            "interval": "1m",
+            "input_series": [series("disk", 0), series("certificate", 1), series("duplicate_nodes", 2)],
+            "alert_rule_test": [{ "eval_time": "6m", "alertname": "FastiCheckFails", "exp_alerts": alerts }],
+        }],
+    });
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(file.path(), test.to_string()).unwrap();
+    promtool(&["test", "rules", file.path().to_str().unwrap()], Stdio::null());
+}
+
+#[test]
 fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
     let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let core = &cluster.nodes[0];

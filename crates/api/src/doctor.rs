@@ -1,4 +1,4 @@
-//! Diagnostic checks for operators. Each is a function of facts that the caller has gathered.
+//! Diagnostic checks for operators. Each is a function of facts that the caller has gathered, and also a metric.
 
 mod attempts;
 mod background;
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::background::database;
 pub use self::host::{backups, disk};
 pub use self::network::duplicate_names;
-use crate::services::{AuditFailures, BackgroundFacts, Backups, HostFacts};
+use crate::services::{AuditFailures, BackgroundFacts, Backups, HostFacts, Metric};
 
 /// The maximum number of offices or systems that a summary names.
 const LISTED_MAX: usize = 10;
@@ -60,6 +60,19 @@ impl Check {
     pub fn error(id: &str, summary: impl Into<String>, remedy: impl Into<String>) -> Self {
         Self { status: CheckStatus::Error, ..Self::warning(id, summary, remedy) }
     }
+
+    pub(crate) fn into_metric(self) -> Metric {
+        let value = match self.status {
+            CheckStatus::Ok => 0.0,
+            CheckStatus::Warning => 1.0,
+            CheckStatus::Error => 2.0,
+        };
+        let help = "Result of a check of fasti doctor: 0 is ok, 1 a warning, 2 an error.";
+        Metric {
+            labels: vec![("check", self.id)],
+            ..Metric::gauge("fasti_check_status", help, value)
+        }
+    }
 }
 
 /// The state of a running node.
@@ -92,7 +105,10 @@ pub(crate) struct Facts {
 pub(crate) fn run(facts: &Facts) -> Vec<Check> {
     let mut checks = match &facts.status {
         Ok(status) => vec![
+            Check::ok("node", "The node is running and can read its data."),
             network::membership(status, facts),
+            network::duplicate_nodes(status),
+            network::revoked_keys(status),
             network::admins(status),
             network::peers(status, facts),
             background::erasures(&facts.erasures, |name| {

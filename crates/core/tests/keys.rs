@@ -2,8 +2,9 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Erase, ErasureBacklog, Introduce,
-    Members, Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal,
+    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Erase, ErasureBacklog,
+    Introduce, Members, Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey,
+    RetractProposal,
 };
 use fasti_core::level::Level;
 use fasti_core::message::Message;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{MemberView, StatusView};
+use fasti_core::command::{DisputeView, MemberView, StatusView};
 use fasti_core::level::Level;
 use fasti_core::statement::Role;
 
@@ -11,7 +11,7 @@ use super::{Check, Facts, list};
 /// The names that several members share, ignoring case.
 pub fn duplicate_names(members: &[MemberView]) -> Vec<&str> {
     let mut by_name: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for member in members {
+    for member in members.iter().filter(|member| !member.unused_key) {
         by_name.entry(member.name.to_lowercase()).or_default().push(&member.name);
     }
     by_name.into_values().filter_map(|names| names.get(1).copied()).collect()
@@ -25,12 +25,6 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
             format!("This office is not admitted: {reason}."),
             "After a key change, restore a newer backup. Otherwise run `fasti key replace`, and send its request to an admin. \
              If the admin has accepted it, check that this node can reach another office.",
-        )
-    } else if status.elsewhere > 0 {
-        Check::error(
-            ID,
-            "Another node is writing with this office's key.",
-            "Stop one of the two permanently. If the other is not yours, run `fasti key replace`.",
         )
     } else if facts.is_catching_up {
         Check::warning(
@@ -58,6 +52,39 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
     } else {
         Check::ok(ID, "This office is a member.")
     }
+}
+
+pub(super) fn duplicate_nodes(status: &StatusView) -> Check {
+    const ID: &str = "duplicate_nodes";
+    let duplicates = status.members.iter().filter(|member| member.duplicate);
+    let names = list(duplicates.map(|member| &member.name));
+    if names.is_empty() {
+        return Check::ok(ID, "No key is known to be in use by two nodes.");
+    }
+    Check::error(
+        ID,
+        format!("Two nodes are running with the key of {names}."),
+        "Stop one of the two permanently, and restart the other. The log of a linked office has both addresses. If one is not \
+         that office's, run `fasti key replace` there.",
+    )
+}
+
+pub(super) fn revoked_keys(status: &StatusView) -> Check {
+    const ID: &str = "revoked_keys";
+    let Some(first) = status.disputes.first() else {
+        return Check::ok(ID, "No office is known to follow a revoked key.");
+    };
+    let DisputeView { revoked_key, revoked_name, rejected_key, rejected_name, .. } = first;
+    Check::error(
+        ID,
+        format!(
+            "These offices follow a key that is revoked here: {}. Key {revoked_key} of {revoked_name} and key {rejected_key} of \
+             {rejected_name} have revoked each other, and this office follows the second.",
+            list(status.disputes.iter().map(|dispute| &dispute.name))
+        ),
+        "Ask both admins which key was stolen. Stop every node that follows it at once, because the takeover spreads. Restore \
+         those from earlier backups: see Takeovers in docs/reference/membership.md.",
+    )
 }
 
 pub(super) fn admins(status: &StatusView) -> Check {
@@ -90,10 +117,9 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
     const ID: &str = "peers";
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
                           changed, run `fasti member address OFFICE ADDRESS`.";
-    let others = status
-        .members
-        .iter()
-        .filter(|member| !member.this && !facts.own_keys.contains(&member.office));
+    let others = status.members.iter().filter(|member| {
+        !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
+    });
     let away: Vec<_> = others.clone().filter(|member| !member.connected).collect();
     let names = list(away.iter().map(|member| match facts.host.dial_errors.get(&member.office) {
         Some(error) => format!("{} (last dial: {error})", member.name),
@@ -110,6 +136,12 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
             ID,
             "Other offices do not accept this node's key.",
             "See the membership check.",
+        )
+    } else if !status.disputes.is_empty() {
+        Check::error(
+            ID,
+            format!("These offices are not connected: {names}."),
+            "See the revoked_keys check.",
         )
     } else if away.len() == others.count() {
         Check::error(ID, format!("No other office is reachable: {names}."), REMEDY)
@@ -190,8 +222,7 @@ pub(super) fn names(status: &StatusView) -> Check {
     Check::warning(
         ID,
         format!("Several member keys share a name: {}.", list(duplicates)),
-        "Find their IDs with `fasti member list`, and run `fasti member edit ID --name NAME` at an admin office. \
-         After a key rotation, both keys are one office's: restart its node and let it connect instead.",
+        "Find their IDs with `fasti member list`, and run `fasti member edit ID --name NAME` at an admin office.",
     )
 }
 

@@ -1,20 +1,22 @@
-//! The diagnostic checks behind `fasti doctor`.
+//! The diagnostic checks behind `fasti doctor` and the metric `fasti_check_status`.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ErasureBacklog, KeptView, OwnKeys, Policy, PolicySettings, SubscriptionView, Subscriptions,
-    SyncLoops,
+    ErasureBacklog, KeptView, OwnKeys, Policy, PolicySettings, StatusWithoutConflicts,
+    SubscriptionView, Subscriptions, SyncLoops,
 };
 use fasti_core::outbox::{AttemptStatus, Target};
+use fasti_core::query::Viewer;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::probes::unless_stalled;
 use super::subscriptions::filter::FilterNames;
+use crate::Client;
 use crate::doctor::{self, Check, Facts};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
@@ -29,15 +31,24 @@ pub(crate) const DIAGNOSE: Doc = Doc::new("diagnose", "Check the node and sugges
     .details("The response is 200 even if checks fail. Later releases may add checks.");
 
 pub(crate) async fn diagnose(app: AppState) -> Result<Json<Diagnosis>, Problem> {
-    let checks = unless_stalled(&app, run_checks(&app)).await;
-    let checks = checks.unwrap_or_else(|facts| Ok(vec![doctor::database(&facts)]))?;
-    Ok(Json(Diagnosis { checks }))
+    Ok(Json(Diagnosis { checks: checks(&app).await }))
 }
 
-async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
+/// Every check of a running node. While its disk stalls, only the database is checked.
+pub(super) async fn checks(app: &AppState) -> Vec<Check> {
+    // A metrics token sees no private events, and must get the same results as an operator.
+    let mut office = app.clone();
+    office.handle = Client::new(&app.node, Viewer::Office);
+    let checks = unless_stalled(app, run_checks(&office)).await;
+    checks.unwrap_or_else(|facts| vec![doctor::database(&facts)])
+}
+
+async fn run_checks(app: &AppState) -> Vec<Check> {
     let services = app.handle.services();
     let health = Arc::clone(&services.health);
-    let host = tokio::task::spawn_blocking(move || health.host()).await;
+    let Ok(host) = tokio::task::spawn_blocking(move || health.host()).await else {
+        return vec![Check::error("node", "The checks failed.", "See the node's log.")];
+    };
     let subscriptions = app.handle.ask(Subscriptions).await.unwrap_or_default();
     let expiry = |subscription: &SubscriptionView| {
         let target =
@@ -53,11 +64,11 @@ async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
         let error = services.targets.read_problem(subscription.id);
         (subscription, error)
     };
-    let status = app.handle.status().await.map_err(|error| error.to_string());
+    let status = app.handle.ask(StatusWithoutConflicts).await.map_err(|error| error.to_string());
     let rules = status.as_ref().map_or(&[][..], |status| &status.kept);
     let unmatched = unmatched_names(app, &subscriptions, rules).await.unwrap_or_default();
     let facts = Facts {
-        host: host.map_err(|_| Problem::unexpected())?,
+        host,
         background: services.health.background(),
         erasures: app.handle.ask(ErasureBacklog).await.unwrap_or_default(),
         schedule: services.backups.schedule(),
@@ -86,7 +97,7 @@ async fn run_checks(app: &AppState) -> Result<Vec<Check>, Problem> {
     checks.extend(super::automerge::health::check(app));
     checks.push(doctor::audit_log(&services.audit.failures()));
     checks.extend(super::users::check_ambiguous(app).await);
-    Ok(checks)
+    checks
 }
 
 async fn unmatched_names(

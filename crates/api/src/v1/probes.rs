@@ -12,6 +12,8 @@ use fasti_core::command::{
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
+use super::doctor::{checks, unless_stalled};
+use crate::doctor::Check;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{PlainText, Prometheus};
@@ -66,24 +68,8 @@ pub(crate) async fn metrics(app: AppState) -> Prometheus {
     // What the core would have to say is missing while it can't be asked: the rest is needed all the more then.
     metrics.extend(unless_stalled(&app, of_core(&app)).await.unwrap_or_default());
     metrics.extend(of_background(&app.handle.services().health.background()));
+    metrics.extend(checks(&app).await.into_iter().map(Check::into_metric));
     Prometheus(exposition(&metrics).into())
-}
-
-/// Abandons work that needs the core once the core is stuck in a write.
-pub(super) async fn unless_stalled<T>(
-    app: &AppState,
-    work: impl Future<Output = T>,
-) -> Result<T, BackgroundFacts> {
-    let mut work = std::pin::pin!(work);
-    loop {
-        let facts = app.handle.services().health.background();
-        if facts.stalled.is_some() {
-            return Err(facts);
-        }
-        if let Ok(result) = tokio::time::timeout(PATIENCE, &mut work).await {
-            return Ok(result);
-        }
-    }
 }
 
 async fn of_core(app: &AppState) -> Vec<Metric> {

@@ -309,7 +309,10 @@ pub(super) async fn check_ambiguous(app: &AppState) -> Option<Check> {
     );
     let remedy =
         "give each address to one user: fasti user addresses NAME --add ADDRESS --reuse-addresses";
-    (!listed.is_empty()).then(|| Check::warning("ambiguous_users", summary, remedy))
+    Some(match listed.is_empty() {
+        true => Check::ok("ambiguous_users", "No users share an address."),
+        false => Check::warning("ambiguous_users", summary, remedy),
+    })
 }
 
 /// An expiry revokes credentials for good, so a mistyped date must not cause one.

@@ -9,6 +9,7 @@ use std::fs;
 use std::io::{self, BufWriter, Seek as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
@@ -91,7 +92,15 @@ impl Shelf {
         taken: &mut Option<i64>,
     ) -> anyhow::Result<Duration> {
         let shelf = Arc::clone(self);
-        let last = spawn_blocking(move || shelf.tidy()).await?.map_err(|it| self.unusable(it))?;
+        let tidying = spawn_blocking(move || {
+            let last = shelf.tidy()?;
+            io::Result::Ok((
+                last,
+                host::is_on_data_disk(&shelf.data_dir, &shelf.folder.metadata()?),
+            ))
+        });
+        let (last, is_on_data_disk) = tidying.await?.map_err(|error| self.unusable(error))?;
+        service.is_on_data_disk.store(is_on_data_disk, Relaxed);
         let known: Vec<i64> = last.into_iter().chain(*taken).collect();
         let last = self.schedule.last(&known, now());
         service.update_schedule(|it| it.last = last.map(|last| last * 1000));

@@ -259,7 +259,6 @@ impl Parts {
         services.monitor.set_host(Host {
             dir: config.dir.clone(),
             office: store.meta().office,
-            backup_dir: config.backups.as_ref().map(|backups| backups.dir.clone()),
             certificate: http.as_ref().and_then(|http| http.certificate()),
         });
         services.monitor.set_ready();

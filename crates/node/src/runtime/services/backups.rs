@@ -1,5 +1,6 @@
 //! Backups of a running node, read from one snapshot, and the status of scheduled backups.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fasti_api::services::{BackupSource, Backups, ByteStream, ServiceError};
@@ -16,11 +17,19 @@ pub(crate) struct BackupService {
     /// Locked while a backup is taken.
     running: Arc<tokio::sync::Mutex<()>>,
     schedule: Mutex<Option<Backups>>,
+    /// Set by the schedule, so that checks and metrics never wait for a hung backup mount.
+    pub(crate) is_on_data_disk: AtomicBool,
 }
 
 impl BackupService {
     pub(super) fn new(store: Arc<Store>, audit: Arc<AuditLog>) -> Self {
-        Self { store, audit, running: Arc::default(), schedule: Mutex::default() }
+        Self {
+            store,
+            audit,
+            running: Arc::default(),
+            schedule: Mutex::default(),
+            is_on_data_disk: AtomicBool::default(),
+        }
     }
 
     /// Waits until no other backup is running.

@@ -21,7 +21,6 @@ use crate::runtime::certificate::Certificate;
 pub(crate) struct Host {
     pub(crate) dir: PathBuf,
     pub(crate) office: OfficeId,
-    pub(crate) backup_dir: Option<PathBuf>,
     pub(crate) certificate: Option<Arc<Certificate>>,
 }
 
@@ -134,7 +133,7 @@ impl Health for Monitor {
     }
 
     fn host(&self) -> HostFacts {
-        let Some(Host { dir, office, backup_dir, certificate }) = self.host.get() else {
+        let Some(Host { dir, office, certificate }) = self.host.get() else {
             return HostFacts::default();
         };
         let mut facts = host::facts(dir, Some(*office));
@@ -143,10 +142,8 @@ impl Health for Monitor {
         facts.write_error = self.failure();
         facts.certificate_expires =
             certificate.as_ref().and_then(|certificate| certificate.expires());
-        if let Some(time) = self.backups.schedule().and_then(|schedule| schedule.last)
-            && let Some(Ok(destination)) = backup_dir.as_ref().map(std::fs::metadata)
-        {
-            let is_on_data_disk = host::is_on_data_disk(dir, &destination);
+        if let Some(time) = self.backups.schedule().and_then(|schedule| schedule.last) {
+            let is_on_data_disk = self.backups.is_on_data_disk.load(Relaxed);
             facts.backups.push(BackupRecord { time, is_on_data_disk });
         }
         facts
