@@ -137,8 +137,20 @@ pub(crate) fn write_private(dir: &Path, name: &str, text: &str) -> io::Result<()
         _ => {}
     }
     let mut file = create_private(&unfinished)?;
+    give_to_node(dir, &file)?;
     writeln!(file, "{}", text.trim_end())?;
     file.sync_all()?;
     fs::rename(unfinished, dir.join(name))?;
     fs::File::open(dir)?.sync_all()
+}
+
+/// Gives a file that root created, as under `sudo`, to the database's owner. Otherwise the node could not read it.
+fn give_to_node(dir: &Path, file: &fs::File) -> io::Result<()> {
+    use std::os::unix::fs::{MetadataExt as _, fchown};
+    match dir.join(STORE).metadata() {
+        Ok(node) if node.uid() != 0 && file.metadata()?.uid() == 0 => {
+            fchown(file, Some(node.uid()), Some(node.gid()))
+        }
+        _ => Ok(()),
+    }
 }

@@ -39,11 +39,7 @@ pub enum DirectoryError {
         source: io::Error,
     },
     /// The office key at this path cannot be read.
-    #[error(
-        "cannot read the office's key {}: restore it from a backup; without the key, the office must join again with a new data \
-         directory",
-        .0.display()
-    )]
+    #[error("cannot read the office's key {}: {}", .0.display(), key_remedy(.1))]
     ReadKey(PathBuf, #[source] io::Error),
     /// The file at this path is not a key.
     #[error("{} is not an office's key (64 hex digits): restore it from a backup", .0.display())]
@@ -60,4 +56,13 @@ pub enum DirectoryError {
     /// The HTTP token cannot be created in this directory.
     #[error("cannot write http.token to {}", .0.display())]
     WriteToken(PathBuf, #[source] io::Error),
+}
+
+fn key_remedy(error: &io::Error) -> &'static str {
+    match error.kind() {
+        io::ErrorKind::PermissionDenied => {
+            "run this as the node's user, or give that user the data directory's files with `chown -R`"
+        }
+        _ => "restore it from a backup, or request a new key with `fasti key replace`",
+    }
 }

@@ -9,6 +9,7 @@ use std::env;
 use std::fs::{self, File};
 use std::io::{self, BufReader, Seek as _};
 use std::os::fd::AsFd as _;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -30,12 +31,14 @@ use crate::folder::{
 const OF_THE_SYSTEM: &str = "lost+found";
 
 /// What a restored node cannot detect.
-const WARNINGS: [&str; 2] = [
+const WARNINGS: [&str; 3] = [
     "the node admits every listed office. If one was removed or had its key replaced after the backup, use a newer backup, or \
      firewall the node from all but an office that knows of it until `fasti member list` shows the change",
     "systems keep changes that were delivered after the backup but reached no other office. Once the node has caught up, \
      compare each system with it. Correct an event with `fasti subscription replay NAME --event UID`, and add \
      --cancel-unknown if the node does not have it",
+    "a backup has no API token and no self-signed HTTPS certificate, so the node creates new ones. To keep them, copy http.token, \
+     http.crt and http.key from the old directory before the start. Otherwise give Prometheus and other clients the new http.crt",
 ];
 
 /// Checks the backup, and makes the folder if that is asked.
@@ -87,8 +90,10 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
         plan_and_warn(&contents, &trial::open(&file, &contents, &room)?.0, &key)?
     } else {
         file.rewind()?;
-        make(dir, &file, &contents, &key)
-            .with_context(|| format!("cannot create {}", dir.display()))?
+        let plan = make(dir, &file, &contents, &key)
+            .with_context(|| format!("cannot create {}", dir.display()))?;
+        warn_of_other_owner(dir);
+        plan
     };
     if json {
         let mut facts = facts(&contents);
@@ -111,6 +116,19 @@ pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Res
          the node delivers nothing and grants no bookings until it has caught up with the other offices, if any\n",
         dir = dir.display()
     ))
+}
+
+/// `sudo fasti restore` leaves files that the service cannot read.
+fn warn_of_other_owner(dir: &Path) {
+    let owner = |path: &Path| path.metadata().ok().map(|file| file.uid());
+    if let (Some(user), Some(0)) = (owner(dir), owner(&dir.join("fasti.redb")))
+        && user != 0
+    {
+        let dir = dir.display();
+        anstream::eprintln!(
+            "warning: the restored files belong to root, unlike the directory; run chown -R {user} {dir}"
+        );
+    }
 }
 
 fn plan_and_warn(backup: &Contents, store: &Arc<Store>, key: &[u8; 32]) -> anyhow::Result<Plan> {
