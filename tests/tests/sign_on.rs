@@ -126,3 +126,50 @@ fn nested_claims_extra_audiences_and_loose_types_are_understood() {
     office.refuses("kim", json!({}), "verify your identity");
     assert!(office.users().contains("kim") && office.users().contains("ada@example.org"));
 }
+
+/// Keycloak's `GroupMembershipMapper` sends full paths by default.
+#[test]
+fn the_manuals_example_works_with_keycloaks_defaults() {
+    let office = Office::start(&["--sign-on-role", "finance=approver;staff=editor"]);
+    let realm = "openid profile email groups";
+    // Another application has added the scope `groups` to the realm. This client has a mapper.
+    for (client, requests) in [("openid profile email", 2), (realm, 1)] {
+        office.provider.set_scopes(realm, client);
+        assert_eq!(office.sign_in("kim", json!({ "groups": ["/finance"] })), "approver");
+        assert_eq!(office.provider.take_requests().len(), requests);
+    }
+    office.refuses(
+        "lee",
+        json!({ "groups": ["/sales/finance", "<b>"] }),
+        "Groups received: &quot;/sales/finance&quot;, &quot;&lt;b&gt;&quot;",
+    );
+    office.refuses("lee", json!({}), "Groups received: none");
+    office.refuses("lee", json!({ "groups": vec!["other"; 500] }), "and 480 more");
+    assert!(std::fs::read_to_string(office.node.log()).unwrap().contains("/sales/finance"));
+
+    let long_name = format!("urn:x{}", "é".repeat(40));
+    assert_eq!(office.sign_in(&long_name, json!({ "groups": ["/staff"] })), "editor");
+    assert!(office.users().contains(&format!("\"urn_x{}\"", "é".repeat(29))));
+
+    office.provider.set_scopes(realm, "openid");
+    office.refuses("kim", json!({}), "Invalid scopes");
+}
+
+#[test]
+fn a_request_has_the_operators_parameters_and_no_unneeded_scope() {
+    for (options, expected) in [
+        (&[][..], &["scope=openid+profile+email"][..]),
+        (
+            &["--sign-on-parameter", "acr_values=urn:acr.login.gov:auth-only;scope=openid email"][..],
+            &["acr_values=urn%3Aacr.login.gov%3Aauth-only", "scope=openid+email"][..],
+        ),
+    ] {
+        let office = Office::start(options);
+        assert_eq!(office.sign_in("kim", json!({})), "editor");
+        let request = office.provider.take_requests().remove(0);
+        assert!(
+            expected.iter().all(|pair| request.split('&').any(|sent| sent == *pair)),
+            "{request}"
+        );
+    }
+}

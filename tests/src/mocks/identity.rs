@@ -1,6 +1,8 @@
 //! An OpenID Connect provider whose claims the test chooses, with the Graph call for Entra ID's group overage.
 //!
-//! Sources: OpenID Connect Core, sections 3.1.3 and 10.1; Microsoft Graph, "directoryObject: checkMemberGroups".
+//! Sources: OpenID Connect Core, sections 3.1.3 and 10.1; Microsoft Graph, "directoryObject: checkMemberGroups"; Keycloak's
+//! `OIDCWellKnownProvider` (discovery lists the realm's scopes) and `AuthorizationEndpointChecker` (a scope that the client lacks
+//! ends in `invalid_scope`).
 
 use std::sync::{Arc, Mutex};
 
@@ -17,6 +19,8 @@ use sha2::Sha256;
 use super::http::HttpServer;
 use super::lock;
 
+const REDIRECTS_MAX: usize = 5;
+
 type Shared = State<Arc<Mutex<Responses>>>;
 
 /// Signs ID tokens for the client `fasti` with [`IdentityProvider::SECRET`].
@@ -31,6 +35,10 @@ struct Responses {
     claims: Value,
     refuses_user_info: bool,
     memberships: Option<Vec<String>>,
+    /// The realm's scopes, and those of them that the client has.
+    scopes: Option<(Vec<String>, Vec<String>)>,
+    /// The queries of the authorization requests.
+    requests: Vec<String>,
 }
 
 impl IdentityProvider {
@@ -71,6 +79,17 @@ impl IdentityProvider {
             groups.map(|ids| ids.iter().map(|id| id.to_lowercase()).collect());
     }
 
+    /// Lists the realm's scopes in discovery, and refuses those that the client lacks, as Keycloak does.
+    pub fn set_scopes(&self, realm: &str, client: &str) {
+        let list = |scopes: &str| scopes.split(' ').map(str::to_owned).collect();
+        lock(&self.responses).scopes = Some((list(realm), list(client)));
+    }
+
+    /// The queries of the authorization requests since the last call.
+    pub fn take_requests(&self) -> Vec<String> {
+        std::mem::take(&mut lock(&self.responses).requests)
+    }
+
     /// Signs in at a node's URL as a browser does. Returns the session's role, or the error page.
     ///
     /// # Errors
@@ -86,31 +105,47 @@ impl IdentityProvider {
             let value = headers.get(name).with_context(|| format!("no {name}"))?.to_str()?;
             anyhow::Ok(value.split(';').next().unwrap_or_default().to_owned())
         };
-        let away = visit("/sign-on", "")?;
-        let url = url::Url::parse(&first_part(away.headers(), "location")?)?;
-        let parameter =
-            |name: &str| url.query_pairs().find(|pair| pair.0 == name).map(|pair| pair.1);
-        let now = jiff::Timestamp::now().as_second();
-        let mut all = json!({
-            "iss": self.issuer(), "aud": "fasti", "iat": now, "exp": now + 600, "nonce": parameter("nonce"),
-        });
-        for (name, value) in claims.as_object().context("expected an object")? {
-            all[name] = value.clone();
-        }
-        lock(&self.responses).claims = all;
-        let back =
-            format!("/sign-on/done?code=code&state={}", parameter("state").unwrap_or_default());
-        let mut done = visit(&back, &first_part(away.headers(), "set-cookie")?)?;
-        if done.status() != StatusCode::SEE_OTHER {
-            return Ok(done.body_mut().read_to_string()?);
+        let mut done = visit("/sign-on", "")?;
+        for _ in 0..REDIRECTS_MAX {
+            let back = self.authorize(&first_part(done.headers(), "location")?.parse()?, claims)?;
+            done = visit(&back, &first_part(done.headers(), "set-cookie")?)?;
+            if done.status() != StatusCode::SEE_OTHER {
+                return Ok(done.body_mut().read_to_string()?);
+            }
+            if first_part(done.headers(), "location")? == "/" {
+                break;
+            }
         }
         let mut session = visit("/v1/session", &first_part(done.headers(), "set-cookie")?)?;
         let session: Value = serde_json::from_str(&session.body_mut().read_to_string()?)?;
         Ok(session["role"].as_str().context("no role")?.to_owned())
     }
+
+    /// Answers an authorization request with the path to which the browser returns.
+    fn authorize(&self, url: &url::Url, claims: &Value) -> anyhow::Result<String> {
+        let parameter =
+            |name: &str| url.query_pairs().find(|pair| pair.0 == name).unwrap_or_default().1;
+        let (mut responses, state) = (lock(&self.responses), parameter("state"));
+        responses.requests.push(url.query().unwrap_or_default().to_owned());
+        if let Some((_, client)) = &responses.scopes
+            && !parameter("scope").split(' ').all(|scope| client.iter().any(|own| own == scope))
+        {
+            return Ok(format!(
+                "/sign-on/done?error=invalid_scope&error_description=Invalid+scopes&state={state}"
+            ));
+        }
+        let now = jiff::Timestamp::now().as_second();
+        responses.claims = json!({
+            "iss": self.issuer(), "aud": "fasti", "iat": now, "exp": now + 600, "nonce": parameter("nonce"),
+        });
+        for (name, value) in claims.as_object().context("expected an object")? {
+            responses.claims[name] = value.clone();
+        }
+        Ok(format!("/sign-on/done?code=code&state={state}"))
+    }
 }
 
-async fn metadata(headers: HeaderMap) -> Json<Value> {
+async fn metadata(State(responses): Shared, headers: HeaderMap) -> Json<Value> {
     let issuer = format!("http://{}", headers[header::HOST].to_str().unwrap_or_default());
     Json(json!({
         "issuer": issuer,
@@ -118,6 +153,7 @@ async fn metadata(headers: HeaderMap) -> Json<Value> {
         "token_endpoint": format!("{issuer}/token"),
         "userinfo_endpoint": format!("{issuer}/oidc/userinfo"),
         "jwks_uri": format!("{issuer}/keys"),
+        "scopes_supported": lock(&responses).scopes.as_ref().map(|(realm, _)| realm.clone()),
         "response_types_supported": ["code"],
         "subject_types_supported": ["pairwise"],
         "id_token_signing_alg_values_supported": ["HS256"],

@@ -13,6 +13,9 @@ use crate::access::identity::{Identity, is_group_id};
 use crate::access::people::People;
 use crate::http::problem::Problem;
 
+/// A refusal names at most this many of a user's groups.
+const SHOWN_GROUPS_MAX: usize = 20;
+
 /// What a browser keeps while it is at the provider, so that nobody else can end what it began.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Departure {
@@ -31,6 +34,11 @@ pub type Answered<T> = Pin<Box<dyn Future<Output = Result<T, String>> + Send>>;
 pub trait Provider: Send + Sync + 'static {
     /// Where to send a browser that shall come back to this address.
     fn leave(&self, back: String) -> Answered<(String, Departure)>;
+
+    /// Like [`Provider::leave`], without asking for the user's groups.
+    fn leave_without_groups(&self, back: String) -> Answered<(String, Departure)> {
+        self.leave(back)
+    }
 
     /// Whose browser came back to this address, with this code.
     fn identify(&self, back: String, code: String, left: Departure) -> Answered<Identity>;
@@ -94,6 +102,12 @@ impl SignOn {
                 true => ". The identity provider sends group IDs, but that option lists names",
                 false => "",
             };
+            let received = describe_groups(&who.groups);
+            tracing::info!(
+                name = who.name,
+                groups = received,
+                "refused a user without a listed group"
+            );
             let gone = people.change(move |people| people.sign_off(&who)).await?;
             if let Some(account) = gone {
                 let name = account.author();
@@ -103,7 +117,7 @@ impl SignOn {
                 tracing::info!(name, "no longer belongs to an authorized group, and was removed");
             }
             let detail = format!(
-                "you are not in a group that has access to this node; ask its operator which group you need (fasti run --sign-on-role){hint}"
+                "you are not in a group that has access to this node; ask its operator which group you need (fasti run --sign-on-role). Groups received: {received}{hint}"
             );
             return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
         }
@@ -113,14 +127,28 @@ impl SignOn {
         }
     }
 
-    /// The highest role of a user's groups. Group IDs match in either case.
+    /// The highest role of a user's groups. Group IDs match in either case, and Keycloak's paths also without their first slash.
     fn role_of(&self, who: &Identity) -> Option<PersonRole> {
         let is_member = |listed: &str| {
             let is_id = is_group_id(listed);
-            who.groups
-                .iter()
-                .any(|group| group == listed || is_id && group.eq_ignore_ascii_case(listed))
+            who.groups.iter().any(|group| {
+                group == listed
+                    || group.strip_prefix('/') == Some(listed)
+                    || is_id && group.eq_ignore_ascii_case(listed)
+            })
         };
         self.roles.iter().filter(|(group, _)| is_member(group)).map(|(_, role)| *role).max()
+    }
+}
+
+fn describe_groups(groups: &[String]) -> String {
+    let shown = groups.iter().take(SHOWN_GROUPS_MAX).map(|group| format!("\"{group:.100}\""));
+    let shown = shown.collect::<Vec<_>>().join(", ");
+    match groups.len() {
+        0 => {
+            "none (the provider may need a groups mapper or scope, or see --sign-on-groups)".into()
+        }
+        1..=SHOWN_GROUPS_MAX => shown,
+        count => format!("{shown} and {} more", count - SHOWN_GROUPS_MAX),
     }
 }

@@ -47,12 +47,21 @@ pub(crate) async fn leave(
     app: AppState,
     headers: HeaderMap,
 ) -> Result<(Location, SetCookie, SeeOther<()>), ErrorPage> {
-    let provider = provider(&app)?;
-    let (to, departure) = provider.leave(back(&app, &headers)?).await.map_err(unreachable)?;
-    let Departure { state, nonce, verifier } = departure;
-    let cookie = cookie(&app, &headers, &format!("{state}.{nonce}.{verifier}"), AWAY_S)?;
+    Ok(depart(&app, &headers, !app.sign_on.roles.is_empty()).await?)
+}
+
+async fn depart(
+    app: &AppState,
+    headers: &HeaderMap,
+    asks_for_groups: bool,
+) -> Result<(Location, SetCookie, SeeOther<()>), Problem> {
+    let (provider, back) = (provider(app)?, back(app, headers)?);
+    let leaving =
+        if asks_for_groups { provider.leave(back) } else { provider.leave_without_groups(back) };
+    let (to, Departure { state, nonce, verifier }) = leaving.await.map_err(unreachable)?;
+    let value = format!("{state}.{nonce}.{verifier}.{asks_for_groups}");
     let to = HeaderValue::try_from(to).map_err(|_| Problem::unexpected())?;
-    Ok((Location(to), SetCookie(cookie), SeeOther(())))
+    Ok((Location(to), SetCookie(cookie(app, headers, &value, AWAY_S)?), SeeOther(())))
 }
 
 type SignedOn = (Extension<Did>, Extension<Caller>, SeeOther<(Location, SetCookie, SetCookie, ())>);
@@ -70,6 +79,16 @@ pub(crate) async fn arrive(
     headers: HeaderMap,
     query: Result<Query<Callback>, Problem>,
 ) -> Result<SignedOn, ErrorPage> {
+    // Keycloak lists every scope of the realm, but refuses those that this client lacks. A mapper may still send the groups.
+    if let Ok(Query(response)) = &query
+        && response.error.as_deref() == Some("invalid_scope")
+        && let Some((left, true)) = departure(&app, &headers)
+        && response.state == Some(left.state)
+    {
+        return Err(ErrorPage::Retry(Box::new(
+            depart(&app, &headers, false).await?.into_response(),
+        )));
+    }
     Ok(arrived(&app, &headers, query).await?)
 }
 
@@ -89,7 +108,7 @@ async fn arrived(
         let detail = "this sign-in has expired, was already completed, or was started in another browser; try again";
         Problem::new(StatusCode::BAD_REQUEST, "sign-on-lost", detail)
     };
-    let departure = departure(app, headers).ok_or_else(lost)?;
+    let (departure, _) = departure(app, headers).ok_or_else(lost)?;
     let (Some(code), Some(state)) = (said.code, said.state) else { return Err(lost()) };
     if state != departure.state {
         return Err(lost());
@@ -149,7 +168,8 @@ fn name(app: &AppState, headers: &HeaderMap) -> (String, &'static str) {
     (format!("{name}-away"), secure)
 }
 
-fn departure(app: &AppState, headers: &HeaderMap) -> Option<Departure> {
+/// The sign-in that this browser started, and whether it asked for groups.
+fn departure(app: &AppState, headers: &HeaderMap) -> Option<(Departure, bool)> {
     let (ours, _) = name(app, headers);
     let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
     let mut pairs =
@@ -158,17 +178,23 @@ fn departure(app: &AppState, headers: &HeaderMap) -> Option<Departure> {
     let mut parts = value.split('.').map(str::to_owned);
     let departure =
         Departure { state: parts.next()?, nonce: parts.next()?, verifier: parts.next()? };
-    Some(departure).filter(|it| !it.state.is_empty())
+    let asked_for_groups = parts.next().is_some_and(|flag| flag == "true");
+    (!departure.state.is_empty()).then_some((departure, asked_for_groups))
 }
 
 // ---- What people see ----
 
-/// An error that is shown as a web page.
-pub(crate) struct ErrorPage(Problem);
+/// A sign-in that has failed.
+pub(crate) enum ErrorPage {
+    /// Shown as a web page.
+    Problem(Problem),
+    /// A redirect to the provider, for a second attempt.
+    Retry(Box<Response>),
+}
 
 impl From<Problem> for ErrorPage {
     fn from(problem: Problem) -> Self {
-        Self(problem)
+        Self::Problem(problem)
     }
 }
 
@@ -181,7 +207,10 @@ impl Output for ErrorPage {
 
 impl IntoResponse for ErrorPage {
     fn into_response(self) -> Response {
-        error_page(self.0)
+        match self {
+            Self::Problem(problem) => error_page(problem),
+            Self::Retry(redirect) => *redirect,
+        }
     }
 }
 

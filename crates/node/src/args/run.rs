@@ -186,6 +186,17 @@ pub struct SignOnArgs {
         requires = "issuer"
     )]
     pub audiences: Vec<String>,
+    /// Add a parameter to the authorization request, such as acr_values (repeatable). The parameter scope replaces the
+    /// default scopes
+    #[arg(
+        long = "sign-on-parameter",
+        env = "FASTI_SIGN_ON_PARAMETER",
+        value_name = "NAME=VALUE",
+        value_delimiter = ';',
+        value_parser = parameter,
+        requires = "issuer"
+    )]
+    pub parameters: Vec<(String, String)>,
     /// A file that contains the shared secret of an authenticating proxy (SAML, Kerberos, smart cards). The proxy sends
     /// the secret in Fasti-Proxy, the user name in Remote-User and any groups in Remote-Groups
     #[arg(long = "sign-on-proxy", env = "FASTI_SIGN_ON_PROXY", value_name = "FILE")]
@@ -218,6 +229,24 @@ fn group(text: &str) -> Result<(String, PersonRole), String> {
     let role = serde_json::from_value(role.into());
     let role = role.map_err(|_| "the role must be reader, editor, approver or operator")?;
     Ok((group.to_owned(), role))
+}
+
+fn parameter(text: &str) -> Result<(String, String), String> {
+    const RESERVED: [&str; 8] = [
+        "client_id",
+        "code_challenge",
+        "code_challenge_method",
+        "nonce",
+        "redirect_uri",
+        "response_mode",
+        "response_type",
+        "state",
+    ];
+    match text.split_once('=') {
+        None | Some(("", _)) => Err("expected NAME=VALUE, such as prompt=login".into()),
+        Some((name, _)) if RESERVED.contains(&name) => Err(format!("Fasti sets {name} itself")),
+        Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
+    }
 }
 
 /// How log lines look.

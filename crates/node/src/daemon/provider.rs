@@ -3,6 +3,7 @@
 
 mod groups;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -79,6 +80,8 @@ pub(super) struct OpenId {
     secret: Option<ClientSecret>,
     /// The claim that names groups.
     groups: String,
+    /// The operator's parameters for the authorization request.
+    parameters: BTreeMap<String, String>,
     web: Web,
 }
 
@@ -91,6 +94,7 @@ pub(super) fn provider(
     client: String,
     secret: Option<String>,
     groups: String,
+    parameters: BTreeMap<String, String>,
     proxy: &fasti_proxy::Proxy,
 ) -> anyhow::Result<Arc<dyn Provider>> {
     let issuer = IssuerUrl::new(issuer)?;
@@ -103,7 +107,7 @@ pub(super) fn provider(
     );
     let web = Web(Http::with_proxy(Reach::Any, proxy, None, TIMEOUT)?);
     let (client, secret) = (ClientId::new(client), secret.map(ClientSecret::new));
-    Ok(Arc::new(Shared(Arc::new(OpenId { issuer, client, secret, groups, web }))))
+    Ok(Arc::new(Shared(Arc::new(OpenId { issuer, client, secret, groups, parameters, web }))))
 }
 
 /// The node's HTTP client, as the library asks for it.
@@ -122,10 +126,22 @@ impl<'c> AsyncHttpClient<'c> for Web {
 
 struct Shared(Arc<OpenId>);
 
+impl Shared {
+    fn authorize(&self, back: String, asks_for_groups: bool) -> Answered<(String, Departure)> {
+        let provider = Arc::clone(&self.0);
+        Box::pin(async move {
+            provider.leave(back, asks_for_groups).await.map_err(|error| format!("{error:#}"))
+        })
+    }
+}
+
 impl Provider for Shared {
     fn leave(&self, back: String) -> Answered<(String, Departure)> {
-        let it = Arc::clone(&self.0);
-        Box::pin(async move { it.leave(back).await.map_err(|error| format!("{error:#}")) })
+        self.authorize(back, true)
+    }
+
+    fn leave_without_groups(&self, back: String) -> Answered<(String, Departure)> {
+        self.authorize(back, false)
     }
 
     fn identify(&self, back: String, code: String, left: Departure) -> Answered<Identity> {
@@ -170,11 +186,25 @@ impl OpenId {
         Ok((known, scopes))
     }
 
-    async fn leave(&self, back: String) -> anyhow::Result<(String, Departure)> {
-        let (known, scopes) = self.know(back).await?;
+    async fn leave(
+        &self,
+        back: String,
+        asks_for_groups: bool,
+    ) -> anyhow::Result<(String, Departure)> {
+        let (known, mut scopes) = self.know(back).await?;
+        scopes.retain(|scope| asks_for_groups || scope.as_str() != "groups");
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let flow = CoreAuthenticationFlow::AuthorizationCode;
-        let asking = known.authorize_url(flow, CsrfToken::new_random, Nonce::new_random);
+        let mut asking = known.authorize_url(flow, CsrfToken::new_random, Nonce::new_random);
+        for (name, value) in &self.parameters {
+            if name == "scope" {
+                // The library adds `openid`.
+                let listed = value.split_whitespace().filter(|scope| *scope != "openid");
+                scopes = listed.map(|scope| Scope::new(scope.to_owned())).collect();
+            } else {
+                asking = asking.add_extra_param(name.clone(), value.clone());
+            }
+        }
         let (to, state, nonce) = asking.add_scopes(scopes).set_pkce_challenge(challenge).url();
         let departure = Departure {
             state: state.into_secret(),

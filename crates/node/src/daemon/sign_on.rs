@@ -37,7 +37,8 @@ fn secret(file: &Path) -> anyhow::Result<String> {
 fn provider(args: &SignOnArgs, proxy: &Proxy) -> anyhow::Result<Option<Arc<dyn Provider>>> {
     let (Some(issuer), Some(client)) = (&args.issuer, &args.client) else { return Ok(None) };
     let secret = args.secret.as_deref().map(secret).transpose()?;
-    super::provider::provider(issuer.clone(), client.clone(), secret, args.groups.clone(), proxy)
+    let (groups, parameters) = (args.groups.clone(), args.parameters.iter().cloned().collect());
+    super::provider::provider(issuer.clone(), client.clone(), secret, groups, parameters, proxy)
         .map(Some)
 }
 

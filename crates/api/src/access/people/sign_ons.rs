@@ -6,7 +6,7 @@ use fasti_core::command::{Account, Person, PersonRole};
 
 use super::registry::{Office, Registry};
 use super::user::SignsOn;
-use super::{People, PeopleError, User, now};
+use super::{NAME_BYTES_MAX, People, PeopleError, User, now};
 use crate::access::identity::{Identity, PROXY_SUBJECT};
 
 /// How exactly it is known when somebody signed on last: it is written no more often.
@@ -138,8 +138,13 @@ fn first_sign_on(
             user = User { account, former_addresses, ..user };
         }
     }
-    match users.set_name(&mut user, &who.name, office) {
-        Err(PeopleError::Exists) => Err(PeopleError::Taken(who.name.clone())),
+    // OpenID Connect limits neither the characters nor the length of a name.
+    let mut name = who.name.replace(':', "_");
+    if name.len() > NAME_BYTES_MAX {
+        name = name[..name.floor_char_boundary(NAME_BYTES_MAX)].trim_end().to_owned();
+    }
+    match users.set_name(&mut user, &name, office) {
+        Err(PeopleError::Exists) => Err(PeopleError::Taken(name)),
         named => named.map(|()| user),
     }
 }
