@@ -188,6 +188,8 @@ class Microsoft(Service):
             found = [event for event in found if key in event.fields[PROPERTIES]]
             # Exchange compares text without regard to case.
             found = [event for event in found if event.fields[PROPERTIES][key].lower() == value.lower()]
+        if self.switches["empty_pages"] and "$filter" in request.query and "$skip" not in request.query:
+            return {"value": [], "@odata.nextLink": self.link(request, request.query | {"$skip": 0})}
         return self.listing(request, view, found)
 
     def instances(self, request, view, calendar, master):

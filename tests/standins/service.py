@@ -16,6 +16,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 - `"edit_after_create": n`: the person's next n PATCHes get 202, and take effect right after the next POST.
 - `"item_ms": n`: a list takes n milliseconds for each event that it gives in full.
 - `"stale_searches": true`: Graph's filtered lists are empty, as for clients that all search before any of them creates.
+- `"empty_pages": true`: Graph's filtered lists start with an empty page (learn.microsoft.com/graph/paging).
 - `"forget_transactions": true`: Graph ignores `transactionId`, as it does after a while.
 - `"over_quota": true`: API requests meet the service's rate limit, until it is set to false.
 - `"ignore_if_match": true`: writes succeed whatever their `If-Match` says, until it is set to false.
@@ -97,7 +98,8 @@ class Service:
         self.racing: list[Request] = []
         self.delayed: list[Request] = []
         self.switches = dict.fromkeys(
-            ["over_quota", "ignore_if_match", "stale_searches", "forget_transactions", "delay_writes"], False
+            ["over_quota", "ignore_if_match", "stale_searches", "empty_pages", "forget_transactions", "delay_writes"],
+            False,
         )
         self.log = deque(maxlen=10_000)
         self.counts = {"writes": 0, "requests": 0, "mails": 0, "listed": 0}

@@ -38,6 +38,8 @@ fn fasti_and_age_decrypt_each_others_backups() {
     refuses(restored, &["restore", &ours, "--identity", &other], "not encrypted to a key");
 
     run("age", &["--decrypt", "-i", &second, "-o", &plain, &ours]);
+    run("age", &["--armor", "-r", &keys[2], "-o", &theirs, &plain]);
+    says(restored, &["restore", "--check", &theirs, "--identity", &other]);
     run("age", &["-r", &keys[2], "-o", &theirs, &plain]);
     let bytes = fs::read(&ours).unwrap();
     fs::write(&ours, &bytes[..bytes.len() - 1]).unwrap();

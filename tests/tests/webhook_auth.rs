@@ -95,6 +95,12 @@ fn an_oauth_token_is_reused_until_it_is_refused() {
         "edit CRM --keep-options --option oauth/tenant=t",
         "the webhook's scope",
     );
+    for (oauth, expected) in [
+        (r#"{"tenant":"t","resource":"urn:crm"}"#, "the webhook's scope"),
+        (r#"{"token_endpoint_auth_method":"tls_client_auth"}"#, "needs a client_cert"),
+    ] {
+        assert_fails(&cluster, &format!("edit CRM --option oauth={oauth}"), expected);
+    }
 }
 
 /// A reverse proxy that requires a client certificate from the authority in `root.crt`.
@@ -175,6 +181,7 @@ fn nginx_accepts_a_client_certificate() {
         [("hook", sink.url()), ("token", tokens.url("token")), ("protected", protected.url())];
     let locations =
         routes.map(|(path, url)| format!("location /{path} {{ proxy_pass {url}; }}")).concat()
+            + "location /denied { return 403; }"
             + &format!("location /moved {{ return 302 {}; }}", elsewhere.url());
     issue_certificates(cluster.root());
     let _nginx = Nginx::start(cluster.root(), port, &locations);
@@ -210,6 +217,20 @@ fn nginx_accepts_a_client_certificate() {
     let oauth = json!({ "token_uri": format!("{origin}/token"), "client_id": "fasti", "client_secret": "hunter2" });
     system(&cluster, &edit(&format!("--url {origin}/protected --option oauth={oauth}"))).unwrap();
     assert_delivers(&cluster.nodes[0], "C");
+    // RFC 8705, section 2: the request has only the client's ID.
+    let oauth = json!({ "token_uri": format!("{origin}/token"), "client_id": "fasti", "token_endpoint_auth_method": "tls_client_auth" });
+    system(
+        &cluster,
+        &format!("edit CRM --ca root.crt --client-cert bundle.pem --option oauth={oauth}"),
+    )
+    .unwrap();
+    assert_delivers(&cluster.nodes[0], "D");
+    assert_eq!(
+        json!(tokens.requests().pop()),
+        json!({ "grant_type": "client_credentials", "client_id": "fasti" })
+    );
+    system(&cluster, &edit(&format!("--url {origin}/denied"))).unwrap();
+    assert_fails(&cluster, "test CRM", "in the first TLS handshake");
     system(&cluster, &edit(&format!("--url {origin}/moved"))).unwrap();
     assert!(visits.try_recv().is_err(), "the feed check took credentials to another origin");
 }

@@ -229,6 +229,10 @@ impl Cause {
         }
         Self(messages.join(": "))
     }
+
+    pub(crate) fn with_advice(&self, advice: &str) -> Self {
+        Self(format!("{}; {advice}", self.0))
+    }
 }
 
 impl fmt::Display for Cause {

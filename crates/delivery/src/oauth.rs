@@ -59,6 +59,9 @@ impl Tokens {
         let is_complete = match &signer {
             Some(Signer::ServiceAccount(_)) => client_email.is_some(),
             Some(Signer::Client { .. }) => client_id.is_some(),
+            None if matches!(service, Service::Webhook) && credentials.uses_tls_client_auth() => {
+                client_id.is_some()
+            }
             None => client_id.is_some() && (client_secret.is_some() || refresh_token.is_some()),
         };
         if !is_complete {

@@ -115,7 +115,7 @@ fn offices_that_each_created_an_item_keep_the_oldest() {
         set_state(boston, "resume");
         becomes(boston, || outlook.titles().len(), 2);
         delivers_all(boston);
-        outlook.control(&json!({ "stale_searches": false })).unwrap();
+        outlook.control(&json!({ "stale_searches": false, "empty_pages": true })).unwrap();
         for node in order.map(|index| &cluster.nodes[index]) {
             node.call(&["system", "edit", "office", "--direction", "both"]).unwrap();
             set_state(node, "resume");

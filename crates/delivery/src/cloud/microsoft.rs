@@ -144,12 +144,12 @@ impl Service for Microsoft {
         for filter in [ours, format!("iCalUId eq '{global_id}'")] {
             let url =
                 self.api.url("/events", &[("$filter", &filter), ("$select", "id,createdDateTime")]);
-            let page = self.api.get_page(url).await?.ok_or_else(no_calendar)?;
-            items.extend(
-                list(&page["value"])
-                    .iter()
-                    .map(|item| (created(item), text(&item["id"]).to_owned())),
-            );
+            // Even the first page can be empty, with a link to the next.
+            let take = |item: &Value| {
+                items.insert((created(item), text(&item["id"]).to_owned()));
+                Ok(())
+            };
+            self.each(url, take).await?.ok_or_else(no_calendar)?;
         }
         Ok(items.into_iter().map(|(_, id)| id).collect())
     }

@@ -107,8 +107,19 @@ impl Credentials {
         self.cloud.unwrap_or_default()
     }
 
+    /// Only the v1 endpoint, which needs `token_uri`, takes `resource` in place of a scope.
     pub(crate) fn lacks_scope_for_microsoft(&self) -> bool {
-        self.tenant.is_some() && self.scope.is_none() && self.resource.is_none()
+        self.tenant.is_some()
+            && self.scope.is_none()
+            && (self.resource.is_none() || self.token_uri.is_none())
+    }
+
+    /// Whether the TLS client certificate is the client's only credential (RFC 8705, section 2).
+    pub(crate) fn uses_tls_client_auth(&self) -> bool {
+        matches!(
+            self.token_endpoint_auth_method.as_deref(),
+            Some("tls_client_auth" | "self_signed_tls_client_auth")
+        )
     }
 
     /// The token request's `Authorization` header, if the secret goes there (RFC 6749, section 2.3.1).

@@ -20,6 +20,10 @@ use crate::oauth::{Credentials, RefreshTokens, Service, Tokens};
 use crate::target::TargetError;
 use crate::tls;
 
+/// rustls supports neither renegotiation nor post-handshake authentication, and a server does not say that it tried them.
+const LATE_REQUEST: &str = "the server must request the client certificate in the first TLS handshake; IIS by default, and Apache \
+                            for a single location, ask later, which Fasti does not support";
+
 /// The options that authenticate the node to a webhook.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Authentication {
@@ -50,6 +54,10 @@ impl Authentication {
             ("client_key", "a key needs its client_cert")
         } else if self.client_cert.is_some() && uri.scheme_str() != Some("https") {
             ("client_cert", "a client certificate needs an https:// URL")
+        } else if self.client_cert.is_none()
+            && self.oauth.as_ref().is_some_and(Credentials::uses_tls_client_auth)
+        {
+            ("oauth", "its token_endpoint_auth_method needs a client_cert")
         } else if self.oauth.is_some() && headers.contains_key(AUTHORIZATION) {
             ("oauth", "it cannot be combined with a password in the URL or an Authorization header")
         } else if self.oauth.as_ref().is_some_and(Credentials::lacks_scope_for_microsoft) {
@@ -76,6 +84,7 @@ pub(super) struct Client {
     /// Shared with the token endpoint, which can bind its tokens to the certificate (RFC 8705, section 3).
     http: Arc<Http>,
     tokens: Option<Tokens>,
+    has_certificate: bool,
 }
 
 impl Client {
@@ -88,11 +97,37 @@ impl Client {
         let tokens = authentication.oauth.as_ref().map(|credentials| {
             Tokens::new(credentials, Service::Webhook, Arc::clone(&http), refresh_tokens)
         });
-        Ok(Self { tokens: tokens.transpose()?, http })
+        Ok(Self {
+            tokens: tokens.transpose()?,
+            http,
+            has_certificate: authentication.client_cert.is_some(),
+        })
+    }
+
+    /// Sends a request, and explains the failures that a server's late request for the certificate causes.
+    pub(super) async fn send(
+        &self,
+        request: Request<Full<Bytes>>,
+        body_max: usize,
+    ) -> Result<Answer, DeliveryError> {
+        match self.send_with_token(request, body_max).await {
+            result if !self.has_certificate => result,
+            Ok(response) if response.status == StatusCode::FORBIDDEN => {
+                let body = response.summary().detail;
+                Err(response
+                    .error_with(format!("{body} (if the certificate has access: {LATE_REQUEST})")))
+            }
+            Err(DeliveryError::Transport(cause))
+                if cause.to_string().contains("HandshakeFailure") =>
+            {
+                Err(DeliveryError::Transport(cause.with_advice(LATE_REQUEST)))
+            }
+            result => result,
+        }
     }
 
     /// After a 401, sends the request once more with a new token (RFC 6750, section 3.1).
-    pub(super) async fn send(
+    async fn send_with_token(
         &self,
         mut request: Request<Full<Bytes>>,
         body_max: usize,

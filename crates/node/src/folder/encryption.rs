@@ -12,14 +12,15 @@ pub(crate) use self::cipher::{decrypt, encrypt};
 /// The suffix of encrypted scheduled backups.
 pub(crate) const SUFFIX: &str = ".age";
 
-const MAGIC: [u8; 19] = *b"age-encryption.org/";
+/// The first bytes of the binary and the ASCII-armored format.
+const MAGICS: [[u8; 19]; 2] = [*b"age-encryption.org/", *b"-----BEGIN AGE ENCR"];
 
 #[cfg(not(feature = "full"))]
 const UNSUPPORTED: &str = "this build cannot encrypt or decrypt backups; install a package, or build with `--features full`";
 
 pub(crate) fn is_encrypted(file: &File) -> bool {
-    let mut start = [0; MAGIC.len()];
-    file.read_exact_at(&mut start, 0).is_ok() && start == MAGIC
+    let mut start = [0; MAGICS[0].len()];
+    file.read_exact_at(&mut start, 0).is_ok() && MAGICS.contains(&start)
 }
 
 /// Fails unless a backup can be encrypted to these recipients, or there are none.

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, BufReader, Seek as _, Write};
 use std::path::Path;
 
+use age::armor::ArmoredReader;
 use age::{DecryptError, Decryptor, Encryptor, Identity, IdentityFile, Recipient};
 use anyhow::{Context as _, anyhow, bail};
 
@@ -38,7 +39,7 @@ pub(crate) fn decrypt(backup: &File, identity: &Path) -> anyhow::Result<File> {
         error => anyhow!("cannot decrypt the backup: {error}"),
     };
     let identities = identities.into_identities().map_err(failed)?;
-    let mut input = Decryptor::new_buffered(BufReader::new(backup))
+    let mut input = Decryptor::new_buffered(ArmoredReader::new(backup))
         .and_then(|input| input.decrypt(identities.iter().map(|key| &**key as &dyn Identity)))
         .map_err(failed)?;
     let mut plain = tempfile::tempfile().context("cannot create a temporary file; set TMPDIR")?;
