@@ -102,6 +102,12 @@ fn an_integration_lists_its_attempts() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn the_network_view_shows_links_and_outages() {
+    tell("chromium", "network", &["Core", "Denver", "Boston"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn carried_changes_agree_with_git() {
     run(&mut tests("diff3"));
 }

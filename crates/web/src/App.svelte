@@ -20,17 +20,20 @@
   import Search from './lib/Search.svelte';
   import { login } from './lib/session.svelte';
   import { hidesUndo, shortcuts } from './lib/settings';
+  import SyncState from './lib/SyncState.svelte';
   import { LANGUAGES, speak, t } from './lib/texts';
   import { THEMES, setTheme, theme } from './lib/theme.svelte';
+  import { atHour, atMoment, localAt, localNow } from './lib/time';
   import Today from './today/Today.svelte';
   import { Waiting } from './today/waiting.svelte';
   import Login from './views/Login.svelte';
 
-  const MAIN = ['today', 'calendar', 'policies', 'rooms'] as const;
-  const ICONS = { today: 'inbox', calendar: 'calendar', policies: 'policy', rooms: 'door' } as const;
+  const MAIN = ['today', 'calendar', 'policies', 'rooms', 'network'] as const;
+  const ICONS = { today: 'inbox', calendar: 'calendar', policies: 'policy', rooms: 'door', network: 'network' } as const;
   const POLICY_VIEWS = ['policies', 'compliance', 'timeline', 'report'];
-  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'network', 'systems', 'mail', 'tokens', 'rules', 'holds', 'health', 'start'];
+  const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'offices', 'systems', 'mail', 'tokens', 'rules', 'holds', 'health', 'start'];
   const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
+  const loadNetwork = () => import('./network/Network.svelte');
   const loadPolicies = () => import('./policies/Policies.svelte');
   const loadRooms = () => import('./calendar/RoomsView.svelte');
   const loadSettings = () => import('./settings/Settings.svelte');
@@ -70,10 +73,12 @@
   const clock = $derived(status?.clock?.stops ? status.clock : null);
   const isComing = $derived(status !== undefined && status.awaited + status.unverified > 0);
   $effect(() => {
-    if (!isComing && !clock) return;
+    if (!isComing && !clock && !status?.isolated && !status?.merging) return;
     const timer = setInterval(() => directory.status.soon(), 2000);
     return () => clearInterval(timer);
   });
+
+  const since = (time: number | null) => (time === null ? '' : localAt(time).slice(0, 10) === localNow().slice(0, 10) ? atHour(localAt(time)) : atMoment(time));
 
   const view = $derived(section === 'settings' ? String(t.menu[route.view as keyof typeof t.menu]) : t.menu[section]);
   $effect(() => {
@@ -132,7 +137,7 @@
     <a class="home" href={href()}><img src="/assets/icon.svg" alt="" width="22" height="22" /> <span>{office || 'Fasti'}</span></a>
     <nav aria-label={t.menu.views}>
       {#each MAIN as view (view)}
-        <a href={href(view)} aria-current={current(view)}>
+        <a href={href(view)} class:to-network={view === 'network'} aria-current={current(view)}>
           <Icon name={ICONS[view]} />{t.menu[view]}
           {#if view === 'today' && waiting.needs.length > 0}
             <span class="count" aria-label={t.menu.waiting(waiting.needs.length)}>{waiting.needs.length}</span>
@@ -140,6 +145,7 @@
         </a>
       {/each}
     </nav>
+    <SyncState isCurrent={section === 'network'} />
     <button type="button" class="plain find" onclick={() => (isSearching = true)} aria-keyshortcuts="/"><Icon name="search" /> <span>{t.search.label}</span> <kbd aria-hidden="true">/</kbd></button>
     <a class="to-settings" href={href('settings')} aria-current={current('settings')}>{t.menu.settings}</a>
     <button type="button" class="person" popovertarget="person-menu" aria-label={person} title={person}>{[...person][0]}</button>
@@ -157,7 +163,8 @@
     </div>
   </header>
   <Unsent />
-  {#if live.state === 'lost'}<p class="banner" role="status">{t.frame.offline}</p>{/if}
+  {#if live.state === 'lost'}<p class="banner" role="status">{t.frame.offline}</p>
+  {:else if status?.isolated}<p class="banner warning" role="status">{t.sync.noContact(since(status.last_contact))}</p>{/if}
   {#if isComing && status}
     <p class="banner" role="status">
       {t.frame.isNew(status.entries.toLocaleString(), (status.entries + status.awaited).toLocaleString())}
@@ -171,6 +178,7 @@
     <Boundary>
       {#if route.view === 'calendar'}<CalendarView />
       {:else if route.view === 'rooms'}<Lazy load={loadRooms} />
+      {:else if route.view === 'network'}<Lazy load={loadNetwork} />
       {:else if section === 'policies'}<Lazy load={loadPolicies} />
       {:else if section === 'settings'}<Lazy load={loadSettings} />
       {:else}<Today {waiting} />
@@ -178,7 +186,7 @@
     </Boundary>
   </main>
   {#if !login.isKnown}
-    <Dialog title={t.frame.loggedOut} close={() => {}}><Login /></Dialog>
+    <Dialog title={t.frame.loggedOut}><Login isDialog /></Dialog>
   {/if}
   {#if isSearching}<Boundary><Search close={() => (isSearching = false)} /></Boundary>{/if}
   {#if showsKeys}

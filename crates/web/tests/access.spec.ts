@@ -7,7 +7,7 @@ import { Office, dayFromToday, nodes } from './office';
 
 /** Still to come, at whatever hour this runs. */
 const DAY = dayFromToday(1);
-const VIEWS = ['today', 'policies', 'policies/YSP-2029', `rooms/${DAY}`, 'report', 'systems', 'network', 'apps', 'start'];
+const VIEWS = ['today', 'policies', 'policies/YSP-2029', `rooms/${DAY}`, 'report', 'systems', 'offices', 'network', 'apps', 'start'];
 /** What tells that a view has what it shows. */
 const SHOWS: Record<string, string> = {
   today: 'Chess',
@@ -15,6 +15,7 @@ const SHOWS: Record<string, string> = {
   'policies/YSP-2029': 'of 1 offices',
   [`rooms/${DAY}`]: 'Hall',
   systems: 'CRM',
+  offices: 'This office',
   network: 'This office',
   report: 'YSP-2029',
 };
@@ -53,7 +54,7 @@ test('every view says so when its node fails, and not that there is nothing', as
   const json = { type: 'urn:fasti:problem:storage', detail: '' };
   await core.page.route(/\/v1\/(?!session|stream)/, (route) => route.fulfill({ status: 500, json }));
   await core.logIn();
-  for (const view of [...Object.keys(EMPTY), 'policies/YSP-2029', 'network']) {
+  for (const view of [...Object.keys(EMPTY), 'policies/YSP-2029', 'offices', 'network']) {
     await core.go(view);
     await expect(core.page.getByRole('alert').first()).toContainText('disk');
     await expect(core.page.locator('.empty')).toHaveCount(0);

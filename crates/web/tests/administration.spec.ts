@@ -140,7 +140,7 @@ test('policy rules change on Save, and only at an admin office', async ({ browse
 });
 
 test('removing an office first shows what it affects', async () => {
-  await core.go('network');
+  await core.go('offices');
   const row = core.page.getByRole('row', { name: /^Denver/ });
   await row.getByRole('button', { name: 'Remove' }).click();
   await expect(core.page.getByRole('dialog')).toContainText('Policies affected: 2. Sign-offs: 0.');

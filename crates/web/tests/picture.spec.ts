@@ -3,9 +3,11 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync, rmSync } from 'node:fs';
 import { expect, test } from '@playwright/test';
+import { look } from './look';
 import { Office, dayFromToday } from './office';
 
 const env = { ...process.env, TZ: 'America/Denver' };
+const folder = process.env.FASTI_README_PICTURES ?? process.env.FASTI_PAGE_PICTURES;
 let kept: string;
 let pages: { url: string }[];
 const nodeIn = (name: string) => ({ dir: `${kept}/${name}`, ...JSON.parse(readFileSync(`${kept}/${name}/node.json`, 'utf8')) });
@@ -20,9 +22,11 @@ test.afterAll(() => {
 });
 
 test('the demo’s week', async ({ browser }) => {
-  const folder = process.env.FASTI_README_PICTURES ?? process.env.FASTI_PAGE_PICTURES;
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
   await core.page.goto(pages[0]!.url);
+  await expect(core.page.getByRole('heading', { level: 1 })).toHaveText('Network');
+  expect(await core.get('/v1/policies/YSP-2024')).toMatchObject({ title: 'Youth Sports Funding', terms: { standing: 'in_force' } });
+  await core.go('policies');
   await expect(core.page.getByRole('rowheader')).toContainText([/Background Checks/, /Park Hours.*Change pending/s]);
   await expect(core.page.getByRole('cell', { name: /Overdue/ })).toHaveCount(1);
   await expect(core.page.getByRole('columnheader')).toHaveCount(6);
@@ -47,4 +51,41 @@ test('the demo’s week', async ({ browser }) => {
   expect(await denver.post('/v1/subscriptions/Scheduling/test', {})).toMatchObject({ delivered: true });
   await denver.close();
   await core.close();
+});
+
+test('a visitor publishes, disconnects an office, edits on both sides and reconnects', async ({ browser }) => {
+  const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
+  const seattle = await Office.open(browser, nodeIn('seattle'));
+  const { page } = core;
+  const policyAt = (office: Office) => office.get('/v1/events/policy-YSP-2024');
+  await core.logIn();
+  await core.go('network');
+  await expect(page.getByText(/^Fasti keeps policies and calendars in sync/)).toBeVisible();
+
+  await core.button('Publish a policy').click();
+  await expect(page.getByRole('definition')).toHaveText(['5 of 5', '4 of 4']);
+  await expect(page).toHaveURL(/network\/policy-DEMO/);
+  await expect.poll(async () => (await seattle.api.get(`/v1/events/${page.url().split('/').pop()}`)).status()).toBe(200);
+
+  await core.button('Disconnect Seattle').click();
+  await expect.poll(async () => (await seattle.get('/v1/status')).peers).toEqual([]);
+  await core.button('Edit on both sides').click();
+  const copies = page.getByRole('table', { name: 'The policy at two offices' }).locator('tbody td');
+  await expect(copies).toHaveText(['Youth Sports Grants', 'Young Athletes Fund', '325,000', '300,000', /^Funds go to clubs/, 'Schools may apply too.']);
+  expect([(await policyAt(core)).title, (await policyAt(seattle)).title]).toEqual(['Youth Sports Grants', 'Young Athletes Fund']);
+  await expect(page.getByRole('definition')).toHaveText(['4 of 5', '3 of 4']);
+  if (folder) await page.screenshot({ path: `${folder}/network.png`, animations: 'disabled' });
+  await look(page, 'network-demo', true);
+
+  await core.button('Reconnect').click();
+  await expect(page.getByRole('link', { name: 'Resolve it' })).toBeVisible();
+  expect(await policyAt(seattle)).toMatchObject({ description: 'Schools may apply too.', 'fasti:policy': { payload: { budget: 325_000 } } });
+  expect(await policyAt(core)).toEqual(await policyAt(seattle));
+  await expect(page.getByRole('definition')).toHaveText(['5 of 5', '4 of 4']);
+
+  const { name, password } = await core.post('/v1/users', { name: 'Dana', role: 'approver' });
+  const asDana = { authorization: `Basic ${Buffer.from(`${name}:${password}`).toString('base64')}` };
+  expect((await core.api.post('/demo', { headers: asDana, data: { action: 'publish' } })).status()).toBe(403);
+  expect(await (await core.api.post('/demo', { data: { action: 'edit' } })).json()).toMatchObject({ detail: 'disconnect an office first' });
+  await Promise.all([core.close(), seattle.close()]);
 });

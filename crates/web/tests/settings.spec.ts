@@ -248,7 +248,7 @@ test('system health lists the doctor’s findings with their remedies, worst fir
 
 test('an office joins with the invite code from the page', async () => {
   const { page } = core;
-  await core.go('network');
+  await core.go('offices');
   await core.button('Invite an office').click();
   await page.getByLabel('Office name').fill('Boston');
   await core.button('Create invite code').click();
@@ -259,7 +259,7 @@ test('an office joins with the invite code from the page', async () => {
 
 test('an office is renamed and becomes an approver', async () => {
   const { page } = core;
-  await core.go('network');
+  await core.go('offices');
   await core.button('Edit: Denver').click();
   await page.getByLabel('Office name').fill('Denver Metro');
   await page.getByRole('checkbox', { name: /^Approver/ }).check();

@@ -637,16 +637,25 @@ test('whoever comes first is led through; an app password logs in, and is worth 
   await ann.go('apps');
   await ann.page.getByRole('button', { name: 'Thunderbird' }).click();
   await expect(ann.page.getByText(/\/dav\/$/)).toBeVisible();
-  await ann.go('network');
+  await ann.go('offices');
   await expect(ann.page.getByRole('row', { name: /^Denver/ })).toBeVisible();
   await expect(ann.page.getByRole('button', { name: /Remove/ })).toBeHidden();
   await core.api.delete('/v1/users/ann');
-  await expect(ann.page.getByRole('dialog', { name: /session has expired/ })).toBeVisible();
+  const dialog = ann.page.getByRole('dialog', { name: /session has expired/ });
+  await expect(dialog).toBeVisible();
+  const [name, password] = [await dialog.getByLabel('Username').boundingBox(), await dialog.getByText('Password', { exact: true }).boundingBox()];
+  expect(password!.y, 'the label is below the other field').toBeGreaterThanOrEqual(name!.y + name!.height);
+  await dialog.getByText('Administrator sign-in').click();
+  await dialog.getByLabel('Token').fill('wrong');
+  await dialog.getByRole('button', { name: 'Sign in as administrator' }).click();
+  await expect(dialog.getByRole('alert')).toHaveText('Incorrect token.');
+  await ann.page.evaluate(() => (location.hash = '#/systems'));
+  await expect(ann.page.locator('main .problem').first()).toContainText('Your session has expired');
   await ann.close();
 });
 
 test('the network shows who is away and behind', async () => {
-  await core.go('network');
+  await core.go('offices');
   const row = core.page.getByRole('row', { name: /^Denver/ });
   await expect(row).toContainText('Online', { timeout: 40_000 });
   await expect(row).toContainText('Up to date');

@@ -4,7 +4,8 @@ focus back to where it was. -->
   import type { Snippet } from 'svelte';
   import { t } from './texts';
 
-  let { title, close, isWide = false, children }: { title: string; close: () => void; isWide?: boolean; children: Snippet } = $props();
+  /** Without `close`, the user cannot dismiss it. */
+  let { title, close, isWide = false, children }: { title: string; close?: () => void; isWide?: boolean; children: Snippet } = $props();
   const id = $props.id();
 
   function open(dialog: HTMLDialogElement) {
@@ -29,15 +30,15 @@ focus back to where it was. -->
   aria-labelledby={id}
   oncancel={(event) => {
     event.preventDefault();
-    close();
+    close?.();
   }}
   onpointerdown={(event) => (beganOutside = isOutside(event))}
-  onclick={(event) => beganOutside && isOutside(event) && close()}
+  onclick={(event) => beganOutside && isOutside(event) && close?.()}
 >
   <div class="dialog">
     <header>
       <h2 {id}>{title}</h2>
-      <button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>
+      {#if close}<button type="button" class="plain" aria-label={t.frame.close} onclick={close}>✕</button>{/if}
     </header>
     {@render children()}
   </div>

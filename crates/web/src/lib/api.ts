@@ -89,7 +89,11 @@ export async function ask<T = unknown>(
   if (response.ok) return { body: answer as T, text, etag };
   const problem = (answer ?? {}) as { type?: string; detail?: string };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
-  if (response.status === 401 && path !== '/v1/session') onLoggedOut();
+  if (response.status === 401 && path !== '/v1/session') {
+    onLoggedOut();
+    // The node's own text tells programs which header to send.
+    throw new Problem(401, kind, t.frame.loggedOut);
+  }
   // What isn't the node's own word is a proxy's, which can't reach it.
   if (problem.detail === undefined) throw new Problem(response.status, 'unreachable', t.problems.unreachable!);
   throw new Problem(response.status, kind, t.problems[kind] ?? problem.detail);

@@ -10,8 +10,8 @@ import type { CalendarInfo, Resource, Status } from './types';
 /** The calendar of events that name none. */
 export const DEFAULT_CALENDAR = 'default';
 const POLICIES = 'policies';
-/** Systems begin to fail without any change. */
-const STATUS_MS = 30_000;
+/** Links drop and systems begin to fail without any change. */
+const STATUS_MS = 10_000;
 
 class Directory {
   #calendars!: Read<CalendarInfo[]>;

@@ -1,8 +1,8 @@
 // The page speaks the reader's language, as far as it is one that somebody wrote.
 
-import en, { type Texts } from '../texts/en';
+import en, { type FirstTexts } from '../texts/en';
 
-const ALL: Record<string, () => Promise<{ default: Texts }>> = {
+const ALL: Record<string, () => Promise<{ default: FirstTexts }>> = {
   en: async () => ({ default: en }),
   de: () => import('../texts/de'),
   es: () => import('../texts/es'),
@@ -22,8 +22,9 @@ export function speak(language: string) {
 }
 
 /** English if the translation cannot be loaded. */
-export const t: Texts = await ALL[spoken.slice(0, 2)]!().then((module) => module.default, () => en);
-document.documentElement.lang = t === en ? 'en' : spoken.slice(0, 2);
+export const t: FirstTexts = await ALL[spoken.slice(0, 2)]!().then((module) => module.default, () => en);
+export const language = t === en ? 'en' : spoken.slice(0, 2);
+document.documentElement.lang = language;
 
 /** Dates are written as people do who speak that. */
 export const readersLocale = spoken;

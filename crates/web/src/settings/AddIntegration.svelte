@@ -4,7 +4,7 @@
   import { ask, explain, post, segment } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import ToCopy from '../lib/ToCopy.svelte';
   import type { Subscription } from '../lib/types';
   import { SERVICES, emptySetup, exchangeCommands, isSynced, parseGoogleKey, requestOf, type Service } from './integration';

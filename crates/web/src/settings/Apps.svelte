@@ -5,7 +5,7 @@
   import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import ToCopy from '../lib/ToCopy.svelte';
   import DeviceSetup from './DeviceSetup.svelte';
   import { confirmRemoval } from './removal';

@@ -4,7 +4,7 @@
   import { withQuery } from '../lib/api';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { format, localAt, wall } from '../lib/time';
 
   let { subscription }: { subscription: string } = $props();

@@ -4,7 +4,7 @@
   import { encode } from 'uqr';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import ToCopy from '../lib/ToCopy.svelte';
 
   /** Says which password to enter. */

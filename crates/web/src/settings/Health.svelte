@@ -1,7 +1,7 @@
 <!-- The results of `fasti doctor`, worst first. -->
 <script lang="ts">
   import { reading } from '../lib/read.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
 
   const SEVERITIES = ['error', 'warning', 'ok'] as const;
   interface Check {

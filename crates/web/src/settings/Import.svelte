@@ -6,7 +6,7 @@
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import ImportSheet from './ImportSheet.svelte';
 
   const id = $props.id();

@@ -1,7 +1,7 @@
 <!-- Shows how one sheet of an import is read, and lets the user correct that. -->
 <script lang="ts">
   import type { ImportColumn, ImportSheet } from '../lib/answers';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
 
   interface Props {
     sheet: ImportSheet;

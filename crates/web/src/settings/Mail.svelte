@@ -3,7 +3,7 @@
   import type { UserList } from '../lib/answers';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import type { Subscription } from '../lib/types';
   import MailServer from './MailServer.svelte';
 

@@ -3,7 +3,7 @@
   import { ask, explain, post, segment } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import State from '../lib/State.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import type { Subscription } from '../lib/types';
   import { confirmRemoval } from './removal';
 

@@ -8,7 +8,7 @@
   import Holds from './Holds.svelte';
   import Import from './Import.svelte';
   import Mail from './Mail.svelte';
-  import Network from './Network.svelte';
+  import Offices from './Offices.svelte';
   import Password from './Password.svelte';
   import Rules from './Rules.svelte';
   import Start from './Start.svelte';
@@ -21,7 +21,7 @@
     { view: 'apps', Section: Apps, isAllowed: true },
     { view: 'password', Section: Password, isAllowed: login.now?.by === 'password' },
     { view: 'import', Section: Import, isAllowed: login.mayEdit },
-    { view: 'network', Section: Network, isAllowed: true },
+    { view: 'offices', Section: Offices, isAllowed: true },
     { view: 'systems', Section: Systems, isAllowed: true },
     { view: 'mail', Section: Mail, isAllowed: login.isOperator },
     { view: 'tokens', Section: Tokens, isAllowed: login.isOperator },

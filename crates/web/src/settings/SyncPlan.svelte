@@ -1,7 +1,7 @@
 <!-- What the first sync with a calendar would do. -->
 <script lang="ts">
   import type { SyncPreview } from '../lib/answers';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
 
   let { plan }: { plan: SyncPreview } = $props();
 

@@ -3,7 +3,7 @@
   import type { AddedToken, TokenList, TokenScope } from '../lib/answers';
   import { explain, post, segment } from '../lib/api';
   import { reading } from '../lib/read.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { atMoment } from '../lib/time';
   import ToCopy from '../lib/ToCopy.svelte';
   import { confirmRemoval } from './removal';

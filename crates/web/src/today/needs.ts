@@ -111,7 +111,7 @@ export function needOf(conflict: Conflict): Need {
     case 'dispute':
       return need(t.needs.disputed(title), [{ label: t.needs.read, href: href('policies', uid) }]);
     case 'fork':
-      return need(t.needs.fork(title), [...named('both', t.needs.both), { label: t.needs.details, href: href('network') }]);
+      return need(t.needs.fork(title), [...named('both', t.needs.both), { label: t.needs.details, href: href('offices') }]);
   }
 }
 

@@ -6,7 +6,7 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
 
-  let { code }: { code?: string | undefined } = $props();
+  let { code, isDialog = false }: { code?: string | undefined; isDialog?: boolean } = $props();
   let name = $state('');
   let password = $state('');
   let token = $state('');
@@ -19,8 +19,9 @@
     try {
       await login.begin(shown);
     } catch (error) {
-      const status = error instanceof Problem && 'password' in shown ? error.status : 0;
-      problem = status === 401 ? t.login.wrong : status === 429 ? t.password.wait : explain(error);
+      const status = error instanceof Problem && !('code' in shown) ? error.status : 0;
+      const wrong = 'token' in shown ? t.login.wrongToken : t.login.wrong;
+      problem = status === 401 ? wrong : status === 429 ? t.password.wait : explain(error);
     } finally {
       isBusy = false;
     }
@@ -37,11 +38,11 @@
   });
 </script>
 
-<h1>{t.login.title}</h1>
+{#if !isDialog}<h1>{t.login.title}</h1>{/if}
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 {#if login.now?.sign_on}
   <p><a class="button primary" href="/sign-on" onclick={() => route.leave()}>{t.login.signOn}</a></p>
-  <details>
+  <details class="sign-in">
     <summary>{t.login.havePassword}</summary>
     {@render byPassword()}
   </details>
@@ -49,11 +50,12 @@
   {@render byPassword()}
   <p class="quiet">{t.login.whoGives}</p>
 {/if}
-<details>
+<details class="sign-in">
   <summary>{t.login.runNode}</summary>
   <p>{t.login.byLink} <code>fasti login</code></p>
   <p>{t.login.byToken} <code>node.json</code></p>
   <form
+    class="sign-in"
     onsubmit={(event) => {
       event.preventDefault();
       void begin({ token });
@@ -68,6 +70,7 @@
 
 {#snippet byPassword()}
   <form
+    class="sign-in"
     onsubmit={(event) => {
       event.preventDefault();
       void begin({ name, password });

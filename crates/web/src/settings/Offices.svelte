@@ -7,7 +7,7 @@
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
   import State from '../lib/State.svelte';
-  import { t } from '../lib/texts';
+  import { t } from './texts';
   import { ago, atMoment } from '../lib/time';
   import type { Member, Status } from '../lib/types';
   import EditOffice from './EditOffice.svelte';
@@ -34,7 +34,7 @@
 </script>
 
 <header class="bar">
-  <h1>{t.menu.network}</h1>
+  <h1>{t.menu.offices}</h1>
   {#if login.isOperator && isAdmin}<button type="button" class="end" class:primary={!isInviting} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the ticket. -->
@@ -45,7 +45,7 @@
   <dl class="facts">
     <div><dt>{t.network.offices}</dt><dd>{now.members.length.toLocaleString()}</dd></div>
     <div><dt>{t.network.connected}</dt><dd>{now.members.filter((it) => it.connected || it.self).length.toLocaleString()}</dd></div>
-    <div><dt>{t.network.haveAll}</dt><dd>{now.members.filter((it) => it.acknowledged).length.toLocaleString()}</dd></div>
+    <div><dt>{t.network.haveAll}</dt><dd>{now.members.filter((member) => member.up_to_date).length.toLocaleString()}</dd></div>
     <div><dt>{t.network.events}</dt><dd>{now.events.toLocaleString()}</dd></div>
   </dl>
   {#if now.elsewhere > 0}<p class="problem" role="alert">{t.network.elsewhere(now.elsewhere)}</p>{/if}
@@ -69,7 +69,7 @@
               {#if !member.self && !member.connected && member.last_seen !== null}
                 <time class="quiet" datetime={new Date(member.last_seen).toISOString()} title={atMoment(member.last_seen)}>{ago(member.last_seen)}</time>
               {/if}
-              {#if member.behind > 0}{t.network.behind(member.behind)}{:else if !member.self}<State state="holds" />{/if}
+              {#if member.behind > 0}{t.network.behind(member.behind)}{:else if member.up_to_date && !member.self}<State state="holds" />{:else if !member.connected}<span class="badge">{t.sync.unknown}</span>{/if}
             </td>
             {#if mayEdit || now.members.some(mayRemove)}
               <td>

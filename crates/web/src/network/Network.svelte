@@ -1,0 +1,114 @@
+<!-- The Network view, which is loaded on demand: the offices, their links and their systems, and how far a policy has come. -->
+<script module lang="ts">
+  import css from './network.css?inline';
+
+  // The build puts ordinary style sheets into the first load, and the Content Security Policy forbids a style element.
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync(css);
+  document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
+</script>
+
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import type { Status, Subscription } from '../lib/answers';
+  import { withQuery } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
+  import { live } from '../lib/live.svelte';
+  import { reading } from '../lib/read.svelte';
+  import { href, route } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
+  import { t } from '../lib/texts';
+  import { words } from '../texts/network';
+  import Cards from './Cards.svelte';
+  import Demo from './Demo.svelte';
+  import Mark from './Mark.svelte';
+  import OfficeFacts from './OfficeFacts.svelte';
+  import { hasProblem, officesOf } from './offices';
+  import OfficeTable from './OfficeTable.svelte';
+  import PolicyChoice from './PolicyChoice.svelte';
+  import Ring from './Ring.svelte';
+
+  /** Links, receipts and confirmations change without any entry. */
+  const EVERY_MS = 1000;
+  const PROBLEMS_MAX = 6;
+
+  const uid = $derived(route.parts[1]);
+  const watch = (chosen: string) => route.replace('network', ...(chosen ? [chosen] : []));
+  const read = reading(() => withQuery('/v1/status', { topology: 'true', policy: uid }), (answer: Status) => answer, () => true, EVERY_MS);
+  const status = $derived(read.value);
+  const reach = $derived(status?.policy);
+  const isFailingHere = $derived(status?.systems.some(({ office, state, dead }) => office === status.office && (state !== 'active' || dead > 0)));
+  const subscriptions = reading(() => isFailingHere && '/v1/subscriptions', (list: { subscriptions: Subscription[] }) => list.subscriptions, () => false, 3 * EVERY_MS);
+
+  const offices = $derived(status ? officesOf(status, subscriptions.value ?? []) : []);
+  const online = $derived(offices.filter((office) => office.isOnline).length);
+  const problems = $derived(offices.filter(hasProblem));
+  // The header reads its status less often, and must not contradict the map.
+  $effect(() => {
+    void online;
+    untrack(() => directory.status.soon());
+  });
+
+  let selected = $state<string>();
+  const office = $derived(offices.find(({ id }) => id === selected));
+  let width = $state(0);
+  const Drawing = $derived(offices.length <= (width < 720 ? 6 : 8) ? Cards : Ring);
+  const meters = $derived.by((): [label: string, count: number, of: number][] => {
+    if (reach) return [[words.receivedBy, reach.held_by, reach.offices.length], [words.confirmedBy, reach.confirmed_by, reach.systems]];
+    const systems = offices.flatMap((office) => office.systems);
+    return [[words.online, online, offices.length], [words.working, systems.filter(({ tone }) => tone === 'plain').length, systems.length]];
+  });
+</script>
+
+<div class="network">
+  <header class="bar">
+    <h1>{t.menu.network}</h1>
+    {#if status?.demo}<p class="pitch">{words.demo.pitch}</p>{/if}
+  </header>
+  {#if read.problem}<p class="problem" role="alert">{read.problem} {#if uid}<a href={href('network')}>{words.showAll}</a>{/if}</p>{/if}
+  {#if live.state === 'lost'}
+    <!-- The last map would look current. -->
+    <p class="note">{t.problems.unreachable}</p>
+  {:else if status}
+    <div class="layout">
+      <section class="card map" class:watching={reach} aria-label={words.map}>
+        <header>
+          <PolicyChoice {uid} {reach} choose={watch} />
+          <dl>
+            {#each meters.filter(([, , of]) => of > 0) as [label, count, of] (label)}
+              <div class:whole={count === of} style:--part="{(100 * count) / of}%"><dt>{label}</dt><dd>{words.countOf(count, of)}</dd></div>
+            {/each}
+          </dl>
+        </header>
+        {#if reach?.awaits_approval}<p class="note">{words.awaitsApproval}</p>{/if}
+        <div class="drawing"><div bind:clientWidth={width}>{#if width > 0}<Drawing {offices} {width} version={reach?.entry} bind:selected />{/if}</div></div>
+        <ul class="key" aria-hidden="true">
+          {#each Drawing === Cards ? (['own', 'peer', 'down', 'unknown'] as const) : (['own', 'peer', 'unknown'] as const) as kind (kind)}
+            <li><svg width="22" height="6"><path class="wire {kind}" class:reached={kind === 'own' && reach} d="M2 3h19" /></svg>{words.kinds[kind]}</li>
+          {/each}
+          {#if Drawing === Ring}
+            <li><Mark tone={reach ? 'good' : 'plain'} />{reach ? words.received : t.states.holds}</li>
+            <li><Mark tone="waiting" />{reach ? words.noReceipt : t.sync.syncing}</li>
+            <li><Mark tone="bad" />{t.states.away}</li>
+            <li><svg width="7" height="7"><rect class="plug tone-{reach ? 'good' : 'plain'}" width="7" height="7" rx="1" /></svg>{t.menu.systems}</li>
+          {/if}
+        </ul>
+      </section>
+      {#if status.demo && login.isOperator}<Demo target={office ?? offices.at(-1)!} {watch} />{/if}
+      <div class="about">
+        {#if office}<section class="card" aria-label={office.name}><OfficeFacts {office} /></section>{/if}
+        <section class="card" aria-labelledby="network-problems">
+          <h2 id="network-problems">{words.problems}</h2>
+          {#each problems.slice(0, PROBLEMS_MAX) as troubled (troubled.id)}
+            <OfficeFacts office={troubled} isBrief />
+          {:else}
+            <div class="fact"><Mark tone="good" /><p>{offices.length > 1 ? words.allWell : words.alone}</p></div>
+          {/each}
+          {#if problems.length > PROBLEMS_MAX}<p class="quiet">{words.moreBelow(problems.length - PROBLEMS_MAX)}</p>{/if}
+          {#if login.isOperator}<p class="manage"><a href={href('offices')}>{words.manageOffices}</a> <a href={href('systems')}>{words.manageSystems}</a></p>{/if}
+        </section>
+      </div>
+    </div>
+    <OfficeTable {offices} policy={reach?.title} />
+  {/if}
+</div>
