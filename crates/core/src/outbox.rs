@@ -121,11 +121,10 @@ impl Outbox {
         seed: u64,
         now: Now,
     ) -> Result<Self, DiskError> {
-        let (mut pages, disk) = (Pages::new(Arc::clone(disk)), &**disk);
-        upgrade::convert_rows(&mut pages);
+        let (pages, disk) = (Pages::new(Arc::clone(disk)), &**disk);
         let mut outbox = Self {
-            review_after: upgrade::cursor(&pages),
-            exchanged: upgrade::unchecked_receipts(&mut pages),
+            review_after: None,
+            exchanged: BTreeSet::new(),
             has_dropped_text: false,
             rechecks: BTreeSet::new(),
             pages,
@@ -149,6 +148,7 @@ impl Outbox {
                 line.put(&uid, owed, due);
             }
         }
+        outbox.begin_review();
         Ok(outbox)
     }
 

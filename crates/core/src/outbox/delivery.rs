@@ -439,6 +439,21 @@ impl<'a> Current<'a> {
     /// Changes with the content, the approval and the conflict that a system sees. It stays the same when the event
     /// settles, and when a publication changes no field.
     pub(super) fn revision(&self, interest: Interest<'_>) -> [u8; 32] {
+        let span =
+            |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
+        let days = (interest.is_plain && interest.shows_effective)
+            .then(|| span(self.event_for(interest)))
+            .filter(|days| *days != span(self.terms_for(interest)));
+        let booking = self.awaits_booking && interest.filter.approved && !interest.is_plain;
+        self.revision_with(interest, [days, booking.then(|| json!("booking"))])
+    }
+
+    /// The revision that a release up to store format 8 recorded for this state.
+    pub(super) fn format_8_revision(&self, interest: Interest<'_>) -> [u8; 32] {
+        self.revision_with(interest, [None, None])
+    }
+
+    fn revision_with(&self, interest: Interest<'_>, further: [Option<Value>; 2]) -> [u8; 32] {
         // Tentative and settled count as one state.
         let state = self.state_for(interest).max(DeliveryState::Settled);
         let has_conflict = !interest.filter.approved && self.has_conflict();
@@ -461,15 +476,9 @@ impl<'a> Current<'a> {
         };
         // The further parts are absent in the usual case, so that stored revisions stay comparable.
         let rooms = Some(self.room_notes(interest)).filter(|rooms| !rooms.is_empty());
-        let span =
-            |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
-        let days = (interest.is_plain && interest.shows_effective)
-            .then(|| span(self.event_for(interest)))
-            .filter(|days| *days != span(self.terms_for(interest)));
-        let booking = self.awaits_booking && interest.filter.approved && !interest.is_plain;
-        let further = [rooms.map(|rooms| json!(rooms)), days, booking.then(|| json!("booking"))];
-        let revision =
-            further.into_iter().flatten().fold(revision, |revision, part| json!([revision, part]));
+        let further =
+            rooms.map(|rooms| json!(rooms)).into_iter().chain(further.into_iter().flatten());
+        let revision = further.fold(revision, |revision, part| json!([revision, part]));
         Sha256::digest(revision.to_string()).into()
     }
 

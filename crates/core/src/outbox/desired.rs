@@ -98,7 +98,7 @@ impl Desired<'_> {
             revision: self.revision(),
             decision: self.current.last_decision(),
             history: self.last_entry().map(|last| (last, self.discarded(last))),
-            erasures: erasures.len(),
+            erased_before: erasures.into_iter().max().map_or(0, |last| last + 1),
             policy,
         }
     }

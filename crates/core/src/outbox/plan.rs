@@ -49,7 +49,9 @@ pub(super) fn plan(known: &Known<'_>, desired: &Desired<'_>) -> Plan {
         Presence::Live => live_kind(known, desired),
         Presence::Withheld => match row.is_live() {
             // A canceled copy can still have text that was erased since.
-            Some(is_live) => is_live || desired.sent(&row.sent).erasures > row.sent.erasures,
+            Some(is_live) => {
+                is_live || desired.sent(&row.sent).erased_before > row.sent.erased_before
+            }
             None => may_have_arrived,
         }
         .then_some(desired.kind),

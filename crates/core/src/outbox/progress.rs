@@ -9,13 +9,14 @@ use std::marker::PhantomData;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::row::key;
 use crate::base::disk::{Disk, DiskError, Pages, Table, read};
 use crate::model::systems::{PROGRESS_ROWS, SubscriptionId};
 use crate::replication::log::graph::Index;
 
 /// The cursor of events without their own.
 pub(super) const START: Progress<Index> = Progress("c", PhantomData);
+/// For a subscription that an older release served: the number of entries at the upgrade.
+pub(super) const UPGRADED: Progress<Index> = Progress("o", PhantomData);
 /// Set by a requested replay of all mail. A subscription's first backlog, and the first after a restore, are no replays.
 pub(super) const MAIL_REPLAY: Progress<u64> = Progress("p", PhantomData);
 /// The time since which the present filter has applied.
@@ -31,19 +32,23 @@ pub(super) const CATCH_UP: Progress<(Index, Index)> = Progress("u", PhantomData)
 /// # Errors
 /// [`DiskError`]
 pub fn receipts_since(disk: &dyn Disk, id: SubscriptionId) -> Result<Option<i64>, DiskError> {
-    read(disk, Table::Meta, &row(id, RECEIPTS_SINCE.0))
+    read(disk, Table::Meta, &RECEIPTS_SINCE.key(id))
 }
 
 /// One kind of value, by its tag.
 pub(super) struct Progress<T>(&'static str, PhantomData<T>);
 
 impl<T: Serialize + DeserializeOwned> Progress<T> {
+    pub(super) fn key(&self, id: SubscriptionId) -> Vec<u8> {
+        row(id, self.0)
+    }
+
     pub(super) fn get(&self, pages: &Pages, id: SubscriptionId) -> Option<T> {
-        pages.read_as(Table::Meta, &row(id, self.0))
+        pages.read_as(Table::Meta, &self.key(id))
     }
 
     pub(super) fn set(&self, pages: &mut Pages, id: SubscriptionId, value: &T) {
-        pages.put_as(Table::Meta, &row(id, self.0), value);
+        pages.put_as(Table::Meta, &self.key(id), value);
     }
 
     /// Sets the value, unless it is set.
@@ -58,6 +63,6 @@ pub(super) fn delete(pages: &mut Pages, id: SubscriptionId) {
     pages.remove_all(Table::Meta, &row(id, ""));
 }
 
-fn row(id: SubscriptionId, tag: &str) -> Vec<u8> {
-    [PROGRESS_ROWS, &key(id, tag)].concat()
+pub(super) fn row(id: SubscriptionId, name: &str) -> Vec<u8> {
+    [PROGRESS_ROWS, &id.0.to_be_bytes(), name.as_bytes()].concat()
 }

@@ -4,18 +4,23 @@
 //! Table::Confirmed   subscription (8) uid  ->  0, version (1), Row
 //! ```
 //!
-//! Up to store format 8, the value was a bare [`Confirmed`], which never starts with 0. `upgrade` adds the other fields.
+//! Up to store format 8, the value was a bare [`Confirmed`], which never starts with 0, and each other field was a row
+//! under `"progress/" subscription (8) tag (1) uid`. Reading joins them, and the commit that next stores the row deletes them.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::progress::{self, UPGRADED};
 use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text};
 use crate::model::systems::{Confirmed, DeliveryState, SubscriptionId};
-use crate::policy::PolicyKind;
+use crate::policy::{PolicyKind, parts};
 use crate::replication::log::graph::Index;
 
 const HEADER: [u8; 2] = [0, 1];
+
+/// Reads one stored value.
+type Get<'a> = &'a dyn Fn(Table, &[u8]) -> Result<Option<Vec<u8>>, DiskError>;
 
 /// Stored by position, like its parts: any change needs a new version.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -27,6 +32,9 @@ pub(super) struct Row {
     /// A local entry index: transitions before it need no delivery.
     pub(super) cursor: Option<Index>,
     pub(super) mailing: Mailing,
+    /// The keys of the rows of store format 8 that this one replaces.
+    #[serde(skip)]
+    replaced: Vec<Vec<u8>>,
 }
 
 /// The newest state that was queued. Even an attempt that fails may reach the system.
@@ -38,8 +46,8 @@ pub(super) struct Sent {
     pub(super) decision: Option<Index>,
     /// The event's last entry, and the number of discarded entries up to it.
     pub(super) history: Option<(Index, usize)>,
-    /// For a cancellation without content: the number of erasures that it follows.
-    pub(super) erasures: usize,
+    /// For a cancellation without content: a local entry index. Erasures before it need no delivery.
+    pub(super) erased_before: Index,
     /// For a part: its policy's UID, which no other row has once the part is removed.
     pub(super) policy: Option<String>,
 }
@@ -95,7 +103,7 @@ impl Mailing {
     /// # Errors
     /// [`DiskError`]
     pub fn read(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Self, DiskError> {
-        Ok(Row::read(disk, id, uid)?.mailing)
+        Ok(Row::read(&|table, key| disk.get(table, key), id, uid)?.mailing)
     }
 
     /// Drops the state that a completed version supersedes.
@@ -112,6 +120,7 @@ impl Standing {
 }
 
 impl Row {
+    /// Without the fields that store format 8 kept elsewhere.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, DiskError> {
         match bytes.strip_prefix(&HEADER) {
             Some(row) => decoded(Table::Confirmed, row),
@@ -121,17 +130,53 @@ impl Row {
         }
     }
 
-    pub(super) fn read(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Self, DiskError> {
-        disk.get(Table::Confirmed, &key(id, uid))?
-            .map_or(Ok(Self::default()), |row| Self::decode(&row))
+    fn read(get: Get<'_>, id: SubscriptionId, uid: &str) -> Result<Self, DiskError> {
+        let stored = get(Table::Confirmed, &key(id, uid))?;
+        let mut row = stored.as_deref().map_or(Ok(Self::default()), Self::decode)?;
+        if !stored.is_some_and(|bytes| bytes.starts_with(&HEADER))
+            && let Some(upgraded) = get(Table::Meta, &UPGRADED.key(id))?
+        {
+            row.sent.erased_before = decoded(Table::Meta, &upgraded)?;
+            row.add_format_8(get, id, uid)?;
+        }
+        Ok(row)
+    }
+
+    fn add_format_8(
+        &mut self,
+        get: Get<'_>,
+        id: SubscriptionId,
+        uid: &str,
+    ) -> Result<(), DiskError> {
+        let table = Table::Meta;
+        for tag in ["c", "d", "m", "p", "r"] {
+            let key = progress::row(id, &[tag, uid].concat());
+            let Some(value) = get(table, &key)? else { continue };
+            match tag {
+                "c" => self.cursor = Some(decoded(table, &value)?),
+                "d" => self.sent.history = Some(decoded(table, &value)?),
+                "m" => self.mailing.receipt = Some(decoded(table, &value)?),
+                "p" => self.mailing.replay = Some(decoded(table, &value)?),
+                _ => self.sent.revision = Some(decoded(table, &value)?),
+            }
+            self.replaced.push(key);
+        }
+        // A policy shares this row with its parts, so it stays.
+        if let Some(value) = get(table, &progress::row(id, &format!("h{}", parts::family(uid))))? {
+            match decoded::<(String, Holding)>(table, &value)? {
+                (policy, holding) if policy == uid => self.holding = Some(holding),
+                (policy, _) => self.sent.policy = Some(policy),
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn load(pages: &Pages, id: SubscriptionId, uid: &str) -> Self {
-        let bytes = pages.read(Table::Confirmed, &key(id, uid));
-        bytes.and_then(|bytes| pages.noted(Self::decode(&bytes))).unwrap_or_default()
+        pages.noted(Self::read(&|table, key| pages.get(table, key), id, uid)).unwrap_or_default()
     }
 
     pub(super) fn store(&self, pages: &mut Pages, id: SubscriptionId, uid: &str) {
+        self.replaced.iter().for_each(|key| pages.remove(Table::Meta, key));
         pages.put_as(Table::Confirmed, &key(id, uid), &(HEADER, self));
     }
 

@@ -41,7 +41,8 @@ pub fn confirmed(
     id: SubscriptionId,
     uid: &str,
 ) -> Result<Option<Confirmed>, DiskError> {
-    Ok(Row::read(disk, id, uid)?.confirmed)
+    let row = disk.get(Table::Confirmed, &key(id, uid))?;
+    row.map_or(Ok(None), |row| Ok(Row::decode(&row)?.confirmed))
 }
 
 /// What a system confirmed, by event, after this one; at most so many.

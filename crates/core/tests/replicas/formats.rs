@@ -37,7 +37,7 @@ fn a_row_of_format_9_is_read() {
 }
 
 #[test]
-fn the_rows_of_format_8_become_one_at_the_first_start() {
+fn the_rows_of_format_8_are_read_as_one_and_replaced_by_the_next_write() {
     let mut network = Network::with("smtp://mail.example", "{}", Filter::default());
     let disk = network.world.offices[&network.branch].disk.0.clone();
     let id = subscriptions(&*disk).unwrap()[0].id;
@@ -48,11 +48,17 @@ fn the_rows_of_format_8_become_one_at_the_first_start() {
     });
     disk.commit(&old);
     disk.commit(&[row(Table::Confirmed, &[&id.0.to_be_bytes(), b"e"], &[CONFIRMED])]);
-    network.world.restart(network.branch);
-    assert_eq!(network.run([]), []);
+    network.world.offices[&network.branch].disk.forget("policies-reviewed-9");
+    // A start converts no row, so its commit does not grow with them, and a crash cannot interrupt it.
+    for _ in 0..2 {
+        network.world.restart(network.branch);
+        assert_eq!(network.run([]), []);
+        assert_whole(&*disk, id);
+        assert!(old.iter().all(|old| disk.get(old.table, &old.key).unwrap() == old.value));
+    }
 
-    let (disk, new) = (&network.world.offices[&network.branch].disk.0, format_9(id));
-    assert_whole(&**disk, id);
-    assert_eq!(disk.get(new.table, &new.key).unwrap(), new.value);
+    network.world.put(network.core, "e", json!({"start": "2090-01-01T09:00:00"}));
+    assert_ne!(network.run([]), []);
+    assert!(disk.get(Table::Confirmed, &format_9(id).key).unwrap().unwrap().starts_with(&[0, 1]));
     assert!(old.iter().all(|old| disk.get(old.table, &old.key).unwrap().is_none()));
 }
