@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::row::{Row, key};
 use super::{
     Current, DeliveryState, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext, Subscription,
-    SubscriptionId, TargetKind, origin, progress,
+    SubscriptionId, TargetKind, delivery, origin, progress,
 };
 use crate::base::disk::Table;
 use crate::base::error::{CommandError, invalid};
@@ -260,7 +260,7 @@ impl Outbox {
     ) -> Option<Base> {
         let interest = self.lines.get(&id)?.subscription.as_ref().into();
         let current = Current::of(tx.log(), tx.calendars(), uid, DeliveryState::Settled);
-        Some(Base::new(salt, current.delivered(interest, "")))
+        Some(Base::new(salt, delivery::delivered(&current, interest, "")))
     }
 
     /// Sends a policy again after `delay` microseconds, whatever the filter. A new version gives the delivery a new base.

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use super::delivery::Current;
+use super::current::Current;
 use super::desired::desired;
 use super::line::{Flight, Line, Slot};
 use super::mailer::{self, Turn};
 use super::origin::{self, Origin};
 use super::plan::plan;
 use super::row::Row;
-use super::{Outbox, StepContext, bases};
+use super::{Outbox, StepContext, bases, delivery, revision};
 use crate::base::mutation::{Mutation, is};
 use crate::base::time::{MILLISECOND, Now};
 use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
@@ -57,7 +57,7 @@ impl Outbox {
             && known.note_sent(&desired, &planned);
         current.is_recalled = planned.is_recall;
         let kind = planned.after_start.map(|_| PolicyKind::Start.as_str()).or(planned.kind);
-        let mut delivery = current.delivery(&line.subscription, owed, kind);
+        let mut delivery = delivery::build(current, &line.subscription, owed, kind);
         let source = known.row.sent.policy.as_ref().unwrap_or(&current.source);
         delivery.is_erased = delivery.state == DeliveryState::Cancelled
             && history::was_erased(current.log, current.calendars, source);
@@ -119,7 +119,11 @@ impl Outbox {
                     state: delivery.state,
                     cursor: resume.or_else(|| advances.then(|| log.graph().len())),
                     end_follows: resume.is_some(),
-                    holding: current.holding(subscription.as_ref().into(), &delivery.kind),
+                    holding: revision::holding(
+                        &current,
+                        subscription.as_ref().into(),
+                        &delivery.kind,
+                    ),
                 };
                 if let Some(line) = self.lines.get_mut(&id) {
                     line.launch(&uid, flight);

@@ -11,7 +11,8 @@
 
 use sha2::{Digest as _, Sha256};
 
-use super::delivery::Current;
+use super::current::Current;
+use super::delivery;
 use crate::base::disk::{Pages, Table};
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::EntryHash;
@@ -52,7 +53,8 @@ pub(super) fn issue(
     // An erased policy gets a token without a row, so that an echo of its cancellation is refused.
     let row = history::heads(log, calendars, uid).first().and_then(|entry| {
         let salt = Salt(log.graph().body(log.graph().index(entry)?)?.salt);
-        let base = Base::new(salt, current.delivered(subscription.into(), &delivery.kind));
+        let base =
+            Base::new(salt, delivery::delivered(current, subscription.into(), &delivery.kind));
         postcard::to_stdvec(&(entry, &base, Copies::of(salt, &delivery.event), &base.schedule)).ok()
     });
     let hash = Sha256::digest(row.as_deref().unwrap_or_default());

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use fasti_calendar::Series;
 
-use super::delivery::{Current, Interest};
+use super::current::Current;
 use super::finality;
+use super::interest::Interest;
 use crate::base::ids::OfficeId;
 use crate::model::systems::{DeliveryState, System};
 use crate::replication::bodies::receipts::Claim;

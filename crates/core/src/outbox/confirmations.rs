@@ -7,7 +7,8 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::Outbox;
-use super::delivery::Current;
+use super::current::Current;
+use super::revision;
 use super::row::{Holding, Row};
 use crate::base::mutation::{Mutation, is};
 use crate::model::systems::DeliveryState;
@@ -51,10 +52,10 @@ impl Outbox {
                 if let Some(holding) = holding {
                     entries.clone_from(&holding.entries);
                     // A new entry needs no delivery if the system already has its content.
-                    if !is_owed && holding.content == current.content(interest)
+                    if !is_owed && holding.content == revision::content(&current, interest)
                         || is(Mutation::ConfirmUnsent)
                     {
-                        entries.extend(current.entries(interest));
+                        entries.extend(revision::entries(&current, interest));
                     }
                 }
                 systems.push((is_owed, entries));

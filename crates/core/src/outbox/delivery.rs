@@ -1,745 +1,116 @@
-//! The content of a delivery. Its event, payload and type all come from one version: the working
-//! copy, the effective version for calendars, or the approved version for subscriptions that ask for it.
+//! The content of a delivery. Its event, payload and type all come from one version.
 
-use std::cell::OnceCell;
-
-use jiff::civil::Date;
 use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
 
-use super::finality;
-use super::row::{Holding, Ruling, Standing};
-use super::transitions::{self, Transition, is_canceled, kind_of};
+use super::current::Current;
+use super::interest::Interest;
 use crate::base::error::Object;
-use crate::base::ids::{OfficeId, OfficeIdentity, ResourceId};
-use crate::events::event;
-use crate::events::parsed::Event;
 use crate::events::privacy::Privacy;
-use crate::model::systems::subscription::Facts;
-use crate::model::systems::{
-    Delivery, DeliveryState, Filter, Format, Owed, Subscription, TargetKind,
-};
-use crate::model::{PolicyState, PolicyView};
-use crate::policy::timeline::Timeline;
+use crate::model::PolicyView;
+use crate::model::systems::{Delivery, DeliveryState, Owed, Subscription, TargetKind};
 use crate::policy::write_back::Delivered;
-use crate::policy::{self, PolicyKind, STATUS, amendments, parts, readable, text};
+use crate::policy::{self, PolicyKind, STATUS, readable, text};
 use crate::query::views;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::state::CalendarState;
-use crate::state::approvals::{self, What};
-use crate::state::calendars::dated::Notable;
-use crate::state::calendars::people::EventPeople;
-use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{Access, Audience, Presented, RoomNotes, Versions, present, tombstone};
-use crate::state::rules::adoption::Basis;
-use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{conflicts, effective, history, invitations, meetings, room_status};
+use crate::state::present::RoomNotes;
+use crate::state::rules::{invitations, room_status};
 
-/// An event's current state, for any subscription.
-pub(super) struct Current<'a> {
-    pub(super) log: &'a Replica,
-    pub(super) calendars: &'a CalendarState,
-    pub(super) uid: String,
-    /// The UID whose entries it comes from: for a policy's meeting or deadline, the policy's.
-    pub(super) source: String,
-    /// The working copy, with today's terms.
-    event: Event,
-    /// `None` inside if the event is not in this office's calendars.
-    effective: OnceCell<Option<Event>>,
-    tombstone: OnceCell<Event>,
-    /// For a user's private event: its people, and what others see of it.
-    restricted: Option<(EventPeople, Option<Event>)>,
-    pub(super) state: DeliveryState,
-    /// The state that the event would have if it were not canceled.
-    finality: DeliveryState,
-    awaits_booking: bool,
-    /// The resources that it has booked, and those among them that it released.
-    rooms: Vec<ResourceId>,
-    rooms_left: Vec<ResourceId>,
-    /// The event has no accepted edit: it was erased, or its author was removed.
-    gone: bool,
-    /// The office that edited it last.
-    office: OfficeId,
-    /// The time of that edit, by that office's clock.
-    changed: i64,
-    /// For a part, its policy's. `None` for an ordinary event without approvals.
-    pub(super) record: Option<PolicyRecord<'a>>,
-    /// The effective version with today's terms, without labels and notes.
-    adopted: OnceCell<Event>,
-    /// Whether the last edit changed nothing but the publication type.
-    is_retyped: OnceCell<bool>,
-    approved: OnceCell<Event>,
-    /// Whether subscribers may have received an approval, even one that is void now.
-    was_approved: bool,
-    /// Of the working copy, the approved version and the effective version.
-    transitions: [OnceCell<Vec<Transition>>; 3],
-    /// Whether the system at hand must drop the event, and gets none of its content.
-    pub(super) is_recalled: bool,
-}
-
-/// The changes and the version that a system gets.
-#[derive(Clone, Copy)]
-pub(super) struct Interest<'a> {
-    pub(super) filter: &'a Filter,
-    pub(super) shows_effective: bool,
-    pub(super) is_plain: bool,
-    is_calendar: bool,
-    omits_proposals: bool,
-    is_local: bool,
-    /// `None` if only the filter is known.
-    subscription: Option<&'a Subscription>,
-}
-
-impl<'a> From<&'a Subscription> for Interest<'a> {
-    fn from(subscription: &'a Subscription) -> Self {
-        Self {
-            filter: &subscription.filter,
-            shows_effective: subscription.target.shows_effective(),
-            is_plain: subscription.target.format() == Format::Plain,
-            is_calendar: subscription.target.is_calendar(),
-            omits_proposals: subscription.target.omits_proposals(),
-            is_local: true,
-            subscription: Some(subscription),
-        }
-    }
-}
-
-impl<'a> From<&'a Filter> for Interest<'a> {
-    fn from(filter: &'a Filter) -> Self {
-        Self {
-            filter,
-            shows_effective: false,
-            is_plain: false,
-            is_calendar: false,
-            omits_proposals: false,
-            is_local: true,
-            subscription: None,
-        }
-    }
-}
-
-impl<'a> Interest<'a> {
-    /// For another office's system, to which this office's place in the audience does not matter.
-    pub(super) fn anywhere(filter: &'a Filter) -> Self {
-        Self { is_local: false, ..filter.into() }
-    }
-
-    fn gets_working_copy(self) -> bool {
-        !self.shows_effective && !self.filter.approved
-    }
-}
-
-impl<'a> Current<'a> {
-    pub(super) fn of(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        uid: &str,
-        finality: DeliveryState,
-    ) -> Self {
-        let copy = calendars.event(log, uid);
-        // A confidential event has no entries. An erased one can keep its private details for a while.
-        let is_private = copy.is_some() && calendars.private().contains(uid);
-        let source = effective::source(calendars, uid);
-        let parent = (source != uid).then(|| calendars.event(log, &source)).flatten();
-        let record = parent
-            .as_ref()
-            .or(copy.as_ref())
-            .and_then(|copy| PolicyRecord::of_policy(log, calendars, copy));
-        let restricted = meetings::restricted(calendars, uid).map(|people| {
-            let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
-            let versions = copy.clone().map(|copy| copy.into_versions().with_access(access));
-            let busy = versions.and_then(|versions| present(versions, Audience::Subscriber));
-            (people, busy.map(|busy| Event::new(busy.into_object())))
-        });
-        let mut event =
-            version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
-        if !amendments::all(event.object()).is_empty() {
-            event = Event::new(amendments::on(event.object(), calendars.today()));
-        }
-        let mut statements = calendars
-            .approvals()
-            .policy(&source)
-            .into_iter()
-            .flat_map(|policy| policy.all.values());
-        let was_approved = statements.any(|statement| matches!(statement.what, What::Approved(_)));
-        let last = calendars.documents().latest(log.graph(), &source).pop();
-        let (office, changed) = last
-            .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
-        // A pending cancellation is not final: calendars still need to hear when the event settles.
-        let is_over = is_canceled(&event)
-            && record.as_ref().is_none_or(|record| record.entries()[0].is_empty());
-        let state = if is_over { DeliveryState::Cancelled } else { finality };
-        let awaits_booking =
-            state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
-        let rooms: Vec<ResourceId> = calendars.bookings().of_event(uid).collect();
-        let rooms_left = rooms
-            .iter()
-            .copied()
-            .filter(|room| !calendars.bookings().is_booked(room, uid))
-            .collect();
-        Self {
-            log,
-            calendars,
-            uid: uid.to_owned(),
-            source,
-            effective: OnceCell::new(),
-            tombstone: OnceCell::new(),
-            restricted,
-            rooms,
-            rooms_left,
-            event,
-            state,
-            finality,
-            awaits_booking,
-            gone: last.is_none() && !is_private,
-            office,
-            changed,
-            record,
-            adopted: OnceCell::new(),
-            is_retyped: OnceCell::new(),
-            transitions: Default::default(),
-            is_recalled: false,
-            approved: OnceCell::new(),
-            was_approved,
-        }
-    }
-
-    pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>) -> Facts<'_> {
-        let interest = interest.into();
-        // A stand-in does not name its calendar.
-        let is_private = self.restricted.is_some() || self.is_kept_from_token(interest);
-        let event = if is_private { &self.event } else { self.event_for(interest) };
-        // Nor does a tombstone, which must not count as part of the default calendar.
-        let calendar = (*event.object() != tombstone(&self.uid)).then(|| event.calendar());
-        Facts {
-            kind: self.kind_for(interest),
-            calendar: calendar.unwrap_or_default(),
-            office: self.office,
-            roster: self.log.roster(),
-            approved: self.was_approved,
-            gone: self.gone,
-            rooms: &self.rooms,
-        }
-    }
-
-    /// The type of the newest version.
-    pub(super) fn kind_for(&self, interest: Interest<'_>) -> &'static str {
-        // A publication that changes no field needs no approval, so its type applies to the approved version too.
-        let is_retyped = self.is_approved_as_is() && self.is_retyped();
-        let event = if is_retyped { &self.event } else { self.event_for(interest) };
-        let is_withdrawn = self.is_ended(interest);
-        match kind_of(event) {
-            _ if is_withdrawn && self.is_policy() => PolicyKind::Cancel.as_str(),
-            Some(kind) => kind.as_str(),
-            None if is_withdrawn || is_canceled(event) => "event_cancel",
-            None => "event_update",
-        }
-    }
-
-    /// Whether the filter may match an earlier version of this event and not the newest.
-    pub(super) fn tracks_history(&self, filter: &Filter) -> bool {
-        self.is_policy() && !(filter.types.is_empty() && filter.offices.is_empty())
-    }
-
-    /// The transitions that match a filter. The history is read at most once.
-    pub(super) fn transitions<'b>(
-        &'b self,
-        interest: Interest<'b>,
-    ) -> impl Iterator<Item = &'b Transition> {
-        let [edits, decisions, effective] = &self.transitions;
-        let edits =
-            edits.get_or_init(|| transitions::of_edits(self.log, self.calendars, &self.uid));
-        let all = match &self.record {
-            Some(record) if interest.filter.approved => {
-                decisions.get_or_init(|| transitions::of_decisions(record, edits))
-            }
-            Some(record) if interest.shows_effective => {
-                effective.get_or_init(|| transitions::of_effective(record, edits))
-            }
-            _ => edits,
+/// `selected` is the type that the subscription's filter selects now, if any.
+pub(super) fn build(
+    current: &Current<'_>,
+    subscription: &Subscription,
+    owed: &Owed,
+    selected: Option<&str>,
+) -> Delivery {
+    let (filter, uid) = (&subscription.filter, &current.uid);
+    let (Current { log, calendars, .. }, interest) = (current, Interest::from(subscription));
+    let mut event = current.event_for(interest).object().clone();
+    let terms = current.terms_for(interest).object();
+    // These systems are not sent a change of the notes alone, so notes would become outdated.
+    if interest.shows_effective && (filter.approved || interest.is_plain && current.is_policy()) {
+        let text = readable::description(terms, &[]).map(Value::from);
+        match text.or_else(|| terms.get("description").cloned()) {
+            Some(text) => event.insert("description".into(), text),
+            None => event.shift_remove("description"),
         };
-        let facts = self.facts(interest);
-        all.iter().filter(move |found| {
-            interest.filter.matches(&Facts {
-                kind: found.kind.as_str(),
-                office: found.office,
-                ..facts
-            })
-        })
     }
-
-    /// The last approval, withdrawal or supersession.
-    pub(super) fn last_decision(&self) -> Option<Index> {
-        let mut said = self.record.as_ref()?.statements.said.iter();
-        let last = said.rfind(|(_, said)| {
-            matches!(said.what, What::Approved(_) | What::Withdrawn | What::Superseded(_))
-        });
-        last.map(|(at, _)| *at)
+    room_notes(current, interest).apply(&mut event);
+    // A room's own calendar responds itself.
+    if subscription.target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
+        invitations::show_responses(calendars, uid, current.event_for(interest), &mut event);
     }
-
-    /// The time of the last edit or, for approved content, of a later decision.
-    pub(super) fn changed_at(&self, filter: &Filter) -> i64 {
-        let Self { log, calendars, .. } = self;
-        let decision = calendars.approvals().last(&self.source).filter(|_| filter.approved);
-        decision.map_or(self.changed, |at| log.graph().node(at).time.max(self.changed))
+    // An event can be private through its calendar alone, which the mail code cannot see.
+    if subscription.target.is_mail()
+        && Privacy::of(&event) == Privacy::Public
+        && let Some(overlay) = calendars.private().get(uid)
+    {
+        event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
     }
-
-    /// The cursor that selects the event's entries from this time on, by their authors' clocks.
-    pub(super) fn cursor_at(&self, time: i64) -> Index {
-        let (graph, entries) = (self.log.graph(), history::entries(self.calendars, &self.uid));
-        entries.into_iter().find(|at| graph.node(*at).time >= time).unwrap_or_else(|| graph.len())
-    }
-
-    /// Whether the working copy equals the approved version.
-    pub(super) fn is_approved_as_is(&self) -> bool {
-        self.record.as_ref().filter(|record| record.basis == Basis::Approved).is_some_and(|record| {
-            matches!(record.entries(), [adopted, working] if !adopted.is_empty() && adopted == working)
-        })
-    }
-
-    /// Whether the last publication changed no field.
-    pub(super) fn is_retyped(&self) -> bool {
-        *self.is_retyped.get_or_init(|| {
-            let last = self.calendars.documents().latest(self.log.graph(), &self.uid).pop();
-            self.rooms.is_empty() && last.is_some_and(|at| history::only_sets_type(self.log, at))
-        })
-    }
-
-    /// Whether it is a policy, or another event with approvals.
-    pub(super) fn has_versions(&self) -> bool {
-        self.calendars.needs_receipts(&self.uid)
-    }
-
-    /// Whether a system must drop the event, although the working copy may not be canceled.
-    pub(super) fn is_ended(&self, interest: Interest<'_>) -> bool {
-        self.is_absent(interest) || self.standing(interest).is_some_and(Standing::is_ended)
-    }
-
-    /// The timeline that a system follows. `None` for the working copy, and for a part, which has its own days.
-    fn followed(&self, interest: Interest<'_>) -> Option<&Timeline> {
-        let record = self.own_record().filter(|_| !interest.gets_working_copy())?;
-        match interest.filter.approved {
-            true => (record.basis == Basis::Approved).then(|| record.timeline()),
-            false => Some(record.shown_timeline()),
-        }
-    }
-
-    fn cutoff(&self, interest: Interest<'_>) -> Option<Date> {
-        self.followed(interest)?.cutoff(&self.log.origin(), self.calendars.today())
-    }
-
-    /// `None` for a part.
-    fn own_record(&self) -> Option<&PolicyRecord<'a>> {
-        self.record.as_ref().filter(|_| self.source == self.uid)
-    }
-
-    fn review(&self) -> Option<&PolicyView> {
-        self.record.as_ref()?.reviewed()
-    }
-
-    fn standing(&self, interest: Interest<'_>) -> Option<Standing> {
-        if interest.gets_working_copy() {
-            let is_revoked = self.own_record().is_some_and(PolicyRecord::is_withdrawn);
-            return (is_revoked && interest.is_plain).then_some(Standing::Cancelled);
-        }
-        let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
-        let is_canceled = is_canceled(event) || interest.filter.approved && !self.has_approval();
-        // A calendar keeps the days on which the policy did bind.
-        let follows_days = is_canceled || interest.is_local && !interest.is_calendar;
-        let (office, today) = (self.log.origin(), self.calendars.today());
-        let timeline = self.followed(interest).filter(|_| follows_days);
-        match timeline.map(|timeline| timeline.nearest_standing(&office, today)) {
-            Some(policy::Standing::Superseded) => Some(Standing::Superseded),
-            Some(policy::Standing::Suspended) => Some(Standing::Suspended),
-            _ if is_canceled => Some(Standing::Cancelled),
-            _ => self
-                .record
-                .as_ref()
-                .filter(|record| record.is_proposal())
-                .map(|_| Standing::Proposed),
-        }
-    }
-
-    pub(super) fn ruling(&self, interest: Interest<'_>) -> Ruling {
-        let decision = self.record.as_ref().and_then(|record| match record.reviewed() {
-            _ if !interest.gets_working_copy() => Some(self.cutoff(interest)?.to_string()),
-            Some(view) if view.state == PolicyState::Superseded => Some("superseded".into()),
-            _ if record.is_withdrawn() => Some("revoked".into()),
-            view => Some(view?.rejected.last()?.by.time.to_string()),
-        });
-        let (status, mut decision) = (self.standing(interest), decision.unwrap_or_default());
-        let timeline = self.timeline(interest).filter(|_| !status.is_some_and(Standing::is_ended));
-        if let Some(day) = timeline.and_then(|timeline| timeline.amended_on(self.calendars.today()))
-        {
-            decision += &format!(" amended {day}");
-        }
-        Ruling { status, decision }
-    }
-
-    /// Whether the policy first reaches this office later than its publication: as a former draft or proposal, or by
-    /// an amendment.
-    pub(super) fn arrives_late(&self, interest: Interest<'_>) -> bool {
-        self.timeline(interest)
-            .is_some_and(|timeline| !timeline.covers(&self.log.origin(), timeline.first))
-            || interest.omits_proposals && self.has_approval()
-            || self
-                .calendars
-                .dated()
-                .notable(&self.uid)
-                .values()
-                .any(|edit| *edit == Notable::Draft)
-    }
-
-    fn timeline(&self, interest: Interest<'_>) -> Option<&Timeline> {
-        let record = self.record.as_ref().filter(|_| interest.gets_working_copy());
-        record.map(PolicyRecord::working_timeline).or_else(|| self.followed(interest))
-    }
-
-    /// What a system holds after it accepts this version under a type. `None` for events without versions.
-    pub(super) fn holding(&self, interest: Interest<'_>, kind: &str) -> Option<Holding> {
-        self.has_versions().then(|| Holding {
-            content: self.content(interest),
-            ruling: self.ruling(interest),
-            is_tentative: self.state_for(interest) == DeliveryState::Tentative,
-            kinds: [kind.to_owned()].into(),
-            entries: match self.calendars.projection().parts_of(&self.uid).is_empty() {
-                true => self.entries(interest),
-                false => Vec::new(),
-            },
-        })
-    }
-
-    /// See [`Holding::content`].
-    pub(super) fn content(&self, interest: Interest<'_>) -> [u8; 32] {
-        let terms = policy::comparable(self.terms_for(interest).object());
-        let digest = Sha256::new().chain_update([u8::from(self.is_ended(interest))]);
-        digest.chain_update(approvals::content(&terms)).finalize().into()
-    }
-
-    /// The last edits and the approvals whose content a delivery carries.
-    pub(super) fn entries(&self, interest: Interest<'_>) -> Vec<Index> {
-        let Self { log, calendars, uid, .. } = self;
-        if self.is_absent(interest) || self.is_masked(interest) || calendars.awaits_merge(log, uid)
-        {
-            return Vec::new();
-        }
-        let edits = calendars.documents().latest(log.graph(), uid);
-        match self.record.as_ref().map(|record| (record.is_withdrawn(), record.entries())) {
-            Some((true, _)) if self.is_ended(interest) => Vec::new(),
-            Some((_, [_, working])) if interest.gets_working_copy() || self.is_approved_as_is() => {
-                [&edits[..], working].concat()
-            }
-            _ if interest.filter.approved && !self.has_approval() => Vec::new(),
-            Some((_, [adopted, _])) if !adopted.is_empty() => adopted.clone(),
-            _ => edits,
-        }
-    }
-
-    /// Changes with the content, the approval and the conflict that a system sees. It stays the same when the event
-    /// settles, and when a publication changes no field.
-    pub(super) fn revision(&self, interest: Interest<'_>) -> [u8; 32] {
-        let span =
-            |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
-        let days = (interest.is_plain && interest.shows_effective)
-            .then(|| span(self.event_for(interest)))
-            .filter(|days| *days != span(self.terms_for(interest)));
-        let booking = self.awaits_booking && interest.filter.approved && !interest.is_plain;
-        self.revision_with(interest, [days, booking.then(|| json!("booking"))])
-    }
-
-    /// The revision that a release up to store format 8 recorded for this state.
-    pub(super) fn format_8_revision(&self, interest: Interest<'_>) -> [u8; 32] {
-        self.revision_with(interest, [None, None])
-    }
-
-    fn revision_with(&self, interest: Interest<'_>, further: [Option<Value>; 2]) -> [u8; 32] {
-        // Tentative and settled count as one state.
-        let state = self.state_for(interest).max(DeliveryState::Settled);
-        let has_conflict = !interest.filter.approved && self.has_conflict();
-        let revision = if self.has_versions() {
-            let sees_pending = interest.gets_working_copy() || !interest.is_plain;
-            // Approval alone is an update, which a plain callback may not want.
-            let sees_approval =
-                !interest.is_plain || interest.filter.accepts(PolicyKind::Update.as_str());
-            let approval =
-                self.review().filter(|_| sees_approval).and_then(|view| match sees_pending {
-                    true => Some(summary(view, view.changed && !interest.filter.approved)),
-                    // A proposal to change a published policy changes nothing yet.
-                    false => (self.record.as_ref()?.basis == Basis::Approved)
-                        .then(|| json!([view.state, view.disputed])),
-                });
-            json!([self.content(interest), self.ruling(interest), approval, has_conflict, state])
-        } else {
-            let heads = history::heads(self.log, self.calendars, &self.uid);
-            json!([[heads, has_conflict], state, event::etag(self.event_for(interest).object())])
-        };
-        // The further parts are absent in the usual case, so that stored revisions stay comparable.
-        let rooms = Some(self.room_notes(interest)).filter(|rooms| !rooms.is_empty());
-        let further =
-            rooms.map(|rooms| json!(rooms)).into_iter().chain(further.into_iter().flatten());
-        let revision = further.fold(revision, |revision, part| json!([revision, part]));
-        Sha256::digest(revision.to_string()).into()
-    }
-
-    fn room_notes(&self, interest: Interest<'_>) -> RoomNotes {
-        if !interest.shows_effective || self.state_for(interest) == DeliveryState::Cancelled {
-            return RoomNotes::default();
-        }
-        let (event, room) = (self.event_for(interest), interest.filter.room);
-        room_status::notes(self.log, self.calendars, &self.uid, event, room)
-    }
-
-    /// `selected` is the type that the subscription's filter selects now, if any.
-    pub(super) fn delivery(
-        &self,
-        subscription: &Subscription,
-        owed: &Owed,
-        selected: Option<&str>,
-    ) -> Delivery {
-        let (filter, uid) = (&subscription.filter, &self.uid);
-        let (Self { log, calendars, .. }, interest) = (self, Interest::from(subscription));
-        let mut event = self.event_for(interest).object().clone();
-        let terms = self.terms_for(interest).object();
-        // These systems are not sent a change of the notes alone, so notes would become outdated.
-        if interest.shows_effective && (filter.approved || interest.is_plain && self.is_policy()) {
-            let text = readable::description(terms, &[]).map(Value::from);
-            match text.or_else(|| terms.get("description").cloned()) {
-                Some(text) => event.insert("description".into(), text),
-                None => event.shift_remove("description"),
-            };
-        }
-        self.room_notes(interest).apply(&mut event);
-        // A room's own calendar responds itself.
-        if subscription.target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
-            invitations::show_responses(calendars, uid, self.event_for(interest), &mut event);
-        }
-        // An event can be private through its calendar alone, which the mail code cannot see.
-        if subscription.target.is_mail()
-            && Privacy::of(&event) == Privacy::Public
-            && let Some(overlay) = calendars.private().get(uid)
-        {
-            event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
-        }
-        // The queued type may predate the filter, and so may be unapproved.
-        let is_outdated = filter.approved || self.is_ended(interest) || !filter.accepts(&owed.kind);
-        let queued = if is_outdated { self.kind_for(interest) } else { &owed.kind };
-        let kind = selected.unwrap_or(queued);
-        let id_only = || {
-            let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
-            Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))
-        };
-        text::refresh_copy(&mut event, terms);
-        let [policy, payload] = [policy::published(terms), policy::payload(terms)].map(|fields| {
-            let mut fields = fields.or_else(id_only)?;
-            fields.extend(self.standing(interest).map(|status| (STATUS.into(), json!(status))));
-            Some(fields)
-        });
-        Delivery {
-            source: (log.network(), log.office()),
-            source_keys: Vec::from_iter(log.roster().office_keys(&log.admitted_key())),
-            uid: uid.clone(),
-            version: owed.version,
-            kind: kind.to_owned(),
-            state: self.state_for(interest),
-            awaits_booking: self.awaits_booking,
-            is_mailed: false,
-            room_taken: filter
-                .room
-                .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
-            made: owed.made,
-            attempt: owed.attempts + 1,
-            policy,
-            approval: self.review().map(|view| summary(view, view.changed)),
-            payload,
-            event,
-            conflict: self.has_conflict(),
-            base: None,
-            is_erased: false,
-        }
-    }
-
-    /// What a system's write-backs are compared with, after a delivery of this type.
-    pub(super) fn delivered<'b>(&'b self, interest: Interest<'_>, kind: &'b str) -> Delivered<'b> {
-        let terms = self.terms_for(interest);
-        let cutoff = self.cutoff(interest);
-        let is_cut = cutoff.is_some() && cutoff == terms.policy().and_then(|policy| policy.end());
-        Delivered {
-            terms: terms.object(),
-            day: self.calendars.today(),
-            kind,
-            is_ended: self.state_for(interest) == DeliveryState::Cancelled,
-            uncut: is_cut.then(|| self.event.object()),
-        }
-    }
-
-    pub(super) fn event_for(&self, interest: Interest<'_>) -> &Event {
-        self.version_for(interest)
-            .unwrap_or_else(|| self.tombstone.get_or_init(|| Event::new(tombstone(&self.uid))))
-    }
-
-    /// Like [`Self::event_for`], without the labels and notes that calendars get.
-    pub(super) fn terms_for(&self, interest: Interest<'_>) -> &Event {
-        let event = self.event_for(interest);
-        if !interest.shows_effective || interest.filter.approved || event.policy().is_none() {
-            return event;
-        }
-        self.adopted()
-    }
-
-    pub(super) fn adopted(&self) -> &Event {
-        let Some(record) = &self.record else { return &self.event };
-        self.adopted.get_or_init(|| {
-            Event::new(with_todays_terms(record, &record.shown(), record.shown_timeline()))
-        })
-    }
-
-    /// The last approved content, even if it was withdrawn, or else a tombstone.
-    fn approved(&self) -> &Event {
-        if self.source != self.uid && self.has_approval() {
-            return &self.event;
-        }
-        self.approved.get_or_init(|| {
-            let record = self.own_record().filter(|record| record.basis == Basis::Approved);
-            let content =
-                record.map(|record| with_todays_terms(record, record.content(), record.timeline()));
-            let versions = content.map(|content| Versions::approved_only(&self.uid, content));
-            version_for(&self.uid, versions, Audience::ApprovedSubscriber)
-        })
-    }
-
-    /// Whether an approval is in effect. A part outlasts its withdrawal.
-    fn has_approval(&self) -> bool {
-        self.record.as_ref().is_some_and(|record| {
-            let has_ended =
-                if self.source == self.uid { record.is_revoked } else { record.is_proposal() };
-            record.basis == Basis::Approved && !has_ended
-        })
-    }
-
-    /// Whether the event is for other offices, or is a part that its policy no longer has. Only
-    /// systems that received it earlier need to know.
-    pub(super) fn is_absent(&self, interest: Interest<'_>) -> bool {
-        self.version_for(interest).is_none()
-    }
-
-    /// Whether both the working copy and the effective version apply to an office.
-    pub(super) fn applies_to(&self, origin: &OfficeIdentity) -> bool {
-        let mut timelines = self
-            .record
-            .iter()
-            .flat_map(|record| [record.working_timeline(), record.shown_timeline()]);
-        timelines.all(|timeline| {
-            !timeline.is_draft && timeline.covers_nearest(origin, self.calendars.today())
-        })
-    }
-
-    /// A token's subscription gets no private event, whatever its options and the office's settings.
-    fn is_kept_from_token(&self, interest: Interest<'_>) -> bool {
-        !interest.filter.approved
-            && self.calendars.private().contains(&self.uid)
-            && interest
-                .subscription
-                .is_some_and(|subscription| subscription.target.token().is_some())
-    }
-
-    /// Whether the subscription may not read a user's private event.
-    fn is_masked(&self, interest: Interest<'_>) -> bool {
-        let both = self.restricted.as_ref().zip(interest.subscription);
-        !interest.filter.approved
-            && both.is_some_and(|((people, _), subscription)| {
-                !meetings::shares_with(people, subscription)
-            })
-    }
-
-    fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
-        let Interest { filter, shows_effective, .. } = interest;
-        if self.is_recalled || self.is_withheld(interest) || self.is_kept_from_token(interest) {
-            return None;
-        }
-        if self.is_masked(interest) {
-            return self.restricted.as_ref()?.1.as_ref();
-        }
-        let Self { log, calendars, uid, .. } = self;
-        let effective = || {
-            let versions = match self.own_record() {
-                Some(record) => Some(effective::with_working(
-                    effective::of_record(record),
-                    record.working().clone(),
-                )),
-                None => {
-                    calendars.event(log, uid).map(|copy| effective::versions(log, calendars, copy))
-                }
-            };
-            match versions {
-                Some(versions) => {
-                    Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
-                }
-                None => (!parts::is_part(uid)).then(|| self.event.clone()),
-            }
-        };
-        if parts::is_part(uid) {
-            self.effective.get_or_init(effective).as_ref()?;
-        } else if shows_effective && !filter.approved && self.record.is_some() {
-            return self.effective.get_or_init(effective).as_ref();
-        }
-        Some(if filter.approved { self.approved() } else { &self.event })
-    }
-
-    /// Whether the policy is a draft, or a first proposal that the subscription omits, even a rejected one.
-    pub(super) fn is_unadopted(&self, interest: Interest<'_>) -> bool {
-        self.record.as_ref().is_some_and(|record| {
-            record.shown_timeline().is_draft
-                || interest.omits_proposals && (record.is_proposal() || !record.basis.is_adopted())
-        })
-    }
-
-    /// Whether the policy is not adopted, or this office is outside its audience today.
-    fn is_withheld(&self, interest: Interest<'_>) -> bool {
-        let is_outside = |timeline: &Timeline| match interest.is_calendar {
-            true => !timeline.ever_covers(&self.log.origin()),
-            false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
-        };
-        self.is_unadopted(interest)
-            || interest.is_local
-                && self.source == self.uid
-                && self.timeline(interest).is_some_and(is_outside)
-    }
-
-    /// A room's calendar sees an event as canceled when the event releases the room.
-    pub(super) fn state_for(&self, interest: Interest<'_>) -> DeliveryState {
-        let filter = interest.filter;
-        let has_left = filter.room.is_some_and(|room| self.rooms_left.contains(&room));
-        if has_left || self.is_ended(interest) || is_canceled(self.event_for(interest)) {
-            DeliveryState::Cancelled
-        } else {
-            self.finality
-        }
-    }
-
-    pub(super) fn is_policy(&self) -> bool {
-        kind_of(&self.event).or_else(|| kind_of(self.approved())).is_some()
-    }
-
-    /// A change that only awaits approval does not count: `approval.changed` reports it.
-    fn has_conflict(&self) -> bool {
-        self.finality == DeliveryState::Displaced
-            || self.review().is_some_and(|view| view.disputed)
-            || conflicts::has_conflicting_edits(self.log, self.calendars, &self.uid)
+    // The queued type may predate the filter, and so may be unapproved.
+    let is_outdated = filter.approved || current.is_ended(interest) || !filter.accepts(&owed.kind);
+    let queued = if is_outdated { current.kind_for(interest) } else { &owed.kind };
+    let kind = selected.unwrap_or(queued);
+    let id_only = || {
+        let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
+        Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))
+    };
+    text::refresh_copy(&mut event, terms);
+    let [policy, payload] = [policy::published(terms), policy::payload(terms)].map(|fields| {
+        let mut fields = fields.or_else(id_only)?;
+        fields.extend(current.standing(interest).map(|status| (STATUS.into(), json!(status))));
+        Some(fields)
+    });
+    Delivery {
+        source: (log.network(), log.office()),
+        source_keys: Vec::from_iter(log.roster().office_keys(&log.admitted_key())),
+        uid: uid.clone(),
+        version: owed.version,
+        kind: kind.to_owned(),
+        state: current.state_for(interest),
+        awaits_booking: current.awaits_booking,
+        is_mailed: false,
+        room_taken: filter
+            .room
+            .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
+        made: owed.made,
+        attempt: owed.attempts + 1,
+        policy,
+        approval: current.review().map(|view| summary(view, view.changed)),
+        payload,
+        event,
+        conflict: current.has_conflict(),
+        base: None,
+        is_erased: false,
     }
 }
 
-/// A version with today's terms, ending before a successor starts at this office.
-fn with_todays_terms(record: &PolicyRecord<'_>, content: &Object, timeline: &Timeline) -> Object {
-    let mut event = amendments::on(content, record.today);
-    if let Some(last) = timeline.cutoff(&record.scope.log.origin(), record.today) {
-        policy::end_by(&mut event, last);
+/// What a system's write-backs are compared with, after a delivery of this type.
+pub(super) fn delivered<'b>(
+    current: &'b Current<'_>,
+    interest: Interest<'_>,
+    kind: &'b str,
+) -> Delivered<'b> {
+    let terms = current.terms_for(interest);
+    let cutoff = current.cutoff(interest);
+    let is_cut = cutoff.is_some() && cutoff == terms.policy().and_then(|policy| policy.end());
+    Delivered {
+        terms: terms.object(),
+        day: current.calendars.today(),
+        kind,
+        is_ended: current.state_for(interest) == DeliveryState::Cancelled,
+        uncut: is_cut.then(|| current.event.object()),
     }
-    event
+}
+
+pub(super) fn room_notes(current: &Current<'_>, interest: Interest<'_>) -> RoomNotes {
+    if !interest.shows_effective || current.state_for(interest) == DeliveryState::Cancelled {
+        return RoomNotes::default();
+    }
+    let (event, room) = (current.event_for(interest), interest.filter.room);
+    room_status::notes(current.log, current.calendars, &current.uid, event, room)
 }
 
 /// A delivery's `approval` member.
-fn summary(view: &PolicyView, changed: bool) -> Value {
+pub(super) fn summary(view: &PolicyView, changed: bool) -> Value {
     let mut summary = json!({ "state": view.state, "changed": changed });
     if view.disputed {
         summary["disputed"] = json!(true);
@@ -748,9 +119,4 @@ fn summary(view: &PolicyView, changed: bool) -> Value {
         summary["superseded_by"] = json!(by);
     }
     summary
-}
-
-fn version_for(uid: &str, versions: Option<Versions>, audience: Audience) -> Event {
-    let presented = versions.and_then(|versions| present(versions, audience));
-    Event::new(presented.map_or_else(|| tombstone(uid), Presented::into_object))
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use fasti_calendar::Series;
 use serde_json::json;
 
-use super::delivery::Current;
+use super::current::Current;
 use super::{Outbox, StepContext};
 use crate::base::ids::OfficeId;
 use crate::base::time::Now;

@@ -4,13 +4,13 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::delivery::Current;
+use super::current::Current;
 use super::desired::{Desired, Presence, desired};
 use super::finality::{self, Finality};
 use super::line::{Flight, Line};
 use super::plan::{Known, is_news, plan};
 use super::row::{Row, key};
-use super::{BACKLOG_STEP, Outbox, StepContext, WATCH_PAUSE, origin, progress, restored};
+use super::{BACKLOG_STEP, Outbox, StepContext, WATCH_PAUSE, origin, progress, restored, revision};
 use crate::base::disk::{Table, key_text};
 use crate::base::time::Now;
 use crate::events::place::is_calendar;
@@ -206,7 +206,7 @@ impl Outbox {
                 desired.interest.is_plain
                     && desired.presence == Presence::Live
                     && before.is_some_and(|before| before.version == *covers)
-                    && holding.ruling == current.ruling(desired.interest)
+                    && holding.ruling == revision::ruling(current, desired.interest)
                     && plan(&known, &desired).kind.is_none()
             }
             _ => false,

@@ -3,6 +3,7 @@
 use super::desired::{Desired, Presence};
 use super::line::Slot;
 use super::origin::Origin;
+use super::revision;
 use super::row::{Row, Standing};
 use super::transitions::Transition;
 use crate::base::mutation::{Mutation, is};
@@ -89,7 +90,7 @@ pub(super) fn is_news(known: &Known<'_>, desired: &Desired<'_>, kind: &str) -> b
     // Systems act on an end even if they knew its date.
     let is_awaited =
         kind == END || PolicyKind::ALL.iter().any(|other| !filter.accepts(other.as_str()));
-    if holding.content != current.content(*interest)
+    if holding.content != revision::content(current, *interest)
         || is_awaited
             && !holding.kinds.contains(kind)
             && (current.is_retyped() || filter.approved && kind == END)
@@ -141,7 +142,9 @@ fn live_kind(known: &Known<'_>, desired: &Desired<'_>) -> Option<&'static str> {
     let kind = filtered(known, desired).or_else(|| {
         // Whatever its filter, a system learns of rulings and of discarded changes.
         let is_outdated = current.has_versions()
-            && ruling.as_ref().is_some_and(|ruling| *ruling != current.ruling(*interest))
+            && ruling
+                .as_ref()
+                .is_some_and(|ruling| *ruling != revision::ruling(current, *interest))
             || desired.voids(&row.sent) && desired.is_in_scope();
         let wanted = [newest, UPDATE, START].into_iter().find(|kind| interest.filter.accepts(kind));
         let wanted = wanted.filter(|_| is_live_policy || current.is_policy() && !is_plain);

@@ -1,6 +1,6 @@
 //! The deliveries that a subscription would start with, computed without adding it.
 
-use super::{BACKLOG_STEP, Current, Line, Outbox, StepContext};
+use super::{BACKLOG_STEP, Current, Line, Outbox, StepContext, delivery};
 use crate::base::error::CommandError;
 use crate::model::systems::subscription::check;
 use crate::model::systems::{
@@ -27,7 +27,8 @@ impl Outbox {
         let deliveries = uids.iter().filter_map(|uid| {
             let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
             let kind = self.select(&line, &current, Some(since))?;
-            Some(current.delivery(&line.subscription, &Owed::new(0, kind, cx.now.wall), Some(kind)))
+            let owed = Owed::new(0, kind, cx.now.wall);
+            Some(delivery::build(&current, &line.subscription, &owed, Some(kind)))
         });
         Ok((deliveries.collect(), uids.last().cloned()))
     }

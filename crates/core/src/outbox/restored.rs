@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::delivery::{Current, Interest};
+use super::current::Current;
+use super::interest::Interest;
 use super::progress::CATCH_UP;
 use super::{Outbox, StepContext};
 use crate::base::disk::Pages;

@@ -8,7 +8,7 @@
 use super::desired::desired;
 use super::progress::UPGRADED;
 use super::row::{Row, split};
-use super::{Current, DeliveryState, Outbox, StepContext, SubscriptionId};
+use super::{Current, DeliveryState, Outbox, StepContext, SubscriptionId, revision};
 use crate::base::disk::Table;
 use crate::base::time::Now;
 use crate::policy::text;
@@ -72,8 +72,8 @@ impl Outbox {
         let mut row = Row::load(&self.pages, id, uid);
         let (subscription, target) = (&*line.subscription, &line.subscription.target);
         let interest = subscription.into();
-        if row.sent.revision.is_some_and(|sent| sent == current.format_8_revision(interest)) {
-            row.sent.revision = Some(current.revision(interest));
+        if row.sent.revision == Some(revision::format_8_revision(current, interest)) {
+            row.sent.revision = Some(revision::revision(current, interest));
             row.store(&mut self.pages, id, uid);
         }
         let Some(last) = row.confirmed.clone().filter(|_| row.holding.is_none()) else { return };
@@ -91,11 +91,12 @@ impl Outbox {
             }
             return;
         }
-        let times =
-            current.entries(interest).into_iter().map(|at| current.log.graph().node(at).time);
+        let times = revision::entries(current, interest)
+            .into_iter()
+            .map(|at| current.log.graph().node(at).time);
         if subscription.filter.matches(&current.facts(interest))
             && times.min().is_none_or(|written| written <= last.at.saturating_add(CLOCK_SKEW_MAX))
-            && let Some(holding) = current.holding(interest, &last.kind)
+            && let Some(holding) = revision::holding(current, interest, &last.kind)
         {
             row.sent.revision = desired(subscription, current).revision();
             row.hold(holding);

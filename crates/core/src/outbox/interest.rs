@@ -1,0 +1,54 @@
+//! The changes and the version that a system gets.
+
+use crate::model::systems::{Filter, Format, Subscription};
+
+#[derive(Clone, Copy)]
+pub(super) struct Interest<'a> {
+    pub(super) filter: &'a Filter,
+    pub(super) shows_effective: bool,
+    pub(super) is_plain: bool,
+    pub(super) is_calendar: bool,
+    pub(super) omits_proposals: bool,
+    pub(super) is_local: bool,
+    /// `None` if only the filter is known.
+    pub(super) subscription: Option<&'a Subscription>,
+}
+
+impl<'a> From<&'a Subscription> for Interest<'a> {
+    fn from(subscription: &'a Subscription) -> Self {
+        Self {
+            filter: &subscription.filter,
+            shows_effective: subscription.target.shows_effective(),
+            is_plain: subscription.target.format() == Format::Plain,
+            is_calendar: subscription.target.is_calendar(),
+            omits_proposals: subscription.target.omits_proposals(),
+            is_local: true,
+            subscription: Some(subscription),
+        }
+    }
+}
+
+impl<'a> From<&'a Filter> for Interest<'a> {
+    fn from(filter: &'a Filter) -> Self {
+        Self {
+            filter,
+            shows_effective: false,
+            is_plain: false,
+            is_calendar: false,
+            omits_proposals: false,
+            is_local: true,
+            subscription: None,
+        }
+    }
+}
+
+impl<'a> Interest<'a> {
+    /// For another office's system, to which this office's place in the audience does not matter.
+    pub(super) fn anywhere(filter: &'a Filter) -> Self {
+        Self { is_local: false, ..filter.into() }
+    }
+
+    pub(super) fn gets_working_copy(self) -> bool {
+        !self.shows_effective && !self.filter.approved
+    }
+}
