@@ -156,12 +156,25 @@ impl<'a> Current<'a> {
         Facts {
             kind: self.kind_for(interest),
             calendar: calendar.unwrap_or_default(),
-            office: self.office,
+            office: self.office_for(interest.filter),
             roster: self.log.roster(),
             approved: self.was_approved,
             gone: self.gone,
             rooms: &self.rooms,
         }
+    }
+
+    /// The office that last edited the version that a filter selects. An approved version has no pending or rejected edit.
+    fn office_for(&self, filter: &Filter) -> OfficeId {
+        let graph = self.log.graph();
+        let is_decided = filter.approved
+            && !filter.offices.is_empty()
+            && !(self.is_approved_as_is() && self.is_retyped());
+        let decided = self.last_decision().filter(|_| is_decided).and_then(|decision| {
+            let edits = history::edits(self.log, self.calendars, &self.source);
+            edits.into_iter().rfind(|at| graph.is_ancestor(*at, &[decision]))
+        });
+        decided.map_or(self.office, |at| graph.author(at))
     }
 
     /// The type of the newest version.

@@ -1,6 +1,7 @@
 //! Systems that were sent a change that is later discarded.
 
 use fasti_core::outbox::Filter;
+use fasti_core::policy::PolicyEvent;
 use fasti_core::statement::Remove;
 use serde_json::json;
 
@@ -85,4 +86,32 @@ fn an_event_is_canceled_if_its_move_into_the_calendars_is_discarded() {
         network.world.patch(core, uid, json!({"fasti:calendar": "public"}));
         assert_eq!(network.run([]).pop().unwrap().event["title"], "Dinner");
     }
+}
+
+#[test]
+fn a_discarded_change_is_corrected_if_only_the_answer_to_a_write_back_carried_it() {
+    let mut network = Network::new();
+    let Network { core, branch, other, .. } = network;
+    network.subscribe(
+        "crm",
+        WEBHOOK,
+        PLAIN,
+        Filter { offices: [core].into(), ..Filter::default() },
+    );
+    let base = network.run([start()]).remove(0).base;
+    network.world.cut(core, branch);
+    network.world.cut(core, other);
+    network.world.link(branch, other);
+    network.world.ask(other, update(json!({"title": "Forged"}))).unwrap();
+    assert_eq!(network.run([]), []);
+
+    // A title cannot be cleared, so this writes no entry, and the system gets the policy again.
+    let payload = json!({"policy_id": "A", "title": null});
+    let record = json!({"type": "policy_update", "payload": payload, "base": base});
+    network.world.ask(branch, PolicyEvent::from_json(record).unwrap()).unwrap();
+    assert_eq!(network.run([]).pop().unwrap().event["title"], "Forged");
+
+    network.world.ask(core, Remove { office: other }).unwrap();
+    network.world.link(core, branch);
+    assert_eq!(network.run([]).pop().unwrap().event["title"], "Travel");
 }

@@ -77,3 +77,57 @@ fn a_removed_deadline_holds_back_a_confirmation_until_it_is_canceled() {
     network.run([]);
     assert_eq!(confirmed(&mut network), 1);
 }
+
+#[test]
+fn an_office_filter_for_approved_versions_ignores_pending_and_rejected_edits() {
+    for options in ["{}", PLAIN] {
+        let mut network = Network::new();
+        let other = network.other;
+        let filter = Filter { offices: [other].into(), ..approved() };
+        network.subscribe("crm", WEBHOOK, options, filter);
+        assert_eq!(network.run([start(), approve()]), []);
+        let edit = |network: &mut Network, budget: u32| {
+            network.world.ask(other, update(json!({"budget": budget}))).unwrap();
+            network.run([])
+        };
+        assert_eq!(edit(&mut network, 1), [], "{options}");
+        assert_eq!(network.run([reject()]), [], "{options}");
+        assert_eq!(edit(&mut network, 2), [], "{options}");
+        let approved = network.run([approve()]).pop().unwrap();
+        assert_eq!(json!(approved.payload)["budget"], 2);
+    }
+}
+
+#[test]
+fn a_mail_replay_marks_its_own_version_although_it_renews_other_deliveries() {
+    use fasti_core::command::{Replay, Replayed};
+    use fasti_core::outbox::Mailing;
+
+    use crate::common::systems::{answer, sent, taken};
+
+    let (mut world, office) = World::new();
+    for (name, url) in [("crm", WEBHOOK), ("mail", "smtp://mail.example")] {
+        let target = Target { url: url.into(), options: "{}".into() };
+        let (filter, start, secret) = (Filter::default(), Start::Now, Secret(vec![7; 32]));
+        world
+            .ask(office, NewSubscription { name: name.into(), target, filter, start, secret })
+            .unwrap();
+    }
+    world.put(office, "e", json!({"start": "2090-01-01T09:00:00"}));
+    world.settle();
+    let mail = |world: &mut World| {
+        sent(world).into_iter().find(|attempt| attempt.subscription.name == "mail").unwrap()
+    };
+    let first = mail(&mut world);
+    answer(&mut world, office, &first, taken());
+    // The new office lacks the event, which is then tentative, also in the webhook's open delivery.
+    world.join(office, 2, "Boston");
+    world.ask(office, Replay { system: "mail".into(), what: Replayed::Since(0) }).unwrap();
+    world.settle();
+    let (again, disk) = (mail(&mut world), &*world.offices[&office].disk.0);
+    let crm = subscriptions(disk).unwrap().into_iter().find(|found| found.name == "crm").unwrap();
+    let renewed = fasti_core::outbox::owed(disk, crm.id, "e").unwrap().unwrap();
+    assert!(renewed.version > again.delivery.version);
+    let replay = Mailing::read(disk, again.subscription.id, "e").unwrap().replay;
+    assert_eq!(replay, Some(again.delivery.version));
+}
