@@ -407,3 +407,26 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
         .map(|(name, payload)| compare(&mut world, &format!("{name}, after an approval"), payload));
     assert_eq!((creation, published, pending), (true, [true; 3], [true; 3]));
 }
+
+#[test]
+fn the_dry_run_of_a_single_import_builds_on_the_earlier_items() {
+    use fasti_core::command::{FileImport, FileItem, ImportOutcome, Predictions};
+
+    let (mut world, office) = World::new();
+    let (mut predictions, mut outcomes) = (Predictions::default(), Vec::new());
+    for title in ["Travel", "Travel", "Trips"] {
+        let row = json!({"policy_id": "A", "start_date": "2090-01-01", "title": title});
+        let item = Box::new(FileItem::Policy(row.as_object().unwrap().clone()));
+        let imported = world.ask(office, FileImport { item, dry_run: true, predictions }).unwrap();
+        outcomes.push(imported.outcome);
+        predictions = imported.predictions;
+    }
+    assert!(
+        matches!(
+            outcomes[..],
+            [ImportOutcome::Created, ImportOutcome::Unchanged, ImportOutcome::Changed(_)]
+        ),
+        "{outcomes:?}"
+    );
+    assert_eq!(world.event(office, "policy-A"), None);
+}

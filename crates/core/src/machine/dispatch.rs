@@ -16,7 +16,7 @@ use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Req
 use crate::model::read_plan::ReadPlan;
 use crate::model::{
     AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, PrivateVisibility,
-    StatusView,
+    SourceImport, SourceImported, StatusView,
 };
 use crate::outbox::{self, Outbox, StepContext};
 use crate::query::viewer::Context;
@@ -188,10 +188,10 @@ impl Dispatcher<'_> {
             }
             Command::DeleteObject(request) => self.write(actor, request, caldav::delete),
             Command::MoveObject(request) => self.write(actor, request, caldav::relocate),
-            Command::FileImport(request) => self.write(actor, request, |tx, request| {
-                file_import::import(tx, request.into()).map(Into::into)
-            }),
-            Command::SourceImport(request) => self.write(actor, request, file_import::import),
+            Command::FileImport(request) => {
+                request.reply(|request| self.import_item(actor, request.into()).map(Into::into))
+            }
+            Command::SourceImport(request) => request.reply(|item| self.import_item(actor, item)),
             Command::Split(request) => self.write(actor, request, split::split),
             Command::Restore(request) => {
                 self.write(actor, request, |tx, request| undo::restore(tx, &request))
@@ -565,7 +565,7 @@ impl Dispatcher<'_> {
     }
 
     /// The copies share the disk with the originals, and their write buffers never reach it.
-    fn dry_run(&mut self, actor: &Actor, commands: Vec<Command>) -> Reply {
+    fn on_copy<T>(&self, run: impl FnOnce(&mut Dispatcher<'_>) -> T) -> Result<T, CommandError> {
         let mut copy = Dispatcher {
             log: &mut self.log.clone(),
             calendars: &mut self.calendars.clone(),
@@ -578,17 +578,44 @@ impl Dispatcher<'_> {
             introductions: &mut self.introductions.clone(),
             ..*self
         };
-        let mut replies =
-            Vec::from_iter(commands.into_iter().map(|command| copy.execute(actor, command)));
+        let result = run(&mut copy);
         // A failed read looks like missing data until the write buffers are taken.
         copy.log.take_writes()?;
         copy.calendars.take_writes()?;
+        Ok(result)
+    }
+
+    fn dry_run(&self, actor: &Actor, commands: Vec<Command>) -> Reply {
+        let mut replies = self.on_copy(|copy| {
+            Vec::from_iter(commands.into_iter().map(|command| copy.execute(actor, command)))
+        })?;
         for written in replies.iter_mut().flatten().filter_map(Answer::written_mut) {
             let current = views::event(self.log, self.calendars, actor, &written.uid);
             written.etag = current.map(|view| view.etag).unwrap_or_default();
             written.entry = EntryHash([0; 32]);
         }
         Ok(Answer::DryRun(replies))
+    }
+
+    /// The dry run of a single item first repeats the earlier items on its copy of the state.
+    fn import_item(
+        &mut self,
+        actor: &Actor,
+        mut item: SourceImport,
+    ) -> Result<SourceImported, CommandError> {
+        if !item.dry_run {
+            return file_import::import(&mut self.transaction(actor.clone()), item);
+        }
+        let mut predictions = std::mem::take(&mut item.predictions);
+        let imported = self.on_copy(|copy| {
+            let tx = &mut copy.transaction(actor.clone());
+            for earlier in &predictions.0 {
+                file_import::import(tx, earlier.clone())?;
+            }
+            file_import::import(tx, item.clone())
+        })??;
+        predictions.0.push(item);
+        Ok(SourceImported { predictions, ..imported })
     }
 
     /// `role` applies unless the calendar is a room's or an invitee's.

@@ -1,7 +1,6 @@
 //! The request that imports one item of a file, and its result.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use fasti_calendar::merge::Incoming;
 use schemars::JsonSchema;
@@ -145,17 +144,11 @@ pub struct ImportSourcePage {
     pub next: Option<String>,
 }
 
-/// The events that earlier items of a dry run would have written, by UID.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Predictions(pub(crate) BTreeMap<String, Arc<Prediction>>);
+/// The earlier items of a dry run. The next item is tried after them.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Predictions(pub(crate) Vec<SourceImport>);
 
-/// An event after a write that did not take place.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Prediction {
-    pub(crate) working_copy: Object,
-    /// The working copy with the importing user's personal data.
-    pub(crate) view: Object,
-}
+impl Eq for Predictions {}
 
 /// One event or policy from a file.
 #[derive(Clone, Debug, PartialEq)]

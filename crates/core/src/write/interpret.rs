@@ -59,7 +59,7 @@ const PERSONAL_BYTES_MAX: usize = 1 << 20;
 
 /// A requested change.
 pub(crate) struct Input<'a> {
-    pub(crate) uid: &'a str,
+    pub(crate) target: Target<'a>,
     pub(crate) change: Change<'a>,
     pub(crate) actor: &'a Actor,
     /// The version that the actor saw.
@@ -68,8 +68,6 @@ pub(crate) struct Input<'a> {
     pub(crate) is_catching_up: bool,
     /// Unix time in milliseconds.
     pub(crate) time: i64,
-    /// For a dry run, a working copy that stands in for the stored one. The result must not be committed.
-    pub(crate) predicted: Option<&'a Object>,
 }
 
 /// The meaning of a change that is not refused.
@@ -125,7 +123,7 @@ pub(crate) fn interpret(
     calendars: &CalendarState,
     input: Input<'_>,
 ) -> Result<Interpretation, CommandError> {
-    let Input { uid, mut change, actor, condition, time, predicted, is_catching_up } = input;
+    let Input { target, mut change, actor, condition, time, is_catching_up } = input;
     if let Change::Replace(event)
     | Change::ReplaceFromFile(event)
     | Change::Patch(event)
@@ -134,11 +132,7 @@ pub(crate) fn interpret(
         remove_room_labels(event);
         remove_edit_notes(event);
     }
-    let target = match predicted {
-        Some(event) => Target::predicted(log, calendars, uid, event)?,
-        None => Target::load(log, calendars, uid),
-    };
-    let user = meetings::user(log, actor);
+    let (uid, user) = (target.uid(), meetings::user(log, actor));
     let creates =
         matches!(change, Change::Replace(_) | Change::Upload { .. } | Change::Calendar(_));
     meetings::check_visible(log, calendars, actor, uid)

@@ -40,7 +40,7 @@ use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, meetings};
 use crate::write::interpret::{
-    Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, interpret,
+    Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, Target, interpret,
 };
 use crate::write::watch::Watch;
 
@@ -172,6 +172,10 @@ impl<'a> Transaction<'a> {
             .ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
     }
 
+    pub(crate) fn working_copy(&self, uid: &str) -> Option<Event> {
+        Some(self.calendars.event(self.log, uid)?.event)
+    }
+
     /// Interprets a change by this transaction's actor.
     pub(crate) fn interpret(
         &self,
@@ -179,31 +183,32 @@ impl<'a> Transaction<'a> {
         change: Change<'_>,
         condition: &Condition,
     ) -> Result<Interpretation, CommandError> {
-        let (actor, time) = (&self.actor, self.time);
-        let is_catching_up = self.is_catching_up;
-        let input = Input { uid, change, actor, condition, time, is_catching_up, predicted: None };
-        interpret(self.log, self.calendars, input)
+        self.interpret_for(Target::load(self.log, self.calendars, uid), change, condition)
     }
 
-    /// Interprets a change to the working copy that the earlier items of a dry run predict.
+    /// Interprets a change to another version than the working copy. The result must not be committed.
     pub(crate) fn predict(
         &self,
         uid: &str,
         change: Change<'_>,
-        predicted: &Object,
+        version: &Object,
     ) -> Result<Interpretation, CommandError> {
-        let (actor, time, condition) = (&self.actor, self.time, &Condition::Always);
-        let is_catching_up = self.is_catching_up;
-        let input = Input {
-            uid,
-            change,
-            actor,
-            condition,
-            time,
-            is_catching_up,
-            predicted: Some(predicted),
-        };
-        interpret(self.log, self.calendars, input)
+        let target = Target::predicted(self.log, self.calendars, uid, version)?;
+        self.interpret_for(target, change, &Condition::Always)
+    }
+
+    fn interpret_for(
+        &self,
+        target: Target<'_>,
+        change: Change<'_>,
+        condition: &Condition,
+    ) -> Result<Interpretation, CommandError> {
+        let Self { ref actor, time, is_catching_up, .. } = *self;
+        interpret(
+            self.log,
+            self.calendars,
+            Input { target, change, actor, condition, time, is_catching_up },
+        )
     }
 
     /// Writes an edit. Returns its entry, or the event's last one if nothing is shared.

@@ -234,7 +234,7 @@ fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>)
 }
 
 /// What holds until the working copy is approved. `None` if it is in effect.
-pub(super) fn pending_effect(record: &PolicyRecord<'_>) -> Option<&'static str> {
+fn pending_effect(record: &PolicyRecord<'_>) -> Option<&'static str> {
     let is_changed = || record.view().changed;
     Some(match record.basis {
         Basis::Draft => "the policy is a draft, which reaches no calendar or subscriber",

@@ -1,6 +1,5 @@
-//! Imports one event or policy from a file. A dry run takes the same path and stops before the write.
+//! Imports one event or policy from a file.
 
-mod destination;
 mod lifecycle;
 mod period;
 mod placement;
@@ -16,12 +15,12 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use self::destination::Destination;
 use self::period::Period;
 use self::placement::Placement;
 use self::policy_cells::Selection;
 use self::source::{Source, other_office};
-use crate::base::error::{CommandError, Object, invalid};
+use super::events;
+use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::person::Tag;
 use crate::events::attachments;
 use crate::events::meeting::has_participants;
@@ -31,15 +30,14 @@ use crate::events::place::{CALENDAR, KNOWN_AS};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::model::{
-    ImportContext, RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome,
+    ImportContext, Predictions, RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome,
 };
 use crate::policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
 use crate::policy::marks::DRAFT;
 use crate::policy::timeline::{Standing, Timeline};
 use crate::policy::{self, PolicyEvent, PolicyKind};
+use crate::query::views;
 use crate::state::calendars::imports::{MARKS, SourceRow};
-use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
@@ -57,15 +55,15 @@ const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original 
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
 
+/// The dispatcher carries out a dry run, on a copy of the state.
 pub(crate) fn import(
     tx: &mut Transaction<'_>,
     request: SourceImport,
 ) -> Result<SourceImported, CommandError> {
-    let mut to = Destination { tx, predictions: request.dry_run.then_some(request.predictions) };
-    let source = Source::new(&mut to, &request.context)?;
+    let source = Source::new(tx, &request.context)?;
     let mut notes = Notes::default();
     let outcome = match *request.item {
-        SourceItem::Policy(payload) => import_policy(&mut to, &source, payload, &mut notes)?,
+        SourceItem::Policy(payload) => import_policy(tx, &source, payload, &mut notes)?,
         SourceItem::Event { incoming, former_uid, calendar, overwrite } => {
             let placement = Placement {
                 source: &source,
@@ -74,25 +72,23 @@ pub(crate) fn import(
                 calendar: calendar.as_deref(),
                 overwrite,
             };
-            import_event(&mut to, &placement, &mut notes)?
+            import_event(tx, &placement, &mut notes)?
         }
-        SourceItem::Missing { key, cancel } => missing(&mut to, &source, &key, cancel, &mut notes)?,
+        SourceItem::Missing { key, cancel } => missing(tx, &source, &key, cancel, &mut notes)?,
         SourceItem::Mapping(json) => {
-            if !request.dry_run {
-                let group = request.context.source.group(&source.user_name);
-                to.tx.imports_mut().set_mapping(source.tag, group, &json);
-            }
+            let group = request.context.source.group(&source.user_name);
+            tx.imports_mut().set_mapping(source.tag, group, &json);
             SourceOutcome::Unchanged
         }
     };
     let Notes { mut warnings, kept_edits, policy } = notes;
     let standings =
-        policy.map_or([None; 2], |(uid, before)| [before, lifecycle::standing(to.tx, &uid)]);
+        policy.map_or([None; 2], |(uid, before)| [before, lifecycle::standing(tx, &uid)]);
     if request.context.status == Some(RowStatus::Draft) && standings[1] == Some(Standing::Draft) {
         warnings.retain(|warning| warning != PENDING);
     }
     let is_pending = warnings.iter().any(|warning| warning == PENDING);
-    let predictions = to.predictions.unwrap_or_default();
+    let predictions = Predictions::default();
     Ok(SourceImported { outcome, warnings, kept_edits, predictions, standings, is_pending })
 }
 
@@ -112,17 +108,17 @@ impl Notes {
 }
 
 fn import_event(
-    to: &mut Destination<'_, '_>,
+    tx: &mut Transaction<'_>,
     placement: &Placement<'_>,
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
     let Placement { source, calendar, overwrite, .. } = *placement;
-    let (uid, known_as, inherited) = placement.find(to, &mut notes.warnings)?;
+    let (uid, known_as, inherited) = placement.find(tx, &mut notes.warnings)?;
     let mut incoming = placement.incoming.clone();
     let key = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
     let key = key.as_str().unwrap_or_default();
     incoming.event.extend(known_as.map(|own| (KNOWN_AS.to_owned(), json!(own))));
-    let (stored, row) = (to.view(&uid), source.row(to.tx, key).filter(|row| row.uid == uid));
+    let (stored, row) = (view(tx, &uid), source.row(tx, key).filter(|row| row.uid == uid));
     let is_positional =
         row.is_some() && source.context.source.name.is_empty() && placement.lacks_uid();
     let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
@@ -141,7 +137,7 @@ fn import_event(
     let other_owner = stored
         .as_ref()
         .filter(|_| row.is_none_or(|row| row.is_foreign))
-        .and_then(|_| source.other_owner(to.tx, &uid));
+        .and_then(|_| source.other_owner(tx, &uid));
     if let Some((owner, stored)) = other_owner.as_ref().zip(stored.as_ref())
         && merged.event.is_some()
         && !(overwrite
@@ -156,7 +152,7 @@ fn import_event(
     let Some(mut event) = merged.event.or(ours).filter(|_| !is_skipped) else {
         return Ok(SourceOutcome::Skipped);
     };
-    match (calendar, to.working_copy(&uid)) {
+    match (calendar, tx.working_copy(&uid)) {
         (None, _) => {}
         (Some(calendar), Some(copy)) if copy.calendar() != calendar && !source.context.moves => {
             notes.warnings.push(format!(
@@ -181,16 +177,14 @@ fn import_event(
     }
     let outcome = match Some(&event) == stored.as_ref() {
         true => SourceOutcome::Unchanged,
-        false => write_event(to, &uid, event, stored, &mut notes.warnings)?,
+        false => write_event(tx, &uid, event, stored, &mut notes.warnings)?,
     };
     if is_positional && matches!(outcome, SourceOutcome::Changed(_)) {
         notes.warnings.push(BY_POSITION.into());
     }
     let is_foreign = other_owner.is_some();
-    if let Some(owner) =
-        source.context.owner.as_ref().filter(|_| !is_foreign && to.predictions.is_none())
-    {
-        to.tx.set_owner(&uid, owner);
+    if let Some(owner) = source.context.owner.as_ref().filter(|_| !is_foreign) {
+        tx.set_owner(&uid, owner);
     }
     if incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
         && policy::published(&incoming.event).is_none()
@@ -199,14 +193,19 @@ fn import_event(
             Some((Tag::of(mark), Tag::of(incoming.event.get(member)?.as_str()?)))
         });
         let row = SourceRow { uid, is_foreign, baseline: marks.collect(), ..SourceRow::default() };
-        source.record(to, key, row);
+        source.record(tx, key, row);
     }
     Ok(outcome)
 }
 
+/// The event as the importing user sees it. An earlier import put the file's alarms into their personal data.
+fn view(tx: &Transaction<'_>, uid: &str) -> Option<Object> {
+    Some(views::event(tx.log(), tx.calendars(), tx.actor(), uid).ok()?.event)
+}
+
 /// Writes an event, without its new attachments if it is too large with them.
 fn write_event(
-    to: &mut Destination<'_, '_>,
+    tx: &mut Transaction<'_>,
     uid: &str,
     mut event: Object,
     stored: Option<Object>,
@@ -217,7 +216,7 @@ fn write_event(
     }
     let smaller = attachments::without_new(&event, || stored);
     let mut attempt = |event, warnings: &mut Vec<String>| {
-        write(to, uid, Change::ReplaceFromFile(event), Object::clone, warnings)
+        write(tx, uid, Change::ReplaceFromFile(event), Object::clone, warnings)
     };
     let earlier_warnings = warnings.len();
     match (attempt(event, warnings), smaller) {
@@ -231,14 +230,14 @@ fn write_event(
 }
 
 fn import_policy(
-    to: &mut Destination<'_, '_>,
+    tx: &mut Transaction<'_>,
     source: &Source<'_>,
     mut cells: Object,
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
     let id = cells.get("policy_id").and_then(Value::as_str).unwrap_or_default().to_owned();
-    let published = |uid: &str| policy::published(to.working_copy(uid)?.object());
-    let row = source.row(to.tx, &id).filter(|row| published(&row.uid).is_some());
+    let published = |uid: &str| policy::published(tx.working_copy(uid)?.object());
+    let row = source.row(tx, &id).filter(|row| published(&row.uid).is_some());
     let mut row =
         row.unwrap_or_else(|| SourceRow { uid: policy::uid(&id), ..SourceRow::default() });
     if let Some(former) = &source.context.former_id
@@ -248,27 +247,25 @@ fn import_policy(
     {
         row.uid = policy::uid(former);
     }
-    meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), &row.uid)?;
-    let (today, before) = (to.tx.calendars().today(), lifecycle::standing(to.tx, &row.uid));
+    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &row.uid)?;
+    let (today, before) = (tx.calendars().today(), lifecycle::standing(tx, &row.uid));
     let mut period = Period::take(&mut cells, &source.context.empty, today)?;
     let (amendment, mut key, is_foreign) = (period.amendment(), id, row.is_foreign);
     notes.policy = Some((row.uid.clone(), before));
     let (status, has_ended) = (source.context.status, lifecycle::has_ended(&cells, today));
-    if let Some(reason) =
-        status.and_then(|it| lifecycle::refusal(to.tx, it, &cells, period, before))
-    {
+    if let Some(reason) = status.and_then(|it| lifecycle::refusal(tx, it, &cells, period, before)) {
         return Ok(notes.skip(format!(
             "skipped for its status: {reason}; --status VALUE=current imports it as it is"
         )));
     }
     if let Some(day) = &amendment {
         key = format!("{key}\n{day}");
-        row = SourceRow { uid: row.uid, amendment, ..source.row(to.tx, &key).unwrap_or_default() };
+        row = SourceRow { uid: row.uid, amendment, ..source.row(tx, &key).unwrap_or_default() };
     }
     let ImportContext { overwrites, update_only, ref exported, ref first_source, .. } =
         *source.context;
     let is_known = overwrites || update_only || exported.is_some() || !row.baseline.is_empty();
-    if let Some(latest) = source.latest_row(to.tx, &key).filter(|latest| latest.uid == row.uid) {
+    if let Some(latest) = source.latest_row(tx, &key).filter(|latest| latest.uid == row.uid) {
         row.baseline = latest.baseline;
     }
     policy_cells::adopt_export(source.context, &cells, &mut row.baseline);
@@ -284,7 +281,7 @@ fn import_policy(
         }
     }
     let (mut cleared, mut is_new) = (Vec::new(), false);
-    let kind = match to.working_copy(&row.uid).zip(published(&row.uid)) {
+    let kind = match tx.working_copy(&row.uid).zip(published(&row.uid)) {
         Some((copy, original)) => {
             let event = copy.object();
             let is_over = has_ended || status == Some(RowStatus::Ended);
@@ -295,7 +292,7 @@ fn import_policy(
             // Two lists can have the same numbers and dates, as the ordinances and resolutions of one meeting do.
             let is_other_list = first_source.is_none()
                 && cells.contains_key("start_date")
-                && !to.tx.calendars().imports().sources(&row.uid).is_empty();
+                && !tx.calendars().imports().sources(&row.uid).is_empty();
             let later_start = lifecycle::later_start(&cells, event, period, before);
             let version = later_start
                 .filter(|start| lifecycle::is_version(source.context, event, &row, *start));
@@ -313,7 +310,7 @@ fn import_policy(
                 policy_cells::drop_known(&mut cells, event);
             }
             let earlier = || {
-                let mut versions = policy_cells::versions(to.tx, &row.uid, period);
+                let mut versions = policy_cells::versions(tx, &row.uid, period);
                 versions.extend(matches!(period, Period::Current(_)).then(|| original.clone()));
                 versions
             };
@@ -343,13 +340,13 @@ fn import_policy(
                 }
             };
             let owner = || {
-                let office = other_office(to.tx, &row.uid).filter(|_| !cells.is_empty());
+                let office = other_office(tx, &row.uid).filter(|_| !cells.is_empty());
                 office.or(is_unrelated.then(|| "another source".into()))
             };
             if let Some(owner) = (!is_intended).then(owner).flatten() {
                 notes.policy = None;
                 source.record(
-                    to,
+                    tx,
                     &key,
                     SourceRow { is_foreign: true, baseline: BTreeMap::new(), ..row },
                 );
@@ -388,17 +385,17 @@ fn import_policy(
             cells.extend(
                 (status == Some(RowStatus::Draft)).then(|| (REVIEW.name.to_owned(), json!(DRAFT))),
             );
-            notes.warnings.extend(spelling_warning(to.tx, &key));
+            notes.warnings.extend(spelling_warning(tx, &key));
             PolicyKind::Start
         }
     };
     let id = cells.get("policy_id").cloned().unwrap_or_default();
     let publication = PolicyEvent::new(kind, cells)?;
     notes.warnings.extend_from_slice(&publication.warnings);
-    let periods = to.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
+    let periods = tx.working_copy(&row.uid).and_then(|copy| period.corrected(copy.into_object()));
     let has_base = !row.baseline.is_empty() && !source.context.overwrites;
     let change = Change::PolicyRow { publication: &publication, periods, cleared, has_base };
-    let written = write(to, &row.uid, change, period::labeled, &mut notes.warnings);
+    let written = write(tx, &row.uid, change, period::labeled, &mut notes.warnings);
     let mut outcome = match written.map_err(without_stored_path)? {
         SourceOutcome::Changed(_) if is_new => SourceOutcome::Created,
         other => other,
@@ -407,13 +404,13 @@ fn import_policy(
     let is_running = |copy: Event| {
         !copy.is_canceled() && Timeline::of(copy.object()).last.is_none_or(|last| last >= today)
     };
-    let needs_end = is_ended && !has_ended && to.working_copy(&row.uid).is_some_and(is_running);
+    let needs_end = is_ended && !has_ended && tx.working_copy(&row.uid).is_some_and(is_running);
     let marker = Tag::of(ENDED);
     if needs_end && row.baseline.contains_key(&marker) {
         notes
             .warnings
             .push("its status says that it has ended, but it was reinstated in Fasti".into());
-    } else if needs_end && cancel_policy(to, source, &row, id, &mut notes.warnings)? {
+    } else if needs_end && cancel_policy(tx, source, &row, id, &mut notes.warnings)? {
         notes.warnings.push(REPEALED.into());
         row.baseline.insert(marker, marker);
         if outcome == SourceOutcome::Unchanged {
@@ -424,39 +421,39 @@ fn import_policy(
         && row.baseline.remove(&marker).is_some()
     {
         // The status that canceled the policy was corrected.
-        let mut payload = to
+        let mut payload = tx
             .working_copy(&row.uid)
             .and_then(|copy| policy::published(copy.object()))
             .unwrap_or_default();
         payload.retain(|name, _| name == "policy_id" || name == "start_date");
         let publication = PolicyEvent::new(PolicyKind::Start, payload)?;
-        write(to, &row.uid, Change::Publish(&publication), Object::clone, &mut notes.warnings)?;
+        write(tx, &row.uid, Change::Publish(&publication), Object::clone, &mut notes.warnings)?;
     }
     let is_marked =
         source.context.exported.as_deref().is_some_and(policy::cells::is_marked_canceled);
     if !(is_ended || is_marked && outcome == SourceOutcome::Unchanged)
-        && to.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled())
+        && tx.working_copy(&row.uid).is_some_and(|copy| copy.is_canceled())
     {
-        let record = to.tx.policy(&row.uid);
+        let record = tx.policy(&row.uid);
         let is_pending =
             record.protected().is_some_and(|event| Status::of(event) != Status::Canceled);
         notes.warnings.push(if is_pending { CANCELING } else { CANCELED }.into());
     }
     // A column that is hidden for now keeps its baseline.
     row.baseline.extend(baseline);
-    source.record(to, &key, SourceRow { is_canceled: false, is_foreign: false, ..row });
+    source.record(tx, &key, SourceRow { is_canceled: false, is_foreign: false, ..row });
     Ok(outcome)
 }
 
 /// Cancels a row's policy or removes its amendment, unless another office created the policy.
 fn cancel_policy(
-    to: &mut Destination<'_, '_>,
+    tx: &mut Transaction<'_>,
     source: &Source<'_>,
     row: &SourceRow,
     id: Value,
     warnings: &mut Vec<String>,
 ) -> Result<bool, CommandError> {
-    if let Some(owner) = source.other_owner(to.tx, &row.uid) {
+    if let Some(owner) = source.other_owner(tx, &row.uid) {
         warnings.push(format!("not canceled, because {owner} created it"));
         return Ok(false);
     }
@@ -465,7 +462,7 @@ fn cancel_policy(
         .extend(row.amendment.iter().map(|day| (AMENDMENTS.name.to_owned(), json!({ day: null }))));
     let kind = if row.amendment.is_some() { PolicyKind::Update } else { PolicyKind::Cancel };
     let publication = PolicyEvent::new(kind, payload)?;
-    write(to, &row.uid, Change::Publish(&publication), Object::clone, warnings).map(|_| true)
+    write(tx, &row.uid, Change::Publish(&publication), Object::clone, warnings).map(|_| true)
 }
 
 /// The recurrence ID of the first occurrence that is not over, if any. `None` if that cannot be known.
@@ -499,14 +496,14 @@ fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
 
 /// Describes a row that the file no longer has, and cancels it on request.
 fn missing(
-    to: &mut Destination<'_, '_>,
+    tx: &mut Transaction<'_>,
     source: &Source<'_>,
     key: &str,
     cancel: bool,
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
-    let (row, warnings) = (source.missing_row(to.tx, key), &mut notes.warnings);
-    let event = row.as_ref().and_then(|(_, row)| to.view(&row.uid));
+    let (row, warnings) = (source.missing_row(tx, key), &mut notes.warnings);
+    let event = row.as_ref().and_then(|(_, row)| view(tx, &row.uid));
     let Some(((key, row), mut event)) =
         row.zip(event.filter(|event| Status::of(event) != Status::Canceled))
     else {
@@ -514,7 +511,7 @@ fn missing(
     };
     let id = policy::published(&event).and_then(|mut fields| fields.shift_remove("policy_id"));
     // Rolling lists drop the meetings that were held.
-    let next = id.is_none().then(|| next_occurrence(to.tx, &event)).flatten();
+    let next = id.is_none().then(|| next_occurrence(tx, &event)).flatten();
     if next.as_ref().is_some_and(Vec::is_empty) {
         return Ok(SourceOutcome::Unchanged);
     }
@@ -531,13 +528,13 @@ fn missing(
         }
         label = format!("{label}, amendment from {day}");
     }
-    match (id, source.other_owner(to.tx, &row.uid).filter(|_| row.is_foreign)) {
+    match (id, source.other_owner(tx, &row.uid).filter(|_| row.is_foreign)) {
         _ if !cancel => {
             return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
         }
         (Some(id), _) => {
-            notes.policy = Some((row.uid.clone(), lifecycle::standing(to.tx, &row.uid)));
-            if !cancel_policy(to, source, &row, id, warnings)? {
+            notes.policy = Some((row.uid.clone(), lifecycle::standing(tx, &row.uid)));
+            if !cancel_policy(tx, source, &row, id, warnings)? {
                 return Ok(SourceOutcome::Missing { label, is_canceled: false, is_pending: false });
             }
         }
@@ -557,25 +554,23 @@ fn missing(
                 .extend(stored.get("relatedTo").map(|own| ("relatedTo".to_owned(), own.clone())));
             let message = merge::Incoming { event: version, method, modified: None };
             event = merge::merge(Some(&stored), &message, true).event.unwrap_or(event);
-            write_event(to, &row.uid, event, Some(stored), warnings)?;
+            write_event(tx, &row.uid, event, Some(stored), warnings)?;
         }
     }
-    if to.predictions.is_none() {
-        to.tx.imports_mut().set_row(source.tag, &key, &SourceRow { is_canceled: true, ..row });
-    }
+    tx.imports_mut().set_row(source.tag, &key, &SourceRow { is_canceled: true, ..row });
     let is_pending = warnings.iter().any(|warning| warning == PENDING);
     Ok(SourceOutcome::Missing { label, is_canceled: !is_pending, is_pending })
 }
 
 /// Writes a change if it creates the event or alters one of its `fields`.
 fn write(
-    to: &mut Destination<'_, '_>,
+    tx: &mut Transaction<'_>,
     uid: &str,
     change: Change<'_>,
     fields: fn(&Object) -> Object,
     warnings: &mut Vec<String>,
 ) -> Result<SourceOutcome, CommandError> {
-    let Interpretation::Edit(edit) = to.interpret(uid, change)? else {
+    let Interpretation::Edit(edit) = tx.interpret(uid, change, &Condition::Always)? else {
         return Ok(SourceOutcome::Unchanged);
     };
     let effect = edit.effect();
@@ -597,25 +592,9 @@ fn write(
             .collect(),
     };
     warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
-    let (log, calendars) = (to.tx.log(), to.tx.calendars());
-    let needs_approval = effect.after.policy().is_some()
-        && calendars.settings().requires_approval(log.graph(), &|_| true);
-    let after = WorkingCopy {
-        uid: uid.into(),
-        etag: String::new(),
-        creator: None,
-        event: effect.after.clone(),
-    };
-    let record = to.tx.policy(uid).with_working(after);
-    let is_pending = match record.basis {
-        _ if needs_approval && record.protected().is_none() => true,
-        Basis::Published if !record.is_revoked && !needs_approval => false,
-        _ => super::events::pending_effect(&record).is_some(),
-    };
-    if is_pending {
+    if events::apply(tx, uid, Interpretation::Edit(edit))?.pending {
         warnings.push(PENDING.into());
     }
-    to.write(uid, edit)?;
     Ok(outcome)
 }
 

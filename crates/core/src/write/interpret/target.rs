@@ -50,8 +50,8 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// The event as an earlier item of a dry run would have left it.
-    pub(super) fn predicted(
+    /// Another version of the event, in place of the working copy.
+    pub(crate) fn predicted(
         log: &Replica,
         calendars: &CalendarState,
         uid: &'a str,

@@ -7,7 +7,6 @@ use fasti_calendar::merge::{self, Incoming};
 use serde_json::Value;
 
 use self::namesakes::Match;
-use super::destination::Destination;
 use super::source::Source;
 use crate::base::error::CommandError;
 use crate::events::event;
@@ -15,6 +14,7 @@ use crate::events::parsed::Event;
 use crate::events::place::uid_beside;
 use crate::events::privacy::Privacy;
 use crate::state::rules::meetings;
+use crate::write::transaction::Transaction;
 
 /// The most events at one time among which a duplicate is looked for.
 const SIMULTANEOUS_MAX: usize = 32;
@@ -35,21 +35,21 @@ impl Placement<'_> {
     /// The UID to store the event under, the UID for calendar apps if it differs, and the privacy of the events that it may copy.
     pub(super) fn find(
         &self,
-        to: &Destination<'_, '_>,
+        tx: &Transaction<'_>,
         warnings: &mut Vec<String>,
     ) -> Result<(String, Option<String>, Privacy), CommandError> {
         // Warnings quote the stored event.
         let check_visible = |uid: &str| {
-            meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), uid)
+            meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid)
                 .map_err(|_| meetings::private_to_another_user(uid))
         };
         let is_unrelated = |uid: &str| {
-            Some(merge::is_unrelated(to.working_copy(uid)?.object(), self.incoming, false))
+            Some(merge::is_unrelated(tx.working_copy(uid)?.object(), self.incoming, false))
         };
         // A list's UID column decides alone. Unrelated downloads, which have timestamps, can share a file name and a UID.
         let is_list =
             !self.source.context.source.name.is_empty() && self.incoming.modified.is_none();
-        let recorded = self.source.row(to.tx, self.text("uid")).filter(|row| {
+        let recorded = self.source.row(tx, self.text("uid")).filter(|row| {
             is_unrelated(&row.uid).is_some_and(|differs| match row.is_foreign {
                 true => is_list && !differs,
                 false => is_list || !differs,
@@ -60,21 +60,21 @@ impl Placement<'_> {
             return Ok((row.uid, None, Privacy::Public));
         }
         let key = self.text("uid");
-        let (own, privacy) = match self.lacks_uid().then(|| namesakes::find(self, to, key)) {
-            None => (self.identity(to, warnings)?, None),
+        let (own, privacy) = match self.lacks_uid().then(|| namesakes::find(self, tx, key)) {
+            None => (self.identity(tx, warnings)?, None),
             Some(Match::Stored(uid)) => (uid, None),
             Some(Match::New { uid, namesakes }) => {
                 warnings.extend(namesakes.map(|_| NAMESAKE.to_owned()));
-                warnings.extend(self.duplicate_warning(to));
+                warnings.extend(self.duplicate_warning(tx));
                 (uid, namesakes)
             }
         };
-        let original = to.working_copy(&own).filter(|stored| {
+        let original = tx.working_copy(&own).filter(|stored| {
             check_visible(&own).is_ok()
                 && !merge::is_unrelated(stored.object(), self.incoming, false)
         });
         let privacy = privacy.or(original.map(|stored| Privacy::of(stored.object())));
-        let needs_copy = to.working_copy(&own).is_some_and(|stored| {
+        let needs_copy = tx.working_copy(&own).is_some_and(|stored| {
             let is_moved = self.source.context.moves
                 && (self.overwrite || !merge::is_unrelated(stored.object(), self.incoming, true));
             self.calendar.is_some_and(|calendar| calendar != stored.calendar())
@@ -83,13 +83,13 @@ impl Placement<'_> {
         });
         // In another calendar the event keeps its UID for calendar apps. One calendar cannot have it twice.
         let beside = self.calendar.map(|calendar| uid_beside(&own, calendar));
-        let beside = beside.filter(|uid| needs_copy || to.working_copy(uid).is_some());
+        let beside = beside.filter(|uid| needs_copy || tx.working_copy(uid).is_some());
         let uid = beside.as_ref().unwrap_or(&own).clone();
         check_visible(&uid)?;
         let privacy = privacy.unwrap_or(Privacy::Public);
-        let is_taken = to.working_copy(&uid).is_some_and(|stored| {
+        let is_taken = tx.working_copy(&uid).is_some_and(|stored| {
             // Programs that count their events can make UIDs that look unique.
-            let sources = to.tx.calendars().imports().sources(&uid);
+            let sources = tx.calendars().imports().sources(&uid);
             let is_elsewhere = match merge::is_unique(key) {
                 true => !sources.is_empty() && !sources.contains(&self.source.tag),
                 false => is_list && self.is_numbered(),
@@ -101,7 +101,7 @@ impl Placement<'_> {
         }
         let other = fingerprint(&[&uid, self.text("title"), self.text("start")]);
         check_visible(&other)?;
-        if let (Some(stored), None) = (to.working_copy(&uid), to.working_copy(&other)) {
+        if let (Some(stored), None) = (tx.working_copy(&uid), tx.working_copy(&other)) {
             warnings.push(format!(
                 "UID {own:?} belongs to a different event, {:?}; both are kept, and this one has the UID {other}",
                 stored.title()
@@ -125,7 +125,7 @@ impl Placement<'_> {
     /// The stored UID for the file's UID, whatever its calendar.
     fn identity(
         &self,
-        to: &Destination<'_, '_>,
+        tx: &Transaction<'_>,
         warnings: &mut Vec<String>,
     ) -> Result<String, CommandError> {
         let (source, key) = (self.source, self.text("uid"));
@@ -133,14 +133,13 @@ impl Placement<'_> {
         if !key.is_empty() && !event::is_uid(key) {
             return Ok(format!("{}@long-uid", fingerprint(&[key])));
         }
-        let is_own = |uid: &String| {
-            to.working_copy(uid).is_some() && source.other_owner(to.tx, uid).is_none()
-        };
+        let is_own =
+            |uid: &String| tx.working_copy(uid).is_some() && source.other_owner(tx, uid).is_none();
         let scoped = source.scoped_uid(&source.user_name, key);
-        if to.working_copy(&scoped).is_some() {
+        if tx.working_copy(&scoped).is_some() {
             return Ok(scoped);
         }
-        let Some(stored) = to.working_copy(key) else {
+        let Some(stored) = tx.working_copy(key) else {
             return Ok(match source.context.former_id.clone().filter(is_own) {
                 Some(former) if source.keeps_former_id(key, &former)? => former,
                 _ => key.into(),
@@ -149,10 +148,10 @@ impl Placement<'_> {
         let is_local = !merge::is_unique(key)
             && self.incoming.modified.is_none()
             && !merge::is_addressed_to(stored.object(), self.incoming);
-        let Some(owner) = source.other_owner(to.tx, key).filter(|_| is_local) else {
+        let Some(owner) = source.other_owner(tx, key).filter(|_| is_local) else {
             return Ok(key.into());
         };
-        if meetings::check_visible(to.tx.log(), to.tx.calendars(), to.tx.actor(), key).is_err() {
+        if meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), key).is_err() {
             return Ok(scoped);
         }
         let is_number = self.is_numbered();
@@ -166,13 +165,13 @@ impl Placement<'_> {
     }
 
     /// Names another office or user that has this event too, probably from the same list.
-    fn duplicate_warning(&self, to: &Destination<'_, '_>) -> Option<String> {
-        let (tx, event) = (&*to.tx, Event::new(self.incoming.event.clone()));
+    fn duplicate_warning(&self, tx: &Transaction<'_>) -> Option<String> {
+        let event = Event::new(self.incoming.event.clone());
         let projection = tx.calendars().projection();
         let owner = projection.resembling(&event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
             let owner = self.source.other_owner(tx, uid)?;
             meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid).ok()?;
-            let other = to.working_copy(uid)?;
+            let other = tx.working_copy(uid)?;
             (other.title() == event.title() && !other.is_canceled()).then_some(owner)
         })?;
         Some(format!(

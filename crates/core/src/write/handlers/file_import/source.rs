@@ -2,7 +2,6 @@
 
 use fasti_calendar::ical::fingerprint;
 
-use super::destination::Destination;
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::person::{Person, PersonRole, Tag, User};
@@ -24,10 +23,9 @@ pub(super) struct Source<'a> {
 
 impl<'a> Source<'a> {
     pub(super) fn new(
-        to: &mut Destination<'_, '_>,
+        tx: &mut Transaction<'_>,
         context: &'a ImportContext,
     ) -> Result<Self, CommandError> {
-        let tx = &mut *to.tx;
         let actor = match &context.owner {
             Some(name) => {
                 tx.actor().require(PersonRole::Operator, "import for another user")?;
@@ -39,9 +37,7 @@ impl<'a> Source<'a> {
         // It is derived so that a restored node finds the same UIDs, and stored so that it outlives a key rotation.
         let secret = tx.calendars().imports().secret().unwrap_or_else(|| {
             let secret = hex::encode(tx.log().writer().signer.derive_secret("fasti import"));
-            if to.predictions.is_none() {
-                tx.imports_mut().set_secret(&secret);
-            }
+            tx.imports_mut().set_secret(&secret);
             secret
         });
         let user_name = actor.account().map_or("", |account| account.first_author()).to_owned();
@@ -94,25 +90,19 @@ impl<'a> Source<'a> {
         Some((fingerprint(&[&key]), SourceRow { uid, amendment, traits, ..SourceRow::default() }))
     }
 
-    pub(super) fn record(&self, to: &mut Destination<'_, '_>, key: &str, row: SourceRow) {
-        if to.predictions.is_none() {
-            let sheet = match (fingerprint(&[&self.context.sheet]), self.context.list) {
-                (sheet, 0) => sheet,
-                (sheet, list) => format!("{sheet} {list}"),
-            };
-            let row = SourceRow { sheet, traits: self.context.traits.clone(), ..row };
-            to.tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
-            if let Some(first) = self.first_tag().filter(|_| !row.is_foreign) {
-                let sheet = self.latest_row(to.tx, key).map_or(row.sheet, |old| old.sheet);
-                to.tx.imports_mut().set_row(
-                    first,
-                    &fingerprint(&[key]),
-                    &SourceRow { sheet, ..row },
-                );
-            }
-            if let Some(name) = self.name_tag {
-                to.tx.imports_mut().add_namesake(name, self.tag);
-            }
+    pub(super) fn record(&self, tx: &mut Transaction<'_>, key: &str, row: SourceRow) {
+        let sheet = match (fingerprint(&[&self.context.sheet]), self.context.list) {
+            (sheet, 0) => sheet,
+            (sheet, list) => format!("{sheet} {list}"),
+        };
+        let row = SourceRow { sheet, traits: self.context.traits.clone(), ..row };
+        tx.imports_mut().set_row(self.tag, &fingerprint(&[key]), &row);
+        if let Some(first) = self.first_tag().filter(|_| !row.is_foreign) {
+            let sheet = self.latest_row(tx, key).map_or(row.sheet, |old| old.sheet);
+            tx.imports_mut().set_row(first, &fingerprint(&[key]), &SourceRow { sheet, ..row });
+        }
+        if let Some(name) = self.name_tag {
+            tx.imports_mut().add_namesake(name, self.tag);
         }
     }
 

@@ -10,7 +10,7 @@ use super::Placement;
 use crate::base::error::Object;
 use crate::events::place::uid_beside;
 use crate::events::privacy::Privacy;
-use crate::write::handlers::file_import::destination::Destination;
+use crate::write::transaction::Transaction;
 
 /// The most positions that are searched, besides the row's own.
 const POSITIONS_MAX: usize = 64;
@@ -34,8 +34,8 @@ struct Namesake {
     same_description: bool,
 }
 
-pub(super) fn find(row: &Placement<'_>, to: &Destination<'_, '_>, key: &str) -> Match {
-    let (stored, unused) = uids(row, to, key, row.former_uid.clone());
+pub(super) fn find(row: &Placement<'_>, tx: &Transaction<'_>, key: &str) -> Match {
+    let (stored, unused) = uids(row, tx, key, row.former_uid.clone());
     let identity = key.split(['-', '@']).next().unwrap_or_default();
     let position = |number: usize| match number {
         0 => format!("{identity}{NO_UID}"),
@@ -44,9 +44,9 @@ pub(super) fn find(row: &Placement<'_>, to: &Destination<'_, '_>, key: &str) -> 
     // Most rows are the first with their title and start, and need no search.
     let count = if stored.is_empty() && key == position(0) { 0 } else { POSITIONS_MAX };
     let others = (0..count).map(position).filter(|other| other != key);
-    let all = stored.into_iter().chain(others.flat_map(|other| uids(row, to, &other, None).0));
+    let all = stored.into_iter().chain(others.flat_map(|other| uids(row, tx, &other, None).0));
     let mut found = Vec::new();
-    for event in all.filter_map(|uid| compare(row, to, uid)) {
+    for event in all.filter_map(|uid| compare(row, tx, uid)) {
         if !event.is_taken && event.same_location && event.same_description {
             return Match::Stored(event.uid);
         }
@@ -70,14 +70,14 @@ pub(super) fn find(row: &Placement<'_>, to: &Destination<'_, '_>, key: &str) -> 
 /// The UIDs of the events that were created from rows with this key, and the UID for the next one.
 fn uids(
     row: &Placement<'_>,
-    to: &Destination<'_, '_>,
+    tx: &Transaction<'_>,
     key: &str,
     former_uid: Option<String>,
 ) -> (Vec<String>, String) {
     let source = row.source;
     let series = |user: &str| {
         let (mut stored, mut next) = (Vec::new(), source.scoped_uid(user, key));
-        while to.working_copy(&next).is_some() {
+        while tx.working_copy(&next).is_some() {
             stored.push(next);
             next = source.scoped_uid(user, &format!("{key}\n{}", stored.len()));
         }
@@ -86,15 +86,15 @@ fn uids(
     let (mut stored, unused) = series(&source.user_name);
     let is_private = |uid: &String| {
         Privacy::of(&row.incoming.event) != Privacy::Public
-            || to.tx.calendars().private().contains(uid)
+            || tx.calendars().private().contains(uid)
     };
     let mut of_office = if source.user_name.is_empty() { Vec::new() } else { series("").0 };
     of_office.retain(|uid| source.context.owner.is_some() || !is_private(uid));
     // Releases 0.1 and 0.2 used the same UID at every office.
     for uid in former_uid.into_iter().chain([key.to_owned()]).chain(of_office) {
         if !stored.contains(&uid)
-            && to.working_copy(&uid).is_some()
-            && source.other_owner(to.tx, &uid).is_none()
+            && tx.working_copy(&uid).is_some()
+            && source.other_owner(tx, &uid).is_none()
         {
             stored.push(uid);
         }
@@ -103,15 +103,15 @@ fn uids(
 }
 
 /// `None` for an event that only this source lists, because the file's reader has ruled it out.
-fn compare(row: &Placement<'_>, to: &Destination<'_, '_>, uid: String) -> Option<Namesake> {
+fn compare(row: &Placement<'_>, tx: &Transaction<'_>, uid: String) -> Option<Namesake> {
     let copy = row.calendar.map(|calendar| uid_beside(&uid, calendar));
-    let copy = copy.filter(|copy| to.working_copy(copy).is_some());
+    let copy = copy.filter(|copy| tx.working_copy(copy).is_some());
     let target = copy.as_ref().unwrap_or(&uid);
-    let sources = to.tx.calendars().imports().sources(target);
+    let sources = tx.calendars().imports().sources(target);
     if copy.is_none() && sources == [row.source.tag] {
         return None;
     }
-    let (stored, incoming) = (to.working_copy(target)?.into_object(), &row.incoming.event);
+    let (stored, incoming) = (tx.working_copy(target)?.into_object(), &row.incoming.event);
     let (ours, theirs) = (locations(&stored), locations(incoming));
     Some(Namesake {
         uid,
