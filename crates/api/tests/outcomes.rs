@@ -264,3 +264,48 @@ fn a_retry_in_binary_mode_may_have_a_new_time() {
     });
     assert_eq!(replayed, [false, true]);
 }
+
+#[test]
+fn a_conditional_save_has_an_outcome_for_each_change() {
+    let node = with_policy(json!({ "title": "Travel", "end_date": "2091-01-01", "limit": 1 }));
+    json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#);
+    let save = |line: &str, version: &str, body: Value| {
+        let seen = json(&node, &format!("GET /v1/events/policy-A?version={version}"), "");
+        let got = send(&node, line, &[JSON, ("if-match", seen.header("etag"))], &body.to_string());
+        let outcomes = got.json()["outcomes"].as_array().cloned().unwrap_or_default();
+        let text = |one: &Value| format!("{} {}", one["field"], one["outcome"]).replace('"', "");
+        (Vec::from_iter(outcomes.iter().map(text)), warnings(&got).contains("replaced a pending"))
+    };
+    let patch = |version, body| save("PATCH /v1/events/policy-A", version, body);
+    let same_limit = json!({ "title": "Trips", "fasti:policy": { "payload": { "limit": 1.0 } } });
+    assert_eq!(patch("working", same_limit), (vec!["title applied".into()], false));
+    post(&node, "/v1/policies/A/approve", &json!({}));
+    let change =
+        publication("policy_update", json!({ "title": "Tours", "end_date": "2092-01-01" }));
+    let pending = vec!["end_date pending".into(), "title pending".into()];
+    assert_eq!(save("POST /v1/publish", "working", change), (pending, false));
+
+    // The editor of the effective version does not see the pending title and last day.
+    let later = json!({ "start": "2090-04-02T00:00:00", "duration": "P275D" });
+    assert_eq!(patch("effective", later), (vec!["fasti:policy/start pending".into()], false));
+    assert_eq!(policy(&node)["fasti:policy"]["end"], "2092-01-01");
+    let title = json!({ "title": "Journeys" });
+    assert_eq!(patch("effective", title), (vec!["title conflict".into()], true));
+}
+
+#[test]
+fn an_event_names_the_times_that_it_cannot_set() {
+    let (node, old) = (TestNode::start(), "2001-01-01T00:00:00Z");
+    let event = json!({ "uid": "a", "start": "2090-01-01T09:00:00", "created": old });
+    let write = |line: &str, body: &Value| json(&node, line, &body.to_string()).json();
+    let ignored = |name: &str| {
+        json!([format!("{name:?}: ignored, because Fasti takes this time from the event's edits")])
+    };
+    assert_eq!(write("POST /v1/events", &event)["warnings"], ignored("created"));
+    let patched = write("PATCH /v1/events/a", &json!({ "updated": old }));
+    assert_eq!(patched["warnings"], ignored("updated"));
+    assert_eq!(patched["outcomes"][0]["outcome"], "not_applied");
+    let mut read = json(&node, "GET /v1/events/a", "").json();
+    read["title"] = json!("Lunch");
+    assert_eq!(write("PUT /v1/events/a", &read)["warnings"], Value::Null);
+}

@@ -1,4 +1,4 @@
-//! The result of each change in a write-back or a publication with a time.
+//! The result of each change in a save, a write-back, or a publication with a time or an ETag.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ const NAMED_MAX: usize = 20;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct FieldOutcome {
-    /// Its path in the payload, such as `limits/meals`. `fasti:status` stands for a cancellation or reinstatement.
+    /// Its path in the payload or the event, such as `limits/meals`. `fasti:status` stands for a cancellation or reinstatement.
     pub field: String,
     /// What happened to the change.
     pub outcome: OutcomeKind,
@@ -26,7 +26,7 @@ pub struct FieldOutcome {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum OutcomeKind {
-    /// The policy has the value.
+    /// The policy or event has the value.
     Applied,
     /// The value awaits approval.
     Pending,

@@ -47,7 +47,7 @@ use crate::events::schedule_input;
 use crate::events::status::Status;
 use crate::events::{responses, series_edit};
 use crate::policy::effects::Named;
-use crate::policy::{advice, marks};
+use crate::policy::{FieldOutcome, advice, marks};
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
@@ -99,6 +99,7 @@ pub(crate) struct Effect {
     /// The new ETag, unless only merging can tell.
     pub(crate) etag: Option<String>,
     pub(crate) warnings: Vec<String>,
+    pub(crate) outcomes: Vec<FieldOutcome>,
     /// Whether it changes at most responses and personal data, which bookings do not follow.
     pub(crate) is_own_part: bool,
     /// The days and values of a policy that the request named.
@@ -231,6 +232,7 @@ impl Effect {
             after,
             etag,
             warnings: Vec::new(),
+            outcomes: Vec::new(),
             is_own_part: false,
             named: Named::default(),
         }
@@ -247,13 +249,18 @@ fn edit_shared_layer(
     time: i64,
 ) -> Result<Interpretation, CommandError> {
     let is_from_file = matches!(change, Change::ReplaceFromFile(_));
-    match change::resolve(log, calendars, &target, change, condition)? {
+    let (resolved, outcomes) = change::resolve(log, calendars, &target, change, condition)?;
+    match resolved {
         Resolved::Current(mut edits) => {
             if !is_from_file && may_have_participants(target.fields(), &edits) {
                 let by = (writer.user, writer.is_from_app);
                 ownership::set_inviter(log, calendars, &target, by, &mut edits);
             }
-            edit_current_version(log, calendars, target, writer, edits, time)
+            let mut result = edit_current_version(log, calendars, target, writer, edits, time)?;
+            if let Interpretation::Edit(edit) = &mut result {
+                edit.0.effect.outcomes = outcomes;
+            }
+            Ok(result)
         }
         Resolved::Concurrent { mut edits, branch, after } => {
             let stamps = complete_responses(log, calendars, &target, writer, &mut edits);

@@ -9,7 +9,7 @@ use jiff::civil::Date;
 
 use crate::base::account::UserId;
 use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Condition, Object, Written};
+use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
 use crate::base::level::Activate;
 use crate::base::person::{Tag, User};
@@ -18,7 +18,7 @@ use crate::events::parsed::Event;
 use crate::events::personal::Personal;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
 use crate::policy::marks::REVIEW_PATH;
-use crate::policy::outcomes::{self, FieldOutcome};
+use crate::policy::outcomes::{self, FieldOutcome, OutcomeKind};
 use crate::query::viewer::Context;
 use crate::replication::bodies::receipts::SignOff;
 use crate::replication::bodies::resource::Reservation;
@@ -351,11 +351,21 @@ impl<'a> Transaction<'a> {
         self.calendars.sent_mut()
     }
 
-    /// Adds the outcomes of a write to the command's answer, and their reasons to its warnings.
-    pub(crate) fn report(&mut self, outcomes: Vec<FieldOutcome>, written: &mut Written) {
-        written.warnings.extend(outcomes::warnings(&outcomes));
+    /// Adds outcomes to the command's answer, and their reasons to `warnings`. With `is_pending`, no change applies yet.
+    pub(crate) fn report(
+        &mut self,
+        mut outcomes: Vec<FieldOutcome>,
+        is_pending: bool,
+        warnings: &mut Vec<String>,
+    ) {
+        warnings.extend(outcomes::warnings(&outcomes));
+        for field in
+            outcomes.iter_mut().filter(|field| is_pending && field.outcome == OutcomeKind::Applied)
+        {
+            field.outcome = OutcomeKind::Pending;
+        }
         if let Some(watch) = &mut self.notes.watch {
-            watch.outcomes = outcomes;
+            watch.outcomes.append(&mut outcomes);
         }
     }
 

@@ -7,6 +7,7 @@ use crate::base::error::Object;
 use crate::base::ids::OfficeId;
 use crate::events::event;
 use crate::events::parsed::Event;
+use crate::policy::{FieldOutcome, OutcomeKind};
 use crate::state::present::{Content, Versions};
 
 /// The fields that Fasti derives from the log. No client can write them.
@@ -50,6 +51,23 @@ pub(crate) fn remove_derived(event: &mut Object) {
     for name in DERIVED {
         event.shift_remove(name);
     }
+}
+
+/// The outcomes for an input's `created` and `updated`, unless it only returns those of the stored event.
+pub(crate) fn ignored_times(
+    input: &Object,
+    stored: impl Fn() -> Option<Event>,
+) -> Vec<FieldOutcome> {
+    let is_changed = |name: &&&str| {
+        let given = input.get(**name).filter(|time| !time.is_null());
+        given.is_some() && stored().is_none_or(|event| event.object().get(**name) != given)
+    };
+    let reason = Some("ignored, because Fasti takes this time from the event's edits");
+    DERIVED[1..]
+        .iter()
+        .filter(is_changed)
+        .map(|name| OutcomeKind::NotApplied.of(name, reason))
+        .collect()
 }
 
 /// A UTCDateTime of RFC 8984, in whole seconds.

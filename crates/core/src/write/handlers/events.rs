@@ -189,7 +189,8 @@ pub(super) fn apply(
             return Err(CommandError::UnknownEvent(uid.to_owned()));
         }
     };
-    let (entry, Effect { before, after, etag, warnings, is_own_part, .. }) = tx.commit(*edit)?;
+    let (entry, Effect { before, after, etag, warnings, outcomes, is_own_part, .. }) =
+        tx.commit(*edit)?;
     if !is_own_part {
         claims::follow_edit(tx, uid, before.as_ref(), &after)?;
         submission::submit_if_required(tx, uid);
@@ -197,7 +198,10 @@ pub(super) fn apply(
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
     let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
     let edit = tx.log().graph().index(&entry).filter(|at| !history::only_sets_type(tx.log(), *at));
-    Ok(if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }, edit) })
+    let mut written =
+        if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }, edit) };
+    tx.report(outcomes, written.pending, &mut written.warnings);
+    Ok(written)
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.

@@ -35,7 +35,7 @@ use crate::model::{
 use crate::policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
 use crate::policy::marks::DRAFT;
 use crate::policy::timeline::{Standing, Timeline};
-use crate::policy::{self, PolicyEvent, PolicyKind};
+use crate::policy::{self, PolicyEvent, PolicyKind, outcomes};
 use crate::query::views;
 use crate::state::calendars::imports::{MARKS, SourceRow};
 use crate::state::rules::{meetings, policies};
@@ -592,6 +592,7 @@ fn write(
             .collect(),
     };
     warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
+    warnings.extend(outcomes::warnings(&effect.outcomes));
     if events::apply(tx, uid, Interpretation::Edit(edit))?.pending {
         warnings.push(PENDING.into());
     }

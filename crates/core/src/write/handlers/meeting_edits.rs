@@ -20,7 +20,7 @@ use crate::model::command::Save;
 use crate::policy::meeting_edit::{Dropped, MeetingEdit, MeetingSeries};
 use crate::policy::{self, PolicyEvent, PolicyKind, TIMELINES, parts};
 use crate::state::calendars::recent::Half;
-use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::calendars::working_copy::{WorkingCopy, ignored_times};
 use crate::state::present::{Audience, present};
 use crate::state::rules::{effective, history, meetings};
 use crate::write::interpret::Change;
@@ -48,8 +48,16 @@ pub(crate) fn write(
     change: Change<'_>,
     condition: &Condition,
 ) -> Result<Written, CommandError> {
-    try_write(tx, uid, &change, condition)?
-        .map_or_else(|| events::write(tx, uid, change, condition), Ok)
+    let ignored = match &change {
+        Change::Replace(event) | Change::Patch(event) => {
+            ignored_times(event, || tx.working_copy(uid))
+        }
+        _ => Vec::new(),
+    };
+    let mut written = try_write(tx, uid, &change, condition)?
+        .map_or_else(|| events::write(tx, uid, change, condition), Ok)?;
+    tx.report(ignored, false, &mut written.warnings);
+    Ok(written)
 }
 
 /// Like [`events::upload`], for an app's copy of a policy's meeting or a new series that continues it.

@@ -1,14 +1,14 @@
-//! Applies a publication that has a time and no base.
+//! Applies a publication without a base. One with a time or an ETag gets an outcome for each field.
 
 use serde_json::Value;
 
 use super::{events, sender};
-use crate::base::error::{CommandError, Object, Written};
+use crate::base::error::{CommandError, Condition, Object, Written};
 use crate::events::event::unflatten;
 use crate::events::status::Status;
 use crate::policy::fields::SUSPENDED;
 use crate::policy::outcomes::OutcomeKind::{Applied, Pending};
-use crate::policy::sender_time;
+use crate::policy::sender_time::{self, Sender};
 use crate::policy::write_back::record_of;
 use crate::policy::{PolicyEvent, STATUS, amendments, paths};
 use crate::state::rules::meetings;
@@ -20,7 +20,8 @@ pub(crate) fn publish(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
 ) -> Result<Written, CommandError> {
-    let Some(mut sender) = sender::load(tx, request, None) else {
+    let untimed = || matches!(request.condition, Condition::Matches(_)).then(Sender::default);
+    let Some(mut sender) = sender::load(tx, request, None).or_else(untimed) else {
         return events::publish(tx, request);
     };
     let (uid, today, first_new) = (request.uid(), tx.calendars().today(), tx.log().graph().len());
@@ -65,6 +66,6 @@ pub(crate) fn publish(
     }
     drop(record);
     sender::store(tx, &uid, sender, first_new);
-    tx.report(outcomes, &mut written);
+    tx.report(outcomes, false, &mut written.warnings);
     Ok(written)
 }

@@ -4,9 +4,9 @@ use super::{events, publisher, sender};
 use crate::base::error::{CommandError, Condition, Written};
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
+use crate::policy::PolicyEvent;
 use crate::policy::sender_time::OUTDATED;
 use crate::policy::write_back::{Base, Merged, Salt, merge};
-use crate::policy::{OutcomeKind, PolicyEvent};
 use crate::state::calendars::documents::edit_of;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
@@ -50,10 +50,8 @@ pub(crate) fn write_back(
         written.warnings.push(OVERWROTE.into());
     }
     sender::store(tx, &uid, sender, first_new);
-    let applied = outcomes.iter_mut().filter(|field| field.outcome == OutcomeKind::Applied);
-    applied.filter(|_| written.pending).for_each(|field| field.outcome = OutcomeKind::Pending);
     written.warnings.extend_from_slice(&request.warnings);
     let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
-    tx.report(outcomes, &mut written);
+    tx.report(outcomes, written.pending, &mut written.warnings);
     Ok((written, (!is_echo).then_some(after), is_unexpected))
 }

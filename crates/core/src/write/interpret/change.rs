@@ -21,7 +21,7 @@ use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::{ImportEdit, Observation};
 use crate::policy::effects::Named;
 use crate::policy::write_back::WriteBack;
-use crate::policy::{PolicyEvent, text};
+use crate::policy::{FieldOutcome, PolicyEvent, text};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
@@ -109,15 +109,23 @@ impl Change<'_> {
     }
 }
 
+/// Only a save of an existing event has outcomes.
 pub(super) fn resolve(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     change: Change<'_>,
     condition: &Condition,
-) -> Result<Resolved, CommandError> {
+) -> Result<(Resolved, Vec<FieldOutcome>), CommandError> {
     let (uid, fields) = (target.uid(), target.fields());
-    let finish = |edits| target.complete(terms::resolve(log, calendars, fields, edits)?);
+    let save = |edits, saw_effective: bool| {
+        let edits = target.complete(terms::resolve(log, calendars, fields, edits)?)?;
+        let record = saw_effective.then(|| PolicyRecord::now(log, calendars, uid));
+        let adopted = record.as_ref().and_then(PolicyRecord::protected).map(event::flatten);
+        let outcomes =
+            seen::outcomes(target, adopted.transpose()?.as_ref().unwrap_or(fields), &edits);
+        Ok((Resolved::Current(edits), outcomes))
+    };
     // A program that read the effective version says so with that version's ETag.
     let seen = match condition {
         Condition::Matches(etags) if check_condition(condition, target.current()).is_err() => {
@@ -129,10 +137,11 @@ pub(super) fn resolve(
     let condition = if seen.is_some() { &Condition::Exists } else { given };
     let edits = match change {
         Change::Import { edit, observed, branch_log } => {
-            return import::compare(log, calendars, target, edit, observed, branch_log);
+            let resolved = import::compare(log, calendars, target, edit, observed, branch_log)?;
+            return Ok((resolved, Vec::new()));
         }
         Change::Respond(reply) => attendee::respond(target, &reply),
-        Change::Reclassify => return Ok(Resolved::Reclassify),
+        Change::Reclassify => return Ok((Resolved::Reclassify, Vec::new())),
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
             publication::edits(log, calendars, target, publication, None)
@@ -165,12 +174,11 @@ pub(super) fn resolve(
             let echoed = || is_new_text.then(|| target.effective(log, calendars))?.filter(is_echo);
             let seen = seen.or_else(echoed);
             let edits = target.replace_with(event, condition)?;
-            match &seen {
-                Some(seen) => {
-                    finish(from_seen(target, seen, |_| Ok(event::edited(fields.clone(), &edits)))?)
-                }
-                None => finish(edits),
-            }
+            let replaced = |_: &Flat| Ok(event::edited(fields.clone(), &edits));
+            return match &seen {
+                Some(seen) => save(from_seen(target, seen, replaced)?, true),
+                None => save(edits, false),
+            };
         }
         Change::Patch(mut patch) => {
             text::complete_removal(target.existing(condition)?.event.object(), &mut patch);
@@ -184,10 +192,10 @@ pub(super) fn resolve(
             let apply = |before: &Flat| {
                 Ok(event::edited(before.clone(), &event::merge_patch(before, &patch)?))
             };
-            match &seen {
-                Some(seen) => finish(from_seen(target, seen, apply)?),
-                None => finish(event::merge_patch(fields, &patch)?),
-            }
+            return match &seen {
+                Some(seen) => save(from_seen(target, seen, apply)?, true),
+                None => save(event::merge_patch(fields, &patch)?, false),
+            };
         }
         Change::Cancel => event::merge_patch(
             fields,
@@ -195,7 +203,8 @@ pub(super) fn resolve(
         ),
         Change::Upload { event, place, .. } => {
             let effective = target.effective(log, calendars);
-            finish(upload(target, effective.as_ref(), &event, &place, given)?)
+            let edits = upload(target, effective.as_ref(), &event, &place, given)?;
+            return save(edits, effective.is_some());
         }
         Change::Remove => {
             let effective = target.effective(log, calendars);
@@ -257,7 +266,7 @@ pub(super) fn resolve(
             Ok(event::replace(fields, &deleted))
         }
     };
-    edits.map(Resolved::Current)
+    Ok((Resolved::Current(edits?), Vec::new()))
 }
 
 /// The edits to the working copy, given how a change turns the effective version's fields into others.

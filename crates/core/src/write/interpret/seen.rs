@@ -1,23 +1,60 @@
-//! Turns an edit of the effective version into an edit of the working copy.
+//! Merges a save into the working copy, also if its editor saw the effective version.
 //!
 //! Only what the editor changed is written. Saving an approved policy unchanged therefore never
 //! reverts a pending change, and labels and notes never become content.
 
+use fasti_calendar::three_way::{self, Outcome};
 use jiff::civil::DateTime;
 use serde_json::Value;
 
 use super::target::Target;
 use crate::base::error::{CommandError, Object};
-use crate::events::event::{self, FieldEdits, Leaf};
+use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
-use crate::policy::readable;
+use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
+use crate::policy::{FieldOutcome, OutcomeKind, amendments, marks, readable, text};
 
 /// Members that mean something only in combination.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
 
 /// The members that calendars show with labels and notes.
 const TEXTS: [&str; 2] = ["title", "description"];
+
+const REPLACED: &str = "replaced a pending change, which the edited version did not show";
+
+/// The outcome of each edit of an existing event. `base` has the stored fields of the version that its editor saw.
+pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> Vec<FieldOutcome> {
+    let Some(current) = target.current() else { return Vec::new() };
+    let is_policy = current.event.policy().is_some();
+    let outcome = |(path, leaf): (&String, &Option<Leaf>)| {
+        let values = [target.fields().get(path), leaf.as_ref(), base.get(path)];
+        let [stored, incoming, seen] = values.map(|leaf| leaf.map(Leaf::to_json));
+        match three_way::merge(stored.as_ref(), incoming.as_ref(), |value| value == seen.as_ref()) {
+            _ if event::is_kept(path) || is_policy && is_derived(path, edits) => None,
+            Outcome::Same => None,
+            Outcome::Applied => Some(OutcomeKind::Applied.of(path, None)),
+            // The editor changed the field, so its value is not stale.
+            Outcome::Stale | Outcome::Conflict => {
+                Some(OutcomeKind::Conflict.of(path, Some(REPLACED)))
+            }
+        }
+    };
+    edits.iter().filter_map(outcome).collect()
+}
+
+/// Whether Fasti writes a policy's field only because of the other edits.
+pub(super) fn is_derived(path: &str, edits: &FieldEdits) -> bool {
+    match path {
+        FIRST_DAY | LAST_DAY => false,
+        text::COPY_PATH => edits.contains_key(text::FIELD),
+        _ => {
+            time_fields::is_of_series(path)
+                || marks::is_bookkeeping(path)
+                || !amendments::is_substantive(path)
+        }
+    }
+}
 
 /// `edits` turn `before`, which the editor was given, into `after`.
 pub(super) fn rebase(

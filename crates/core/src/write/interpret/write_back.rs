@@ -1,13 +1,13 @@
 //! The fields that a write-back writes, and the marks that keep the values it overwrites as conflicts.
 
-use super::publication;
 use super::target::Target;
+use super::{publication, seen};
 use crate::base::error::CommandError;
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
-use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
+use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::policy::write_back::WriteBack;
-use crate::policy::{amendments, marks, text};
+use crate::policy::{amendments, marks};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
@@ -32,16 +32,7 @@ pub(super) fn edits(
         let open = calendars.documents().edits(log.graph(), target.uid()).overwritten();
         unseen.extend(open.into_keys().map(|path| (path, None)));
     }
-    let is_derived = |path: &str| match path {
-        FIRST_DAY | LAST_DAY => false,
-        text::COPY_PATH => edits.contains_key(text::FIELD),
-        _ => {
-            time_fields::is_of_series(path)
-                || marks::is_bookkeeping(path)
-                || !amendments::is_substantive(path)
-        }
-    };
-    unseen.retain(|path, _| edits.contains_key(path) && !is_derived(path));
+    unseen.retain(|path, _| edits.contains_key(path) && !seen::is_derived(path, &edits));
     // A removed amendment's values are hidden, so an edit of it conflicts with the removal itself.
     let stored = calendars.local_fields(log.graph(), target.uid());
     for day in marks::marked(&stored, marks::REMOVED) {
