@@ -102,8 +102,10 @@ fn every_write_route_refuses_or_names_an_unknown_member() {
     {
         assert!(warned.iter().any(|warned| warned == route), "{route}: {warned:#?}");
     }
-    // Only a body's own members get warnings, so inner objects must refuse others. Clients return this one as they got it.
-    nested.retain(|at| !at.starts_with("/v1/import/finish/mapping"));
+    // Only a body's own members get warnings, so inner objects must refuse others. This one is ignored whole, with a warning.
+    nested.retain(|at| {
+        !at.starts_with("/v1/import/finish/mapping/") || !at.contains("other_sources")
+    });
     assert_eq!(nested, [""; 0]);
 }
 
@@ -308,4 +310,45 @@ fn an_event_names_the_times_that_it_cannot_set() {
     let mut read = json(&node, "GET /v1/events/a", "").json();
     read["title"] = json!("Lunch");
     assert_eq!(write("PUT /v1/events/a", &read)["warnings"], Value::Null);
+}
+
+#[test]
+fn an_import_names_the_members_of_its_mapping_that_it_ignores() {
+    let node = TestNode::start();
+    let finish = |mapping: Value| {
+        let path = "/v1/import/finish?subject=policies&source=list";
+        post(&node, path, &json!({ "mapping": mapping }))["warnings"].to_string()
+    };
+    assert!(!finish(json!({ "name": "list", "columns": { "A": "skip" } })).contains("ignored"));
+    let said = finish(json!({ "name": "other", "other_sources": [{ "unknown": 1 }] }));
+    assert!(said.contains("mapping/name") && said.contains("mapping/other_sources"), "{said}");
+
+    let table = "Subject,Start Date\nLunch,2090-01-31\n";
+    let calendar = "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:a\nDTSTART:20900401T090000Z\nEND:VEVENT\nEND:VCALENDAR\n";
+    for (kind, file, reads_header) in
+        [("text/csv", table, true), ("text/calendar", calendar, false)]
+    {
+        let line = "POST /v1/import/events?mapping=%7B%22header_row%22:1,%22lender%22:%22x%22%7D";
+        let said =
+            send(&node, line, &[("content-type", kind)], file).json()["warnings"].to_string();
+        assert!(said.contains("mapping/lender"), "{said}");
+        assert_eq!(said.contains("mapping/header_row"), !reads_header, "{said}");
+    }
+}
+
+#[test]
+fn an_undo_names_confidential_events_and_continues_past_events_without_a_result() {
+    let node = TestNode::start();
+    let event = |uid: String, privacy: &str| json!({ "uid": uid, "start": "2090-01-01T09:00:00", "privacy": privacy });
+    let undo = |since: &str| {
+        post(&node, "/v1/undo", &json!({ "since": since, "until": "2100-01-01T00:00:00Z" }))
+    };
+    post(&node, "/v1/events", &event("doctor".into(), "secret"));
+    let warned = json!(["these cannot be undone: edits of private events"]);
+    assert_eq!(undo("2000-01-01T00:00:00Z")["warnings"], warned);
+    assert_eq!(undo("2099-01-01T00:00:00Z")["warnings"], Value::Null);
+
+    let private = (0..100).map(|number| event(format!("a{number}"), "private"));
+    post(&node, "/v1/events", &private.chain([event("z".into(), "public")]).collect());
+    assert_eq!(undo("2000-01-01T00:00:00Z")["events"][0]["uid"], "z");
 }

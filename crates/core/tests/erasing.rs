@@ -343,3 +343,21 @@ fn nobody_gets_rid_of_others_events_by_moving_them_into_the_past() {
     assert_eq!(world.event(ids[0], "ours"), None);
     assert!(world.event(ids[0], "policy-YSP").is_some());
 }
+
+#[test]
+fn erasing_a_history_warns_of_the_conflicting_values_that_it_discards() {
+    let (mut world, ids) = World::of(2);
+    world.put(ids[0], "lunch", json!({"title": "Lunch", "start": "2030-01-01T12:00:00"}));
+    world.settle();
+    let warnings = |world: &mut World| {
+        let uids = ["lunch".to_owned()].into();
+        world.ask(ids[0], fasti_core::command::HistoryErasureWarnings { uids }).unwrap().concat()
+    };
+    assert_eq!(warnings(&mut world), "");
+    world.cut(ids[0], ids[1]);
+    world.patch(ids[0], "lunch", json!({"title": "Brunch"}));
+    world.patch(ids[1], "lunch", json!({"title": "Dinner"}));
+    world.link(ids[0], ids[1]);
+    world.settle();
+    assert!(warnings(&mut world).contains("discards the other values"));
+}

@@ -39,6 +39,10 @@ const BATCH: usize = 200;
 /// After items of this size in JSON, reading a file waits until they are written.
 const UNWRITTEN_BYTES_MAX: usize = 1 << 20;
 
+/// The members of a mapping that decide how a spreadsheet is read. Imports set the others.
+const CHOICES: [&str; 7] =
+    ["columns", "sheets", "date_order", "time_zone", "header_row", "id_prefix", "statuses"];
+
 const OUTCOMES: &[(u16, &str)] = &[
     (200, "Every item was tried. Check `problems` and `warnings`."),
     (207, "The import stopped partway. Repeating it is safe."),
@@ -141,6 +145,14 @@ pub(crate) async fn finish(
     query.owner = source::resolve_owner(&app, &query.context()).await?;
     source::resolve_calendar(&app, &mut query.calendar).await?;
     let mut result = ImportResult::default();
+    let is_stored = |name: &str, value: &Value| match name {
+        "name" => value.as_str() == query.source.as_deref(),
+        _ => !["sample", "other_sources"].contains(&name),
+    };
+    result
+        .report
+        .warnings
+        .extend(body.mapping.as_ref().and_then(|given| ignored(given, is_stored)));
     finish_source(&app, body, &query, &mut result).await;
     Ok(respond(result))
 }
@@ -195,6 +207,15 @@ async fn finish_source(
     }
 }
 
+/// A warning about the members of a request's mapping that have no effect.
+fn ignored(mapping: &Mapping, is_read: impl Fn(&str, &Value) -> bool) -> Option<Message> {
+    let Value::Object(mut members) = serde_json::json!(mapping) else { return None };
+    members.retain(|name, value| *value != serde_json::json!({}) && !is_read(name, value));
+    let names = Vec::from_iter(members.keys().map(|name| format!("\"mapping/{name}\"")));
+    let reason = format!("{}: ignored, because this import does not read it", names.join(", "));
+    (!names.is_empty()).then(|| Message { is_error: false, ..file_message(reason) })
+}
+
 fn file_message(reason: String) -> Message {
     Message { source: None, line: 0, item: None, reason, is_error: true }
 }
@@ -238,7 +259,7 @@ async fn import_file(
     options.default_zone = app.zone.name().to_owned();
     options.encoding = options.encoding.or(file.charset);
     let (sender, mut receiver) = mpsc::channel(BATCH);
-    let dry_run = query.dry_run;
+    let (dry_run, chosen) = (query.dry_run, options.mapping.clone());
     let reservation = DOORKEEPER.try_with(Clone::clone);
     let reading = app.handle.aside(move || {
         // Parsing goes on if the client disconnects.
@@ -290,6 +311,8 @@ async fn import_file(
         }
     })?;
     let mut result = result?;
+    let is_read = |name: &str, _: &Value| CHOICES.contains(&name) && !summary.sheets.is_empty();
+    result.report.warnings.extend(ignored(&chosen, is_read));
     if has_source && result.stopped.is_none() {
         let missing = summary.missing(&rows, &result.report);
         finish_source(

@@ -25,7 +25,7 @@ use crate::state::CalendarState;
 use crate::state::approvals::{Approval, Ignoring, Propose, content, is_same_substance};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{history, holds};
+use crate::state::rules::{conflicts, history, holds};
 use crate::write::transaction::Transaction;
 
 #[derive(Default)]
@@ -40,7 +40,12 @@ pub(super) struct Rewrite {
 impl Rewrite {
     /// The rewrite that must follow an erasure of the event's history.
     pub(super) fn before_erasure(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
-        Self::of(&PolicyRecord::now(log, calendars, uid), calendars.shared_fields(log.graph(), uid))
+        let record = PolicyRecord::now(log, calendars, uid);
+        let mut rewrite = Self::of(&record, calendars.shared_fields(log.graph(), uid));
+        rewrite.warnings.extend(conflicts::has_conflicting_edits(log, calendars, uid).then(|| {
+            format!("the erasure discards the other values in the conflicts of {uid:?}; resolve them first to choose")
+        }));
+        rewrite
     }
 
     /// The rewrite of an erased event whose entries a legal hold has preserved.
@@ -70,7 +75,9 @@ impl Rewrite {
             let content = content(&event::unflatten(&previous));
             // An error must not keep the erasure's other events from being written.
             if let Err(error) = tx.append(Approval::Propose(Propose { uid: uid.into(), content })) {
-                tx.alarm(format!("{uid:?} could not be proposed after its erasure: {error}"));
+                let problem = format!("{uid:?} could not be proposed after its erasure: {error}");
+                tx.warn(problem.clone());
+                tx.alarm(problem);
             }
         }
         Ok(())

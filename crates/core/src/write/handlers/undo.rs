@@ -11,7 +11,7 @@ use self::approvals::Reversal;
 use super::events::write;
 use crate::base::error::{CommandError, Condition, Written, invalid};
 use crate::base::ids::OfficeId;
-use crate::base::person::{Person, PersonRole, is_author};
+use crate::base::person::{Person, PersonRole, Tag, is_author};
 use crate::events::event::{self, FieldEdits};
 use crate::events::overwrite;
 use crate::events::place::is_calendar;
@@ -32,6 +32,8 @@ const BATCH: usize = 100;
 
 /// How far the clock may have been set back, in milliseconds. The search stops this long before the range.
 const CLOCK_SLACK: i64 = 3600 * 1000;
+
+const PRIVATE: &str = "edits of private events";
 
 /// Restores an event, or some of its fields.
 pub(crate) fn restore(
@@ -85,13 +87,16 @@ pub(crate) fn undo(
         authors: [account.authors, Person::token_authors(&request.person)].concat(),
         keys: tx.log().roster().keys(&tx.log().origin()),
     };
-    let (uids, omitted) = selection.events(tx);
+    let (uids, mut omitted) = selection.events(tx);
+    omitted.extend((request.after.is_empty() && selection.has_private_edit(tx)).then_some(PRIVATE));
     if request.after.is_empty() && !omitted.is_empty() {
         tx.warn(format!("these cannot be undone: {}", Vec::from_iter(omitted).join(", ")));
     }
-    let more = uids.len() > BATCH;
-    let undone = uids.into_iter().take(BATCH).filter_map(|uid| undo_event(tx, uid, &selection));
-    Ok((undone.collect(), more))
+    // The caller continues after the last result, so a batch must not end without one.
+    let mut uids = uids.into_iter();
+    let undone = uids.by_ref().filter_map(|uid| undo_event(tx, uid, &selection)).take(BATCH);
+    let undone = Vec::from_iter(undone);
+    Ok((undone, uids.len() > 0))
 }
 
 /// The entries to undo.
@@ -113,6 +118,19 @@ impl Selection<'_> {
                 .any(|name| is_author(&log.person_of(at).unwrap_or_default(), name))
     }
 
+    /// Whether the user may have edited private details in the period. They have no entries, and only their last time.
+    fn has_private_edit(&self, tx: &Transaction<'_>) -> bool {
+        let (calendars, Undo { since, until, person, .. }) = (tx.calendars(), self.request);
+        calendars.private().uids_after("", usize::MAX).iter().any(|uid| {
+            let people = calendars.people().of(uid);
+            let is_own = |name: &String| people.owner == Some(Tag::of(name));
+            (person.is_empty() && people.author.is_none() || self.authors.iter().any(is_own))
+                && calendars.private().get(uid).is_some_and(|details| {
+                    details.created() <= *until && details.updated() >= *since
+                })
+        })
+    }
+
     /// The events that the entries are about, after the request's cursor, and the kinds of entries that an undo omits.
     fn events(&self, tx: &Transaction<'_>) -> (BTreeSet<String>, BTreeSet<&'static str>) {
         let (log, mut uids, mut omitted) = (tx.log(), BTreeSet::new(), BTreeSet::new());
@@ -125,7 +143,7 @@ impl Selection<'_> {
             omitted.extend(match &statement {
                 Statement::Edit(edit) if is_calendar(&edit.uid) => Some("changes to calendars"),
                 Statement::Edit(edit) if tx.calendars().private().contains(&edit.uid) => {
-                    Some("edits of private events")
+                    Some(PRIVATE)
                 }
                 Statement::Approval(Approval::Reject(_)) => Some("rejections"),
                 Statement::Approval(Approval::Withdraw(_) | Approval::Retract(_)) => {
