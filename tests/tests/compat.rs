@@ -1,6 +1,7 @@
 //! Compatibility with every release, checked against fixtures that its binary wrote.
 #![allow(clippy::unwrap_used)]
 
+mod deliveries;
 mod interface;
 pub(crate) mod policies;
 mod release;
@@ -17,7 +18,7 @@ pub(crate) use release::Release;
 
 #[test]
 fn stored_deliveries_resume() {
-    Release::all().for_each(|release| resume_deliveries(&release.fixture("tar.gz")));
+    Release::with_data().for_each(|release| resume_deliveries(&release.fixture("tar.gz")));
 }
 
 fn resume_deliveries(archive: &Path) {
@@ -42,15 +43,7 @@ fn resume_deliveries(archive: &Path) {
         let receiver = System::start(0).unwrap();
         node.call(&["system", "edit", "CRM", "--url", &receiver.url]).unwrap();
         node.call(&["system", "resume", "CRM"]).unwrap();
-        let is_drained = || {
-            let state = node.api().get("/v1/subscriptions/CRM")?;
-            // Deliveries expire after five days, and the fixture ages.
-            if state["dead"] != 0 {
-                node.call(&["system", "replay", "CRM"])?;
-            }
-            Ok(state["pending"] == 0 && state["dead"] == 0 && state["backlog"] == false)
-        };
-        wait_for("the queue to drain", is_drained).unwrap();
+        deliveries::drain(&node, "CRM");
         assert!(receiver.has("policy-PENDING"), "{name}");
         assert_eq!(receiver.has("policy-CONFIRMED"), resends, "{name}");
     }
@@ -84,7 +77,7 @@ fn an_issued_base_keeps_working() {
 
 #[test]
 fn policies_evidence_holds_and_the_journal_open() {
-    for release in Release::all().filter(|release| !release.is_first()) {
+    for release in Release::with_data().filter(|release| !release.is_first()) {
         let home = tempfile::tempdir().unwrap();
         let path = |name: &str| home.path().join(name);
         upgrade::tar("-xozf", &release.fixture("tar.gz"), home.path(), &[]);
@@ -242,6 +235,13 @@ fn previous_releases_refuse_a_directory_that_this_one_has_run() {
         says(dir, &["backup", &after]);
         assert!(old.call(dir, &["restore", "--check", &after]).is_err());
     }
+}
+
+/// Records the data of an unreleased store format in the file that `FASTI_RECORD_ARCHIVE` names.
+#[test]
+#[ignore = "writes a fixture; see docs/upgrading.md"]
+fn record_this_format() {
+    upgrade::record(fasti(), Path::new(&std::env::var_os("FASTI_RECORD_ARCHIVE").unwrap()));
 }
 
 /// Records the working tree under its version, or else the commit that `.ci/compat record` names. Keeps existing fixtures.

@@ -239,6 +239,23 @@ fn an_integration_manages_its_own_broker_subscription() {
         .decode(message["message"]["data"].as_str().unwrap().as_bytes())
         .unwrap();
     assert!(String::from_utf8(body).unwrap().contains(r#""uid":"public""#));
+
+    // With `effective`, the stream gets the approved terms while a change is pending.
+    assert_eq!(edit(&crm, json!({ "set_options": { "effective": true } })), 200);
+    node.api().publish("A", "2090-04-01", "Approved").unwrap();
+    run(node, "policy four-eyes off");
+    run(node, "policy approve A");
+    run(node, "policy publish policy_update --policy A --title Pending");
+    let last = || {
+        let found = jetstream(port, "STREAM.MSG.GET.S", &json!({ "seq": stored() })).unwrap();
+        let data = found["message"]["data"].as_str().unwrap().as_bytes();
+        serde_json::from_slice::<Value>(&data_encoding::BASE64.decode(data).unwrap()).unwrap()
+    };
+    wait_for("the pending change", || Ok(last()["data"]["approval"]["changed"] == true)).unwrap();
+    assert_eq!(last()["data"]["title"], "Approved");
+    run(node, "policy approve A");
+    wait_for("the approved change", || Ok(last()["data"]["title"] == "Pending")).unwrap();
+
     assert_eq!(status(node, &erp, "DELETE /v1/subscriptions/Bus", &json!({})), 403);
     assert!(status(node, &crm, "DELETE /v1/subscriptions/Bus", &json!({})) < 300);
     assert_eq!(node.api().get("/v1/subscriptions").unwrap()["subscriptions"], json!([]));

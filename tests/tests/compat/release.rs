@@ -21,6 +21,11 @@ impl Release {
         names.into_iter().inspect(|name| println!("release {name}")).map(Self)
     }
 
+    /// Every release, and each store format whose data was recorded before a release had it.
+    pub(crate) fn with_data() -> impl Iterator<Item = Self> {
+        Self::all()
+    }
+
     /// Fasti 0.1, the only release without feature level 2, a journal and a Python client.
     pub(crate) fn first() -> Self {
         Self("5b6e864".into())
