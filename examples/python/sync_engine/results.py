@@ -44,7 +44,7 @@ class Publication:
     dry_run: bool = False
     """Whether nothing was stored. Then `etag` is the current one, or empty."""
     outcomes: tuple[Outcome, ...] = field(default=(), compare=False)
-    """Only a write-back or a publication with a time has them, unless it was replayed."""
+    """Only a write-back or a publication with a time or `if_match` has them, unless it was replayed."""
 
 
 @dataclass(frozen=True)
