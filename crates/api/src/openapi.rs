@@ -15,7 +15,7 @@ const INTRODUCTION: &str = "\
 A peer-to-peer policy calendar. Every node serves this API, by default on 127.0.0.1:8377.
 
 **Authentication.** Operators send the bearer token from `node.json` in the data directory. Users send a name and an app \
-password (`fasti user add`). Each operation's security requirement names the lowest sufficient role: reader, editor, approver \
+password (`fasti user add`). Each operation's security requirement names the lowest sufficient role: reader, staff, editor, approver \
 or operator. Programs send a named bearer token (`fasti token add`), whose scope must be in the operation's `x-token-scopes`. \
 Repeated wrong credentials get 429; valid credentials bypass that limit.
 

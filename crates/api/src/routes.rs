@@ -51,6 +51,7 @@ struct Route {
 /// Of what no role is asked.
 const ANYONE: Option<PersonRole> = None;
 const READER: Option<PersonRole> = Some(PersonRole::Reader);
+const STAFF: Option<PersonRole> = Some(PersonRole::Staff);
 const EDITOR: Option<PersonRole> = Some(PersonRole::Editor);
 const APPROVER: Option<PersonRole> = Some(PersonRole::Approver);
 const OPERATOR: Option<PersonRole> = Some(PersonRole::Operator);
@@ -95,16 +96,16 @@ fn routes() -> Vec<Route> {
         EDITOR   post   "/v1/import/finish"                import::{finish, FINISH};
         READER   get    "/v1/export/policies"              export::{policies, POLICIES};
         READER   get    "/v1/events"                       events::{list, LIST};
-        EDITOR   post   "/v1/events"                       events::{create, CREATE};
+        STAFF    post   "/v1/events"                       events::{create, CREATE};
         READER   get    "/v1/events/{uid}"                 events::{read, READ};
-        EDITOR   put    "/v1/events/{uid}"                 events::{put, PUT};
-        EDITOR   patch  "/v1/events/{uid}"                 events::{patch, PATCH};
-        EDITOR   delete "/v1/events/{uid}"                 events::{cancel, CANCEL};
+        STAFF    put    "/v1/events/{uid}"                 events::{put, PUT};
+        STAFF    patch  "/v1/events/{uid}"                 events::{patch, PATCH};
+        STAFF    delete "/v1/events/{uid}"                 events::{cancel, CANCEL};
         READER   get    "/v1/events/{uid}/history"         events::{history, HISTORY};
-        EDITOR   post   "/v1/events/{uid}/restore"         events::{restore, RESTORE};
-        EDITOR   post   "/v1/events/{uid}/split"           split::{split, SPLIT};
+        STAFF    post   "/v1/events/{uid}/restore"         events::{restore, RESTORE};
+        STAFF    post   "/v1/events/{uid}/split"           split::{split, SPLIT};
         READER   post   "/v1/events/{uid}/rsvp"            rsvp::{respond, RESPOND};
-        EDITOR   post   "/v1/undo"                         undo::{undo, UNDO};
+        STAFF    post   "/v1/undo"                         undo::{undo, UNDO};
         READER   get    "/v1/search"                       events::{search, SEARCH};
         READER   get    "/v1/stream"                       stream::{stream, STREAM};
         READER   get    "/v1/changes"                      changes::{list, LIST};
@@ -112,7 +113,7 @@ fn routes() -> Vec<Route> {
         EDITOR   patch  "/v1/calendars/{id}"               calendars::{edit, EDIT};
         READER   put    "/v1/calendars/{id}/hidden"        calendars::{hide, HIDE};
         READER   get    "/v1/conflicts"                    conflicts::{list, LIST};
-        EDITOR   post   "/v1/conflicts/{id}/resolve"       conflicts::{resolve, RESOLVE};
+        STAFF    post   "/v1/conflicts/{id}/resolve"       conflicts::{resolve, RESOLVE};
         READER   get    "/v1/duties"                       duties::{list, LIST};
         EDITOR   delete "/v1/duties/{id}"                  duties::{dismiss, DISMISS};
 
@@ -150,8 +151,8 @@ fn routes() -> Vec<Route> {
         EDITOR   patch  "/v1/resources/{id}"               bookings::{edit, EDIT};
         READER   get    "/v1/resources/{id}/free"          bookings::{free, FREE};
         READER   get    "/v1/bookings"                     bookings::{list, LIST};
-        EDITOR   post   "/v1/bookings"                     bookings::{book, BOOK};
-        EDITOR   delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};
+        STAFF    post   "/v1/bookings"                     bookings::{book, BOOK};
+        STAFF    delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};
 
         READER   get    "/v1/people"                       people::{list, LIST};
         READER   get    "/v1/people/busy"                  caldav::{free_busy, FREE_BUSY};
@@ -351,8 +352,13 @@ mod tests {
     use super::*;
     use crate::testing::TestNode;
 
-    const ROLES: [PersonRole; 4] =
-        [PersonRole::Reader, PersonRole::Editor, PersonRole::Approver, PersonRole::Operator];
+    const ROLES: [PersonRole; 5] = [
+        PersonRole::Reader,
+        PersonRole::Staff,
+        PersonRole::Editor,
+        PersonRole::Approver,
+        PersonRole::Operator,
+    ];
 
     fn endpoints() -> impl Iterator<Item = Endpoint> {
         routes().into_iter().map(|route| route.endpoint)
@@ -425,7 +431,8 @@ mod tests {
         };
         let may = [
             "see events, respond to invitations, and keep their own reminders",
-            "edit events, book, and ask for the approval of policies",
+            "book, and manage their own events and meetings",
+            "edit any event, publish policies, and ask for their approval",
             "approve policies",
         ];
         ROLES.into_iter().zip(may).map(row).collect()

@@ -656,7 +656,7 @@ pub struct AuditArgs {
 }
 
 /// What an office's people may do.
-const ROLES: [&str; 4] = ["reader", "editor", "approver", "operator"];
+const ROLES: [&str; 5] = ["reader", "staff", "editor", "approver", "operator"];
 
 /// `fasti user`
 #[derive(Debug, Subcommand)]
@@ -665,7 +665,7 @@ pub enum UserCall {
     Add {
         /// The user name
         name: String,
-        /// The user's role; each role includes those before it
+        /// The user's role; each role includes those before it. Staff book rooms and manage their own events, but change no policy
         #[arg(long, value_name = "ROLE", value_parser = ROLES, default_value = "editor")]
         role: String,
         /// A mail address of the user (repeatable); the first is the primary one

@@ -5,6 +5,8 @@ use axum::http::StatusCode;
 use fasti_calendar::Kind;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::DEFAULT_CALENDAR;
+use fasti_core::command::PersonRole;
+use fasti_core::policy::POLICIES;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -309,8 +311,13 @@ impl View<'_> {
     }
 
     fn privileges(&self, target: &Target) -> &'static [&'static str] {
+        // Staff create no calendars, and have no events among the policies.
+        let is_open_to_staff =
+            matches!(target, Target::Calendar(id) | Target::Object(id, _) if id != POLICIES);
+        let may_write =
+            self.may_write && (is_open_to_staff || self.asked.role >= PersonRole::Editor);
         match target {
-            Target::Home | Target::Calendar(_) | Target::Object(..) if self.may_write => &[
+            Target::Home | Target::Calendar(_) | Target::Object(..) if may_write => &[
                 "d:read",
                 "d:read-acl",
                 "d:read-current-user-privilege-set",

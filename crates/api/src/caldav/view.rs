@@ -106,7 +106,7 @@ impl Asked {
 impl<'a> View<'a> {
     pub(crate) fn new(reader: Reader<'a>, asked: &'a Asked) -> Result<Self, DiskError> {
         let may_respond = reader.may_write()?;
-        let may_write = may_respond && asked.role >= PersonRole::Editor;
+        let may_write = may_respond && asked.role >= PersonRole::Staff;
         Ok(Self { reader, asked, may_write, may_respond, office: reader.office_name()? })
     }
 

@@ -219,7 +219,7 @@ fn name_of(who: Who) -> &'static str {
     match who {
         Who::Admins => "admin-only",
         Who::ApprovingOffices | Who::People(PersonRole::Approver) => "approver-only",
-        Who::People(PersonRole::Reader | PersonRole::Editor) => "editor-only",
+        Who::People(PersonRole::Reader | PersonRole::Staff | PersonRole::Editor) => "editor-only",
         Who::People(PersonRole::Operator) => "operator-only",
         Who::Others => "four-eyes",
     }

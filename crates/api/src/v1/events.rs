@@ -7,7 +7,7 @@ use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, HistoryEntry,
-    Once, Patch, Put, ReadScope, Restore, Version,
+    Once, Patch, PersonRole, Put, ReadScope, Restore, Version,
 };
 use fasti_core::query::{Page, Reader};
 use fasti_core::reader;
@@ -144,9 +144,11 @@ async fn expanded(
     let limit = Paging::new(asked.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
     let query = AgendaQuery { limit, ..range(&from, &to, asked.zone)? };
     let is_audited = app.has_node_token();
+    let is_staff = app.handle.viewer.role() == PersonRole::Staff;
     let (version, is_long) = (asked.version.unwrap_or_default(), exceeds_a_week(&query));
     let read = move |reader: Reader<'_>| {
         let mut agenda = reader.with_only_mine(asked.mine).agenda(&query, version)?;
+        agenda.editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
         if omits_documents {
             let events = agenda.events.iter_mut().map(|view| &mut view.event);
             let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());

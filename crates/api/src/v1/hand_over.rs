@@ -147,7 +147,7 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor,
         Some(user) if user.is_disabled() => {
             return Err(invalid("to", format!("{} is disabled", user.label())));
         }
-        Some(user) if user.role < PersonRole::Editor => {
+        Some(user) if user.role < PersonRole::Staff => {
             return Err(invalid(
                 "to",
                 format!("{} is a reader, and cannot edit meetings", user.label()),

@@ -254,6 +254,7 @@ impl fmt::Display for Who {
             Self::Admins => "admins",
             Self::ApprovingOffices => "approvers",
             Self::People(PersonRole::Reader) => "users at this office",
+            Self::People(PersonRole::Staff) => "staff and editors",
             Self::People(PersonRole::Editor) => "editors",
             Self::People(PersonRole::Approver) => "approvers",
             Self::People(PersonRole::Operator) => "operators",

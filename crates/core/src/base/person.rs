@@ -22,9 +22,11 @@ use sha2::{Digest as _, Sha256};
 )]
 #[serde(rename_all = "lowercase")]
 pub enum PersonRole {
-    /// Reads everything.
+    /// Reads everything except drafts.
     Reader,
-    /// Edits events, books resources and proposes policies.
+    /// Books resources, and manages their own events and meetings.
+    Staff,
+    /// Edits any event, and publishes and proposes policies.
     #[default]
     Editor,
     /// Approves policies.
@@ -124,7 +126,7 @@ pub struct Viewer {
     pub(crate) user: User,
     /// Whether other users' private events are hidden.
     pub(crate) hides_private: bool,
-    /// Whether draft policies are hidden, as they are from readers.
+    /// Whether draft policies are hidden, as they are from readers and staff.
     pub(crate) hides_drafts: bool,
     /// Whether only the user's own events and the office's policies are shown.
     pub(crate) only_mine: bool,

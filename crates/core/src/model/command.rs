@@ -267,6 +267,7 @@ impl Command {
     }
 
     /// The least role of a user who may ask for it. Readers can respond and keep personal data.
+    /// `rules::staff` limits staff to their own events.
     pub(crate) fn user_role(&self) -> PersonRole {
         match self {
             Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
@@ -278,6 +279,19 @@ impl Command {
             | Self::PutObject(_)
             | Self::DeleteObject(_)
             | Self::EditCalendar(_) => PersonRole::Reader,
+            Self::Put(_)
+            | Self::Patch(_)
+            | Self::Cancel(_)
+            | Self::Save(_)
+            | Self::Discard(_)
+            | Self::MoveObject(_)
+            | Self::Split(_)
+            | Self::Restore(_)
+            | Self::Undo(_)
+            | Self::UndoWithEffects(_)
+            | Self::Resolve(_)
+            | Self::Book(_)
+            | Self::CancelBooking(_) => PersonRole::Staff,
             Self::SetPrivateVisibility(_)
             | Self::SetAccounts(_)
             | Self::UnlinkUser(_)

@@ -18,4 +18,5 @@ pub(crate) mod policies;
 pub(crate) mod privacy;
 pub(crate) mod record;
 pub(crate) mod room_status;
+pub(crate) mod staff;
 pub(crate) mod wanted;

@@ -32,7 +32,7 @@ pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
-use crate::base::person::{PersonRole, User};
+use crate::base::person::User;
 use crate::events::edit_note::remove_edit_notes;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::origin::INVITE;
@@ -52,7 +52,7 @@ use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::{conflicts, meetings};
+use crate::state::rules::{conflicts, meetings, staff};
 
 /// The limit on one user's personal data about one event, as JSON.
 const PERSONAL_BYTES_MAX: usize = 1 << 20;
@@ -160,10 +160,16 @@ pub(crate) fn interpret(
             (edit_current_version(log, calendars, target, writer, edits, time)?, true)
         }
         Replicated::Shared(change, condition) => {
-            actor.require(PersonRole::Editor, "edit events")?;
+            staff::check_target(log, calendars, actor, uid)?;
             check_not_part(calendars, uid)?;
             meetings::check_editable(log, calendars, actor, uid)?;
-            (edit_shared_layer(log, calendars, target, writer, change, &condition, time)?, false)
+            let result =
+                edit_shared_layer(log, calendars, target, writer, change, &condition, time)?;
+            if let Interpretation::Edit(edit) = &result {
+                let Effect { before, after, .. } = edit.effect();
+                staff::check_result(log, calendars, actor, before.as_ref(), after.object())?;
+            }
+            (result, false)
         }
     };
     Ok(match interpretation {

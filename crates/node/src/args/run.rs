@@ -201,7 +201,7 @@ pub struct SignOnArgs {
     /// the secret in Fasti-Proxy, the user name in Remote-User and any groups in Remote-Groups
     #[arg(long = "sign-on-proxy", env = "FASTI_SIGN_ON_PROXY", value_name = "FILE")]
     pub proxy: Option<PathBuf>,
-    /// Map a group to a role: reader, editor, approver or operator (repeatable). Users in no listed group are refused.
+    /// Map a group to a role: reader, staff, editor, approver or operator (repeatable). Users in no listed group are refused.
     /// Without this option, users start as editors and `fasti user edit` changes their role
     #[arg(
         long = "sign-on-role",
@@ -227,7 +227,7 @@ fn group(text: &str) -> Result<(String, PersonRole), String> {
     let wrong = "expected GROUP=ROLE, such as finance=approver";
     let (group, role) = text.rsplit_once('=').ok_or(wrong)?;
     let role = serde_json::from_value(role.into());
-    let role = role.map_err(|_| "the role must be reader, editor, approver or operator")?;
+    let role = role.map_err(|_| "the role must be reader, staff, editor, approver or operator")?;
     Ok((group.to_owned(), role))
 }
 

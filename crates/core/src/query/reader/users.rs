@@ -13,13 +13,14 @@ use crate::base::person::{PUBLIC, Person, PersonRole, Tag, User};
 use crate::events::address;
 use crate::events::place::CALENDAR_UIDS;
 use crate::events::policy_terms::Policy;
-use crate::model::Version;
+use crate::model::{EventText, EventView, Version};
 use crate::policy::{POLICIES, parts};
 use crate::state::calendars::dated::is_draft;
 use crate::state::calendars::people::{
     EventPeople, is_private_per_user, read_account, read_people, read_personal,
 };
 use crate::state::present::{Access, UserInput};
+use crate::state::rules::staff;
 
 /// A state of the disk, as one user or the whole office sees it.
 pub struct Snapshot<'a> {
@@ -144,6 +145,22 @@ impl<'a> Reader<'a> {
             found.push((uid, is_for_all));
         }
         Ok(found)
+    }
+
+    /// The UIDs of those events that this reader's user may change with the role staff.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn own_events(&self, events: &[EventView<EventText>]) -> Result<Vec<String>, DiskError> {
+        let Some(Viewer { user, .. }) = self.viewer else { return Ok(Vec::new()) };
+        let mut own = Vec::new();
+        for view in events.iter().filter(|view| view.approval.is_none()) {
+            let people = read_people(self.disk, Tag::of(&view.uid))?;
+            if people.concerns(user) && staff::is_own(&view.event.object(), &people, user) {
+                own.push(view.uid.clone());
+            }
+        }
+        Ok(own)
     }
 
     /// Whether this reader's user created a calendar and every event in it.

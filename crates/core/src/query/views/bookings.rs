@@ -26,7 +26,7 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Role;
 use crate::state::CalendarState;
 use crate::state::rules::bookings::{self, state};
-use crate::state::rules::{meeting_rooms, meetings, permissions};
+use crate::state::rules::{meeting_rooms, meetings, permissions, staff};
 
 /// Most bookings on one page.
 const BOOKINGS_MAX: usize = 1000;
@@ -72,7 +72,7 @@ fn resource_view(
         [
             (Act::Edit, PersonRole::Editor, is_own),
             (Act::Assign, PersonRole::Operator, is_own || log.has_role(Role::Admin)),
-            (Act::Book, PersonRole::Editor, true),
+            (Act::Book, PersonRole::Staff, true),
         ],
     );
     let is_shared = shared.contains(&address::of_resource(&description.name, None));
@@ -254,8 +254,8 @@ pub(crate) fn states<'a>(
     states
 }
 
-/// Of events, by uid: each is read once, as a series has many bookings.
-type Titles = BTreeMap<String, String>;
+/// Each event's title, and whether the actor may change it. It is read once, because a series has many bookings.
+type Titles = BTreeMap<String, (String, bool)>;
 
 fn booking(
     cx: Context<'_>,
@@ -265,9 +265,10 @@ fn booking(
 ) -> BookingView {
     let Context { log, calendars, actor, .. } = cx;
     let booked = register.book(key.book);
-    let title = titles
-        .entry(booked.uid.clone())
-        .or_insert_with(|| title(log, calendars, actor, &booked.uid));
+    let (title, may_change) = titles.entry(booked.uid.clone()).or_insert_with(|| {
+        let may_change = staff::check_target(log, calendars, actor, &booked.uid).is_ok();
+        (title(log, calendars, actor, &booked.uid), may_change)
+    });
     let slot = register.slot(key);
     let state = state(register, key);
     let waits = state != BookingState::Cancelled && register.state(key).is_none();
@@ -279,8 +280,11 @@ fn booking(
     }
     let is_ours = [booked.author, register.owner()].contains(&log.origin().first_key());
     let is_live = state != BookingState::Cancelled;
-    let may =
-        permissions::actions(log, actor, [(Act::Cancel, PersonRole::Editor, is_ours && is_live)]);
+    let may = permissions::actions(
+        log,
+        actor,
+        [(Act::Cancel, PersonRole::Staff, is_ours && is_live && *may_change)],
+    );
     BookingView {
         may,
         id: id(register, key),

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::conflicts::Conflict;
 use super::record::{self, PolicyRecord};
-use super::{bookings, four_eyes, holds, policies};
+use super::{bookings, four_eyes, holds, policies, staff};
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
@@ -162,7 +162,13 @@ pub(crate) fn check_decision(
     conflict: &Conflict,
     choice: &Value,
 ) -> Result<(), CommandError> {
-    actor.require(PersonRole::Editor, "resolve this conflict")?;
+    actor.require(PersonRole::Staff, "resolve this conflict")?;
+    if let Conflict::Booking { resource, key } = conflict {
+        let booked = bookings::register(calendars, resource)?.book(key.book);
+        staff::check_target(log, calendars, actor, &booked.uid)?;
+    } else if let Some(uid) = conflict.event() {
+        staff::check_target(log, calendars, actor, uid)?;
+    }
     // Only public events can be approved.
     let is_about_details = !matches!(conflict, Conflict::Moved { .. } | Conflict::Policy { .. });
     if let Some(uid) = conflict.event().filter(|_| is_about_details) {

@@ -17,7 +17,7 @@ use crate::model::BookRequest;
 use crate::policy::parts;
 use crate::state::rules::bookings::{self, Times, local_time};
 use crate::state::rules::meeting_rooms::find as find_meeting;
-use crate::state::rules::meetings;
+use crate::state::rules::{meetings, staff};
 use crate::write::interpret::{Change, check_not_part, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -32,10 +32,11 @@ pub(crate) fn book(
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
     claims::check_caught_up(tx, &resource)?;
-    if event.is_none()
-        && slots.is_empty()
-        && let Some(meeting) = find_meeting(tx.log(), tx.calendars(), &uid)
-    {
+    let meeting = (event.is_none() && slots.is_empty())
+        .then(|| find_meeting(tx.log(), tx.calendars(), &uid))
+        .flatten();
+    staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_ref().unwrap_or(&uid))?;
+    if let Some(meeting) = meeting {
         return meeting_rooms::choose(tx, &meeting, resource).map(|()| resource);
     }
     check_not_part(tx.calendars(), &uid)?;
@@ -72,7 +73,9 @@ pub(crate) fn cancel(
 ) -> Result<(), CommandError> {
     tx.refresh_bookings();
     let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
-    if let Some(meeting) = find_meeting(tx.log(), tx.calendars(), uid) {
+    let meeting = find_meeting(tx.log(), tx.calendars(), uid);
+    staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_deref().unwrap_or(uid))?;
+    if let Some(meeting) = meeting {
         if meeting_rooms::abandon(tx, &meeting, only)? {
             return Ok(());
         }

@@ -8,7 +8,6 @@ use serde_json::json;
 
 use super::events;
 use crate::base::error::{CommandError, Condition, Object, Written};
-use crate::base::person::PersonRole;
 use crate::events::edit_note::EditNote;
 use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::{Personal, use_defaults};
@@ -117,7 +116,6 @@ pub(super) fn split(
     (following, patch): (&Object, &Object),
     dry_run: bool,
 ) -> Result<Option<[EventView; 2]>, CommandError> {
-    tx.actor().require(PersonRole::Editor, "edit events")?;
     let series = load(tx, uid)?;
     let following = patched(following, &without_additions(patch))?;
     let edit = series.continuation(recurrence_id.date(), &series.event, &following);

@@ -20,7 +20,7 @@ use crate::query::views;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Audience, Content, Versions, present};
 use crate::state::retention::Kept;
-use crate::state::rules::{holds, meetings, permissions, privacy};
+use crate::state::rules::{holds, meetings, permissions, privacy, staff};
 use crate::write::interpret::{Change, Interpretation, Target, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -34,6 +34,7 @@ pub(crate) fn split(
 ) -> Result<[EventView; 2], CommandError> {
     let Split { uid, recurrence_id, new_uid, mut patch, condition, dry_run } = request;
     let target = Target::load(tx.log(), tx.calendars(), &uid);
+    staff::check_target(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let original = target.existing(&condition)?.event.object().clone();
     check_splittable(tx, &target, &new_uid)?;
@@ -139,12 +140,15 @@ fn check_holds(tx: &Transaction<'_>, uid: &str, new_calendar: &str) -> Result<()
     }
 }
 
-/// The new event, if it is valid and fits into an entry.
+/// The new event, if it is valid, fits into an entry, and the actor may create it.
 fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, CommandError> {
     let edits: FieldEdits = event::replace(&Flat::new(), fields);
     let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
     tx.log().capacity().check_bytes(size)?;
-    Target::load(tx.log(), tx.calendars(), uid).after(&edits)
+    let event = Target::load(tx.log(), tx.calendars(), uid).after(&edits)?;
+    staff::check_target(tx.log(), tx.calendars(), tx.actor(), uid)?;
+    staff::check_result(tx.log(), tx.calendars(), tx.actor(), None, &event)?;
+    Ok(event)
 }
 
 /// The resources that are booked from an occurrence on, with other offices' claims. Fails if this office may not release one.

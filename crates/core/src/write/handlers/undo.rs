@@ -23,7 +23,7 @@ use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
 use crate::state::approvals::Approval;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::history;
+use crate::state::rules::{history, staff};
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
 
@@ -42,6 +42,7 @@ pub(crate) fn restore(
 ) -> Result<Written, CommandError> {
     let Restore { uid, as_of, fields, condition } = request;
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
+    staff::check_target(log, calendars, tx.actor(), uid)?;
     let target = Target::load(log, calendars, uid);
     target.existing(condition)?;
     if calendars.private().contains(uid) {
@@ -159,7 +160,12 @@ impl Selection<'_> {
                 _ => {}
             }
         }
-        uids.retain(|uid| *uid > self.request.after);
+        // A former editor must neither end a proposal nor read a draft's title in the response.
+        let is_refused = |uid: &String| {
+            !tx.actor().has_role(PersonRole::Editor) && staff::is_policy(tx.calendars(), uid)
+        };
+        omitted.extend(uids.iter().any(is_refused).then_some("changes to policies"));
+        uids.retain(|uid| *uid > self.request.after && !is_refused(uid));
         (uids, omitted)
     }
 }

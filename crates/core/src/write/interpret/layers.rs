@@ -31,7 +31,7 @@ pub(super) struct Layers<'a> {
 }
 
 pub(super) enum Replicated<'a> {
-    /// An edit of the shared layer, and its precondition on the shared ETag. It needs an editor.
+    /// An edit of the shared layer, and its precondition on the shared ETag. `rules::staff` decides who may make it.
     Shared(Change<'a>, Condition),
     /// Edits of one attendee's responses, possibly none. Their precondition holds.
     Responses(FieldEdits),

@@ -7,7 +7,6 @@ use super::layers::{self, Layers, Replicated};
 use super::target::{Target, check_condition};
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
-use crate::base::person::PersonRole;
 use crate::events::edit_note::remove_edit_notes;
 use crate::events::event;
 use crate::events::personal::Personal;
@@ -18,7 +17,7 @@ use crate::policy::parts;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::{meetings, room_status};
+use crate::state::rules::{meetings, room_status, staff};
 
 /// The shared fields of a series, as its editor saw them and wants them.
 pub(crate) struct MeetingInput {
@@ -58,7 +57,7 @@ impl MeetingInput {
         let Layers { replicated, personal } =
             layers::divide(log, calendars, &target, user.as_ref(), change, condition)?;
         let Replicated::Shared(change, condition) = replicated else { return Ok(None) };
-        actor.require(PersonRole::Editor, "edit events")?;
+        staff::check_target(log, calendars, actor, uid)?;
         check_condition(&condition, Some(current))?;
         let stored = current.event.object();
         let (before, after) = match change {

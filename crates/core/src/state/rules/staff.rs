@@ -1,0 +1,97 @@
+//! The events that a user's role lets them change: any for editors, their own for staff, and none for readers.
+//!
+//! `interpret` applies both checks to every edit. Commands that release bookings or read a history first check the target too.
+
+use super::{meetings, policies};
+use crate::base::actor::Actor;
+use crate::base::error::{CommandError, Object, Who, only};
+use crate::base::person::{PersonRole, User};
+use crate::events::meeting::Meeting;
+use crate::events::parsed::Event;
+use crate::events::place::{CALENDAR, is_calendar};
+use crate::events::policy_terms::Policy;
+use crate::policy::{self, POLICIES, parts};
+use crate::replication::replica::Replica;
+use crate::state::CalendarState;
+use crate::state::calendars::people::EventPeople;
+
+const CHANGE_POLICIES: &str = "change policies, their meetings or their calendar";
+
+/// Refuses a change to an event or its bookings that the actor's role does not allow. The event need not exist.
+pub(crate) fn check_target(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    uid: &str,
+) -> Result<(), CommandError> {
+    let Some(user) = limited_user(log, actor)? else { return Ok(()) };
+    if is_calendar(uid) {
+        return Err(editors_only("change calendars"));
+    }
+    if is_policy(calendars, uid) {
+        return Err(editors_only(CHANGE_POLICIES));
+    }
+    let people = calendars.people().of(uid);
+    let is_allowed = match calendars.event(log, uid) {
+        Some(copy) => is_own(copy.event.object(), &people, &user),
+        // Bookings can outlive their event.
+        None => people.belongs_to(&user) || calendars.bookings().of_event(uid).next().is_none(),
+    };
+    if is_allowed { Ok(()) } else { Err(editors_only("change other users' events")) }
+}
+
+/// Refuses an edit that makes a staff user's event look like a policy, or like a colleague's meeting.
+pub(crate) fn check_result(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    before: Option<&Event>,
+    after: &Object,
+) -> Result<(), CommandError> {
+    let Some(user) = limited_user(log, actor)? else { return Ok(()) };
+    if is_official(after) {
+        return Err(editors_only(CHANGE_POLICIES));
+    }
+    let (old, new) = (before.map(|event| Meeting::of(event.object())), Meeting::of(after));
+    let is_colleague =
+        |address: &str| !user.has_address(address) && meetings::is_user(calendars, address);
+    let is_new = |address: &&str| old.as_ref().and_then(Meeting::organizer) != Some(*address);
+    if new.organizer().filter(is_new).is_some_and(is_colleague) {
+        return Err(editors_only("make another user a meeting's organizer"));
+    }
+    Ok(())
+}
+
+/// Whether a user created or organizes an ordinary event.
+pub(crate) fn is_own(event: &Object, people: &EventPeople, user: &User) -> bool {
+    !is_official(event) && (people.belongs_to(user) || Meeting::of(event).is_organized_by(user))
+}
+
+/// Whether a UID is reserved for a policy, its meeting or its deadline, or names an event that was proposed for approval.
+pub(crate) fn is_policy(calendars: &CalendarState, uid: &str) -> bool {
+    policy::candidate_id(uid).is_some()
+        || parts::is_part(uid)
+        || policies::has_approvals(calendars, uid)
+}
+
+/// Whether calendars show an event as a policy, or with the policies.
+fn is_official(event: &Object) -> bool {
+    event.contains_key(Policy::FIELD)
+        || event.contains_key(parts::PART_OF)
+        || event.get(CALENDAR).is_some_and(|calendar| calendar == POLICIES)
+}
+
+/// The actor, if they may change only their own events.
+fn limited_user(log: &Replica, actor: &Actor) -> Result<Option<User>, CommandError> {
+    if actor.has_role(PersonRole::Editor) {
+        return Ok(None);
+    }
+    actor.require(PersonRole::Staff, "edit events")?;
+    meetings::user(log, actor)
+        .map(Some)
+        .ok_or_else(|| editors_only("edit events without an account"))
+}
+
+fn editors_only(action: &str) -> CommandError {
+    only(Who::People(PersonRole::Editor), action)
+}
