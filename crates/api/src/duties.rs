@@ -3,19 +3,19 @@
 mod item;
 mod policies;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_core::command::{
-    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, MemberView, Members,
-    OwnKeys, POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, Subscriptions,
+    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, Members, OwnKeys,
+    POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, SignatureView, Subscriptions,
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
 use fasti_core::{CommandError, OfficeId};
 use tokio::sync::{Mutex, MutexGuard};
 
-pub use self::item::{Duty, DutyKind};
+pub use self::item::{Duty, DutyKind, Ended};
 use self::policies::PolicyIndex;
 use crate::{Client, Handle};
 
@@ -30,10 +30,10 @@ const CONFLICTS: char = '5';
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assignee {
     pub(crate) viewer: Viewer,
-    /// The user's current and former author names.
+    /// The user's current and former author names. Empty for the whole office.
     pub(crate) authors: Vec<String>,
-    /// The author names of all users who can act on duties.
-    pub(crate) staff: Arc<BTreeSet<String>>,
+    /// The role of each enabled user, by their author names.
+    pub(crate) roles: Arc<BTreeMap<String, PersonRole>>,
     pub(crate) signs_off: bool,
     /// The IDs of dismissed rejections.
     pub(crate) dismissed: Vec<String>,
@@ -45,7 +45,7 @@ impl Assignee {
         Self {
             viewer: Viewer::Office,
             authors: Vec::new(),
-            staff: Arc::default(),
+            roles: Arc::default(),
             signs_off: true,
             dismissed: Vec::new(),
         }
@@ -56,12 +56,14 @@ impl Assignee {
         Self { viewer: Viewer::Public(PersonRole::Operator), ..Self::office() }
     }
 
-    /// Whether the assignee answers for edits by these local authors. Operators answer for programs and departed users.
-    fn answers_for(&self, authors: &[Option<String>]) -> bool {
+    /// Whether the assignee answers for edits by these local authors. Operators answer for programs, for departed users,
+    /// and for users who lack the role that the duty needs.
+    fn answers_for(&self, authors: &[Option<String>], needed: PersonRole) -> bool {
         let names = || authors.iter().flatten();
-        let Viewer::Person(user) = &self.viewer else { return true };
-        names().any(|name| self.authors.contains(name))
-            || user.role == PersonRole::Operator && !names().any(|name| self.staff.contains(name))
+        let can_act = |name: &String| self.roles.get(name).is_some_and(|role| *role >= needed);
+        self.authors.is_empty()
+            || names().any(|name| self.authors.contains(name))
+            || self.viewer.role() == PersonRole::Operator && !names().any(can_act)
     }
 }
 
@@ -88,11 +90,13 @@ impl Duties {
         let role = assignee.viewer.role();
         let own_keys = client.ask(OwnKeys).await?;
         let own = client.ask(Members).await?.into_iter().find(|member| member.this);
-        let Some(own) = own.filter(|_| role >= PersonRole::Editor) else {
+        let Some(own) = own.filter(|_| role >= PersonRole::Staff) else {
             return Ok(page.finish());
         };
-        if page.resume(REVISIONS).is_some() {
-            add_indexed(&*self.index(handle).await?, assignee, &own, &own_keys, &mut page);
+        let edits_policies = role >= PersonRole::Editor && own.roles != [Role::Auditor];
+        let approves = role >= PersonRole::Approver && own.roles.contains(&Role::Approver);
+        if edits_policies && page.resume(REVISIONS).is_some() {
+            add_indexed(&*self.index(handle).await?, assignee, &own_keys, &mut page);
         }
         if role == PersonRole::Operator {
             for subscription in client.ask(Subscriptions {}).await? {
@@ -102,7 +106,7 @@ impl Duties {
                 }
             }
         }
-        if role >= PersonRole::Approver && own.roles.contains(&Role::Approver) {
+        if approves {
             add_proposals(&client, &mut page).await?;
         }
         let mut next = page.resume(CONFLICTS);
@@ -110,7 +114,19 @@ impl Duties {
             let query = ConflictsQuery { to_decide: Some(true), after };
             let conflicts = client.page(ListConflicts::new(query, CONFLICTS_AT_ONCE)).await?;
             for conflict in conflicts.items {
-                if is_assigned(&client, assignee, &own_keys, &conflict).await? {
+                let is_duty = match conflict.kind {
+                    // Any editor can discard a pending change, but it waits for an approver.
+                    ConflictKind::Approval => {
+                        approves
+                            && conflict
+                                .choices
+                                .iter()
+                                .any(|choice| choice.may && choice.keep == "approve")
+                    }
+                    ConflictKind::Dispute => approves,
+                    _ => is_assigned(&client, assignee, &own_keys, &conflict).await?,
+                };
+                if is_duty {
                     let id = conflict.id.clone();
                     page.add(CONFLICTS, &id, Duty::of_conflict(conflict));
                 }
@@ -134,11 +150,10 @@ impl Duties {
 fn add_indexed(
     index: &PolicyIndex,
     assignee: &Assignee,
-    own: &MemberView,
     own_keys: &BTreeSet<OfficeId>,
     page: &mut Collector<'_>,
 ) {
-    if assignee.signs_off && own.roles != [Role::Auditor] {
+    if assignee.signs_off {
         let mut all = Vec::from_iter(index.policies.values().flat_map(|policy| &policy.sign_offs));
         all.sort_by_key(|&duty| (&duty.due, &duty.id));
         for duty in all {
@@ -148,14 +163,25 @@ fn add_indexed(
             }
         }
     }
-    for (duty, authors) in index.policies.values().flat_map(|policy| &policy.revisions) {
-        let local = authors.iter().filter(|by| own_keys.contains(&by.office));
-        let authors = Vec::from_iter(local.map(|by| by.person.clone()));
+    let local_name = |by: &SignatureView| own_keys.contains(&by.office).then(|| by.person.clone());
+    let mut add_revision = |duty: Duty, authors: &[SignatureView]| {
+        let authors = Vec::from_iter(authors.iter().filter_map(local_name));
         if !authors.is_empty()
-            && assignee.answers_for(&authors)
+            && assignee.answers_for(&authors, PersonRole::Editor)
             && !assignee.dismissed.contains(&duty.id)
         {
-            page.add(REVISIONS, &duty.id, duty.clone());
+            page.add(REVISIONS, &duty.id.clone(), duty);
+        }
+    };
+    for (id, policy) in &index.policies {
+        for (duty, authors) in &policy.revisions {
+            add_revision(duty.clone(), authors);
+        }
+        for work in &policy.outline.ended {
+            // An operator may have ended a program's work, and a renamed user their own.
+            if local_name(&work.by).flatten().is_none_or(|name| !assignee.authors.contains(&name)) {
+                add_revision(Duty::ended(id, &policy.outline.title, work), &work.authors);
+            }
         }
     }
 }
@@ -184,14 +210,6 @@ async fn is_assigned(
     conflict: &ConflictView,
 ) -> Result<bool, CommandError> {
     let skipped = match conflict.kind {
-        // Any editor can discard a pending change, but it waits for an approver.
-        ConflictKind::Approval => {
-            return Ok(conflict
-                .choices
-                .iter()
-                .any(|choice| choice.may && choice.keep == "approve"));
-        }
-        ConflictKind::Dispute => return Ok(assignee.viewer.role() >= PersonRole::Approver),
         // The owner of the booking that kept the room has nothing to do.
         ConflictKind::Booking => conflict.values.len().saturating_sub(1),
         _ => 0,
@@ -199,7 +217,7 @@ async fn is_assigned(
     let local =
         conflict.values.iter().skip(skipped).filter(|value| own_keys.contains(&value.office));
     let mut authors: Vec<_> = local.map(|value| value.person.clone()).collect();
-    if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors) {
+    if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, PersonRole::Staff) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
@@ -207,7 +225,7 @@ async fn is_assigned(
             history.await?.items.into_iter().find(|edit| own_keys.contains(&edit.by.office));
         authors.extend(creation.map(|edit| edit.by.person));
     }
-    Ok(assignee.answers_for(&authors))
+    Ok(assignee.answers_for(&authors, PersonRole::Staff))
 }
 
 /// Collects a page from consecutive sections, so that later ones are read only if there is room.

@@ -58,7 +58,7 @@ pub use client::Client;
 pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
-pub use duties::{Assignee, Duties, Duty, DutyKind};
+pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;

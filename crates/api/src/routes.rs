@@ -128,6 +128,7 @@ fn routes() -> Vec<Route> {
         APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};
         EDITOR   post   "/v1/policies/{id}/withdraw"       policies::{withdraw, WITHDRAW};
         EDITOR   post   "/v1/policies/{id}/retract"        policies::{retract, RETRACT};
+        EDITOR   post   "/v1/policies/{id}/reinstate"      policies::{reinstate, REINSTATE};
         APPROVER post   "/v1/policies/{id}/revoke"         policies::{revoke, REVOKE};
         EDITOR   post   "/v1/policies/{id}/sign-off"       sign_off::{sign_off, SIGN_OFF};
         EDITOR   post   "/v1/policies/{id}/sign-off/retract" sign_off::{retract, RETRACT};

@@ -8,7 +8,7 @@ use crate::common::{agent, json, send};
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// The places in which the manual offers a flag.
-const SUPPORTED: [(&str, &str, &str); 24] = [
+const SUPPORTED: [(&str, &str, &str); 25] = [
     ("/v1/publish", "query", "dry_run"),
     ("/v1/events", "query", "dry_run"),
     ("/v1/events/{uid}", "query", "dry_run"),
@@ -19,6 +19,7 @@ const SUPPORTED: [(&str, &str, &str); 24] = [
     ("/v1/policies/{id}/reject", "query", "dry_run"),
     ("/v1/policies/{id}/withdraw", "query", "dry_run"),
     ("/v1/policies/{id}/retract", "query", "dry_run"),
+    ("/v1/policies/{id}/reinstate", "query", "dry_run"),
     ("/v1/policies/{id}/revoke", "query", "dry_run"),
     ("/v1/import/events", "query", "dry_run"),
     ("/v1/import/events", "query", "preview"),

@@ -1,69 +1,9 @@
 //! Each duty goes to the users who can act on it, until it is done.
 
-use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
 use serde_json::{Value, json};
 
-use crate::common::{Got, send};
-
-struct User<'a> {
-    node: &'a TestNode,
-    authorization: String,
-}
-
-impl<'a> User<'a> {
-    fn office(node: &'a TestNode) -> Self {
-        let office = Self { node, authorization: format!("Bearer {}", TestNode::TOKEN) };
-        office.ok("PUT /v1/level", json!({ "level": 3, "force": true }));
-        office
-    }
-
-    fn add(&self, name: &str, role: &str) -> Self {
-        let user = self.ok("POST /v1/users", json!({ "name": name, "role": role }));
-        let login = format!("{name}:{}", user["password"].as_str().unwrap());
-        Self {
-            node: self.node,
-            authorization: format!("Basic {}", BASE64.encode(login.as_bytes())),
-        }
-    }
-
-    fn send(&self, request: &str, body: Value) -> Got {
-        let headers =
-            [("authorization", &*self.authorization), ("content-type", "application/json")];
-        let body = if body.is_null() { String::new() } else { body.to_string() };
-        send(self.node, request, &headers, &body)
-    }
-
-    #[track_caller]
-    fn ok(&self, request: &str, body: Value) -> Value {
-        let got = self.send(request, body);
-        assert!(got.status < 300, "{request}: {}", got.text);
-        if got.status == 204 { Value::Null } else { got.json() }
-    }
-
-    fn publish(&self, id: &str, mut payload: Value) {
-        let kind = if payload["start_date"].is_null() { "policy_update" } else { "policy_start" };
-        payload["policy_id"] = json!(id);
-        self.ok("POST /v1/publish", json!({ "type": kind, "payload": payload }));
-    }
-
-    fn first(&self) -> Value {
-        self.ok("GET /v1/duties", Value::Null)["duties"][0].clone()
-    }
-
-    /// Reads one duty per page, so that every test also covers the cursor.
-    fn duties(&self) -> String {
-        let (mut all, mut next) = (Vec::new(), Some(String::new()));
-        while let Some(after) = next {
-            let page = self.ok(&format!("GET /v1/duties?limit=1&after={after}"), Value::Null);
-            for duty in page["duties"].as_array().unwrap() {
-                all.push(format!("{} {}", duty["kind"], duty["subject"]).replace('"', ""));
-            }
-            next = page["next"].as_str().map(str::to_owned);
-        }
-        all.join(", ")
-    }
-}
+use crate::common::user::User;
 
 #[test]
 fn sign_offs_go_to_the_responsible_users_or_else_to_approvers() {
@@ -245,4 +185,148 @@ fn a_discarded_change_awaits_no_approval() {
         }
         office.add(state, "approver").ok("POST /v1/policies/P/approve", json!({}));
     }
+}
+
+/// Without the time and the signatures, which an undo renews.
+fn open_work(office: &User<'_>, id: &str) -> Value {
+    let policy = office.ok(&format!("GET /v1/policies/{id}"), Value::Null);
+    let (content, terms) = (&policy["content"], &policy["terms"]);
+    let is_proposed = !policy["proposed"].as_array().unwrap().is_empty();
+    let fee = &content["fasti:policy"]["payload"]["fee"];
+    json!([
+        fee,
+        content["status"],
+        policy["changed"],
+        is_proposed,
+        terms["standing"],
+        terms["payload"]["fee"]
+    ])
+}
+
+fn discard_change(user: &User<'_>) {
+    let conflicts = user.ok("GET /v1/conflicts", Value::Null);
+    let id = conflicts["conflicts"][0]["id"].as_str().unwrap();
+    user.ok(&format!("POST /v1/conflicts/{id}/resolve"), json!({ "keep": "restore" }));
+}
+
+/// Each kind of work, each way to end it, and each way to undo that.
+#[test]
+fn authors_learn_of_ended_work_and_either_user_can_undo_the_ending() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let (ann, kim) = (office.add("ann", "editor"), office.add("kim", "approver"));
+    let cases = [
+        ("new", "draft", "cancel", "draft_discarded"),
+        ("new", "submitted", "retract", "retracted"),
+        ("new", "submitted", "retract cancel", "draft_discarded"),
+        ("new", "proposal", "retract", "retracted"),
+        ("published", "proposal", "retract", "retracted"),
+        ("published", "proposal", "restore", "change_discarded"),
+        ("approved", "proposal", "restore", "change_discarded"),
+        ("approved", "edit", "restore", "change_discarded"),
+    ];
+    let runs = cases.into_iter().flat_map(|case| [(case, true), (case, false)]);
+    for (number, (case @ (base, work, actions, ended), by_author)) in runs.enumerate() {
+        let (id, bob) = (format!("P{number}"), office.add(&format!("bob{number}"), "editor"));
+        let post = |user: &User<'_>, action: &str| {
+            user.ok(&format!("POST /v1/policies/{id}/{action}"), json!({}))
+        };
+        let mut change = json!({ "fee": 2 });
+        if base == "new" {
+            change["start_date"] = json!("2020-01-01");
+        } else {
+            office.publish(&id, json!({ "start_date": "2020-01-01", "fee": 1 }));
+        }
+        if base == "approved" {
+            post(&kim, "approve");
+        }
+        if work != "edit" {
+            change["fasti:review"] = json!(if work == "proposal" { work } else { "draft" });
+        }
+        ann.publish(&id, change);
+        if work == "submitted" {
+            post(&ann, "propose");
+        }
+        let before = open_work(&office, &id);
+        for action in actions.split(' ') {
+            match action {
+                "retract" => drop(post(&bob, "retract")),
+                "restore" => discard_change(&bob),
+                _ => {
+                    let body = json!({ "type": "policy_cancel", "payload": { "policy_id": id } });
+                    bob.ok("POST /v1/publish", body);
+                }
+            }
+        }
+        assert_ne!(open_work(&office, &id), before, "{case:?}");
+        assert_eq!(
+            [ann.duties(), bob.duties()],
+            [format!("revise {id}"), String::new()],
+            "{case:?}"
+        );
+        assert_eq!(ann.first()["ended"], ended, "{case:?}");
+        assert_eq!(ann.first()["by"], format!("bob{number}, Denver"));
+
+        if by_author {
+            post(&ann, "reinstate");
+        } else {
+            let period =
+                json!({ "since": "2020-01-01T00:00:00Z", "until": "2090-01-01T00:00:00Z" });
+            let undone = bob.ok("POST /v1/undo", period);
+            assert_eq!(undone["events"][0]["problem"], Value::Null, "{case:?}");
+        }
+        assert_eq!(open_work(&office, &id), before, "{case:?}, by the author: {by_author}");
+        assert_eq!(ann.duties(), "", "{case:?}, by the author: {by_author}");
+        let again = ann.send(&format!("POST /v1/policies/{id}/reinstate"), json!({}));
+        assert!(again.status >= 400 && again.text.contains("has no draft"), "{}", again.text);
+        // Only the next case has a pending change.
+        post(&kim, "approve");
+    }
+}
+
+#[test]
+fn a_discard_stays_listed_while_others_work_and_each_author_reinstates_their_own_change() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let users = ["ann", "cal", "bob"].map(|name| office.add(name, "editor"));
+    let (kim, [ann, cal, bob]) = (office.add("kim", "operator"), &users);
+    let amend = |user: &User<'_>, day: &str| {
+        user.publish("P", json!({ "fasti:from": day, "fee": day, "fasti:review": "proposal" }));
+    };
+    office.publish("P", json!({ "start_date": "2020-01-01" }));
+    amend(ann, "2021-01-01");
+    amend(cal, "2022-01-01");
+    discard_change(bob);
+    let id = ann.first()["id"].clone();
+    amend(bob, "2023-01-01");
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+    assert_eq!(users.each_ref().map(User::duties), ["revise P", "revise P", ""]);
+    assert_eq!(ann.first()["id"], id);
+
+    let policy = ann.ok("POST /v1/policies/P/reinstate", json!({}));
+    let [change] = &policy["pending_changes"].as_array().unwrap()[..] else { panic!("{policy}") };
+    assert_eq!([&change["name"], &change["by"][0]["person"]], ["2021-01-01/fee", "ann"]);
+    assert_eq!([ann, cal].map(User::duties), ["", "revise P"]);
+
+    // An author who may no longer edit policies leaves the duty to operators.
+    assert!(!kim.duties().contains("revise"));
+    office.ok("PATCH /v1/users/cal", json!({ "role": "staff" }));
+    assert_eq!(cal.duties(), "");
+    assert!(kim.duties().starts_with("revise P"), "{}", kim.duties());
+}
+
+#[test]
+fn an_office_gets_no_approval_that_it_cannot_give() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.publish("P", json!({ "start_date": "2020-01-01", "fee": 1 }));
+    office.publish("P", json!({ "fee": 2, "fasti:review": "proposal" }));
+    assert_eq!(office.duties(), "", "the four-eyes rule leaves no one to approve it");
+    let kim = office.add("kim", "approver");
+    assert_eq!([office.duties(), kim.duties()], ["approve P", "approve P"]);
+
+    let members = office.ok("GET /v1/members", Value::Null);
+    let key = members["members"][0]["office"].as_str().unwrap();
+    office.ok(&format!("PATCH /v1/members/{key}"), json!({ "approver": false }));
+    assert_eq!([office.duties(), kim.duties()], ["", ""]);
 }

@@ -27,6 +27,7 @@ mod search;
 mod sessions;
 mod sign_on;
 mod slices;
+mod staff;
 mod stream;
 mod timeline;
 mod tokens;

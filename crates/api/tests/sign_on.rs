@@ -143,6 +143,25 @@ fn nobody_ends_what_another_browser_began() {
 }
 
 #[test]
+fn a_group_can_map_to_staff_and_app_passwords_gain_nothing() {
+    let roles =
+        || [("finance".to_owned(), PersonRole::Editor), ("all".to_owned(), PersonRole::Staff)];
+    let (node, who) = start(|it| it.roles = roles().into());
+    *who.lock().unwrap() = identity("1", "kim", &["all", "finance"]);
+    let (_, cookie) = sign_on(&node);
+    assert_eq!(role(&node, &cookie), "editor");
+    let with = [("cookie", &*cookie), JSON, OWN];
+    let made = ask(&node, "POST /v1/passwords", &with, r#"{"label":"phone"}"#).json();
+    let phone = basic("kim", made["password"].as_str().unwrap());
+
+    *who.lock().unwrap() = identity("1", "kim", &["all"]);
+    sign_on(&node);
+    assert_eq!(role(&node, &cookie), "staff");
+    let session = ask(&node, "GET /v1/session", &[("authorization", &phone)], "").json();
+    assert_eq!(session["role"], "staff");
+}
+
+#[test]
 fn who_is_in_no_group_any_more_is_out_everywhere() {
     let roles =
         || [("finance".to_owned(), PersonRole::Approver), ("staff".to_owned(), PersonRole::Reader)];

@@ -142,6 +142,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Approve { policy, supersedes: Vec::new(), condition }.into(),
         Withdraw { policy: none() }.into(),
         RetractProposal { policy: none() }.into(),
+        fasti_core::command::Reinstate { policy: none() }.into(),
         Revoke { policy: none() }.into(),
         fasti_core::command::ApproveChanges {
             approve: Approve { policy: none(), supersedes: vec![], condition: Condition::Always },

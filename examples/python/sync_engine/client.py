@@ -378,6 +378,10 @@ class SyncEngine:
         """Ends this office's proposal. It never ends the policy."""
         return self._decide(policy_id, "retract", {}, None, dry_run)
 
+    def reinstate(self, policy_id: str, *, dry_run: bool = False) -> Policy:
+        """Brings back a draft, proposal or change that another user retracted or discarded."""
+        return self._decide(policy_id, "reinstate", {}, None, dry_run)
+
     def revoke(self, policy_id: str, *, dry_run: bool = False) -> Policy:
         """Withdraws the policy at every office from today on."""
         return self._decide(policy_id, "revoke", {}, None, dry_run)

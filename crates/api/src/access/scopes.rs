@@ -62,6 +62,7 @@ const WRITES: &[(&str, &str)] = &[
     ("POST", "/v1/documents"),
     ("POST", "/v1/publish"),
     ("POST", "/v1/policies/{id}/propose"),
+    ("POST", "/v1/policies/{id}/reinstate"),
     ("POST", "/v1/policies/{id}/retract"),
     ("POST", "/v1/policies/{id}/sign-off"),
     ("POST", "/v1/policies/{id}/sign-off/retract"),

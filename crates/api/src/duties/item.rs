@@ -1,7 +1,7 @@
 //! One duty, with its wording and its link.
 
 use fasti_core::command::{
-    ConflictKind, ConflictView, DutyView, PolicyView, SignatureView, SubscriptionView,
+    ConflictKind, ConflictView, DutyView, EndedWork, PolicyView, SignatureView, SubscriptionView,
 };
 use fasti_core::outbox::SystemState;
 use jiff::civil::Date;
@@ -20,7 +20,7 @@ pub(super) const POLICY_PREFIX: &str = "policy-";
 pub enum DutyKind {
     /// Approve or reject a proposal or a pending change.
     Approve,
-    /// Revise a rejected proposal, or dismiss the duty.
+    /// Revise rejected work, reinstate retracted or discarded work, or dismiss the duty.
     Revise,
     /// Record that this office has implemented a policy.
     SignOff,
@@ -28,6 +28,19 @@ pub enum DutyKind {
     Resolve,
     /// Fix a failing integration.
     Repair,
+}
+
+/// How another user ended a draft, a proposal or a pending change without a decision.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Ended {
+    /// The content remains, but is no longer proposed.
+    Retracted,
+    /// The draft was canceled.
+    DraftDiscarded,
+    /// The pending change was reverted.
+    ChangeDiscarded,
 }
 
 /// Something that a user must act on.
@@ -47,10 +60,12 @@ pub struct Duty {
     pub summary: String,
     /// The item's URL in the web UI, relative to the node's address.
     pub link: String,
-    /// The user and office that proposed or rejected the policy.
+    /// The user and office that proposed the policy, or rejected, retracted or discarded the work.
     pub by: Option<String>,
-    /// The reason for a rejection. Null if the change was discarded without a decision.
+    /// The reason for a rejection. Null if the work ended without a decision.
     pub reason: Option<String>,
+    /// How the work ended without a decision. `POST /v1/policies/{id}/reinstate` undoes that.
+    pub ended: Option<Ended>,
     /// The sign-off request: `original`, or the day of an amendment.
     pub request: Option<String>,
     /// The last day for a sign-off.
@@ -79,6 +94,7 @@ impl Duty {
             link,
             by: None,
             reason: None,
+            ended: None,
             request: None,
             due: None,
             days_left: None,
@@ -95,22 +111,24 @@ impl Duty {
         Self { by, ..Self::new(DutyKind::Approve, id, &policy.policy, &policy.title, summary) }
     }
 
-    pub(super) fn revise(
-        policy: &str,
-        title: &str,
-        by: &SignatureView,
-        reason: Option<&str>,
-    ) -> Self {
+    pub(super) fn rejected(policy: &str, title: &str, by: &SignatureView, reason: &str) -> Self {
+        let duty = Self::revise(policy, title, by, &format!("rejected the proposal: {reason}"));
+        Self { reason: Some(reason.to_owned()), ..duty }
+    }
+
+    pub(super) fn ended(policy: &str, title: &str, work: &EndedWork) -> Self {
+        let (ended, action) = match (work.is_discarded, work.is_draft) {
+            (false, _) => (Ended::Retracted, "retracted the proposal."),
+            (true, true) => (Ended::DraftDiscarded, "discarded the draft."),
+            (true, false) => (Ended::ChangeDiscarded, "discarded the proposed change."),
+        };
+        Self { ended: Some(ended), ..Self::revise(policy, title, &work.by, action) }
+    }
+
+    fn revise(policy: &str, title: &str, by: &SignatureView, action: &str) -> Self {
         let (id, by) = (by.entry.to_string(), signer(&by.name, by.person.as_deref()));
-        let summary = reason.map_or_else(
-            || format!("{by} discarded the proposed change."),
-            |reason| format!("{by} rejected the proposal: {reason}"),
-        );
-        Self {
-            by: Some(by),
-            reason: reason.map(str::to_owned),
-            ..Self::new(DutyKind::Revise, id, policy, title, summary)
-        }
+        let summary = format!("{by} {action}");
+        Self { by: Some(by), ..Self::new(DutyKind::Revise, id, policy, title, summary) }
     }
 
     pub(super) fn sign_off(

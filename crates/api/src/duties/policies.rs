@@ -1,4 +1,4 @@
-//! An index of each policy's days in force, open sign-offs and last rejection. It rereads only the policies that change.
+//! An index of each policy's days in force, open sign-offs, rejections and ended work. It rereads only the policies that change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -95,7 +95,7 @@ async fn revisions(
     let rejection = outline.rejection.as_ref().filter(|(by, _)| by.time >= oldest);
     let separate = outline.separate_rejections.iter();
     let separate = Vec::from_iter(separate.filter(|rejection| rejection.by.time >= oldest));
-    if rejection.is_none() && separate.is_empty() && !outline.discarded {
+    if rejection.is_none() && separate.is_empty() {
         return Ok(Vec::new());
     }
     let history = client
@@ -119,22 +119,13 @@ async fn revisions(
             authors.extend(rejected_work(earlier).into_iter().map(|edit| edit.by.clone()));
         }
         authors.retain(|author| !has_resubmitted(author));
-        all.push((Duty::revise(id, &outline.title, by, Some(reason.as_str())), authors));
+        all.push((Duty::rejected(id, &outline.title, by, reason), authors));
     }
     for SeparateRejection { by, reason, authors, .. } in separate {
         let later = history.iter().skip_while(|edit| edit.by.entry != by.entry).skip(1);
         let mut authors = authors.clone();
         authors.retain(|author| !later.clone().any(|edit| is_same_user(&edit.by, author)));
-        all.push((Duty::revise(id, &outline.title, by, Some(reason.as_str())), authors));
-    }
-    let revert = history.iter().rfind(|edit| edit.decision.is_none()).map(|edit| &edit.by);
-    if let Some(by) = revert.filter(|by| outline.discarded && by.time >= oldest) {
-        let decisions = history.iter().rev().filter(|edit| edit.decision.is_some());
-        let proposers = decisions
-            .take_while(|edit| edit.decision == Some(Decision::Proposed))
-            .map(|edit| edit.by.clone());
-        let authors = Vec::from_iter(proposers.filter(|author| !is_same_user(author, by)));
-        all.push((Duty::revise(id, &outline.title, by, None), authors));
+        all.push((Duty::rejected(id, &outline.title, by, reason), authors));
     }
     Ok(all)
 }

@@ -45,7 +45,7 @@ pub(crate) async fn list(
 ) -> Result<Json<DutyList>, Problem> {
     let range = Paging::new(query.limit, query.after).range()?;
     let assignee = match (query.user, app.has_node_token()) {
-        (None, true) => Assignee::office(),
+        (None, true) => app.people.office_assignee(),
         (None, false) => caller(&app)?,
         (Some(name), true) => app.people.assignee(app.people.current(&name)?.account.author())?,
         (Some(_), false) => {
@@ -58,7 +58,7 @@ pub(crate) async fn list(
     Ok(Json(DutyList { duties: page.items, next: Next::after_key(page.next) }))
 }
 
-pub(crate) const DISMISS: Doc = Doc::new("dismissDuty", "Dismiss a rejection without revising")
+pub(crate) const DISMISS: Doc = Doc::new("dismissDuty", "Dismiss a duty to revise")
     .details("Only duties of the kind `revise` can be dismissed. Other users keep theirs.")
     .errors(&[404]);
 

@@ -5,8 +5,8 @@ mod in_range;
 use axum::{Extension, Json};
 use fasti_core::command::{
     Approve, ApproveChanges, DatedPolicy, FourEyes, Outcome, PolicyRange, PolicyView, Propose,
-    ReadPlan, ReadScope, Reject, RejectChanges, Request, RetractProposal, Revoke, RoomClashes,
-    Withdraw,
+    ReadPlan, ReadScope, Reinstate, Reject, RejectChanges, Request, RetractProposal, Revoke,
+    RoomClashes, Withdraw,
 };
 use fasti_core::policy::Effects;
 use fasti_core::query::Page;
@@ -252,7 +252,7 @@ pub(crate) async fn withdraw(
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's proposal")
-    .details("It never ends a policy that is in force.")
+    .details("It never ends a policy that is in force. If another user made the proposal, they get a duty.")
     .path(POLICY)
     .errors(&[404, 409, 412, 422]);
 
@@ -263,6 +263,21 @@ pub(crate) async fn retract(
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("retracted the proposal of policy {policy:?}"));
     Ok((done, decide(&app, mode, RetractProposal { policy }).await?))
+}
+
+pub(crate) const REINSTATE: Doc =
+    Doc::new("reinstateWork", "Undo another user's retraction or discard")
+        .details("Brings back your draft, proposal or pending change that another user ended in the last 30 days. If you have none, it brings back the one that ended last. It puts no terms in force.")
+        .path(POLICY)
+        .errors(&[404, 409, 412, 413, 422]);
+
+pub(crate) async fn reinstate(
+    app: AppState,
+    mode: Mode,
+    Id(policy): Id,
+) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
+    let done = mode.did(format!("reinstated the ended work on policy {policy:?}"));
+    Ok((done, decide(&app, mode, Reinstate { policy }).await?))
 }
 
 pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from today on")

@@ -1,6 +1,7 @@
 //! A client over real HTTP, which holds each answer against the API's description.
 
 pub(crate) mod description;
+pub(crate) mod user;
 
 use fasti_api::testing::TestNode;
 use serde_json::Value;

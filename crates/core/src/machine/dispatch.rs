@@ -29,8 +29,8 @@ use crate::state::rules::{self, history};
 use crate::write::handlers::selection::Selection;
 use crate::write::handlers::{
     app_splits, approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import,
-    hand_over, import, levels, meeting_edits, members, plan, resources, retention, rewrite,
-    settings, sign_off, split, undo,
+    hand_over, import, levels, meeting_edits, members, plan, reinstate, resources, retention,
+    rewrite, settings, sign_off, split, undo,
 };
 use crate::write::interpret::Change;
 use crate::write::transaction::{Notes, Transaction};
@@ -235,6 +235,10 @@ impl Dispatcher<'_> {
             }),
             Command::RetractProposal(request) => self.write(actor, request, |tx, request| {
                 approvals::retract(tx, &request.policy)?;
+                policy(tx, &request.policy)
+            }),
+            Command::Reinstate(request) => self.write(actor, request, |tx, request| {
+                reinstate::reinstate(tx, &request.policy)?;
                 policy(tx, &request.policy)
             }),
             Command::Revoke(request) => self.write(actor, request, |tx, request| {

@@ -27,8 +27,8 @@ pub use crate::model::members::{
     AcceptIntroduction, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
 };
 pub use crate::model::read_plan::{
-    PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan, PolicyOutline,
-    PolicyRange, ReadPlan, ReadScope, SeparateRejection,
+    EndedWork, PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan,
+    PolicyOutline, PolicyRange, ReadPlan, ReadScope, SeparateRejection,
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
@@ -153,7 +153,7 @@ commands! {
     Conflicts(Vec<ConflictView>) for Conflicts(ConflictsQuery);
     /// The policy as it stands now.
     Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke,
-        ApproveChanges, RejectChanges;
+        ApproveChanges, RejectChanges, Reinstate;
     /// By uid: [`POLICIES_AT_ONCE`], unless there are no more.
     Policies(Vec<PolicyView>) for Policies;
     /// The report, or what it is to be made of.

@@ -125,7 +125,7 @@ pub struct UndoOutcome {
     /// The changes to the event.
     #[serde(flatten)]
     pub event: UndoneView,
-    /// The effect of a withdrawal on the policy, in words.
+    /// The effect on the policy's proposals and approvals, in words.
     #[serde(default)]
     pub effect: Option<String>,
 }

@@ -115,8 +115,24 @@ pub struct PolicyOutline {
     pub changed: bool,
     /// Whether an edit reverted a proposed change before any decision.
     pub discarded: bool,
+    /// The work that users recently ended without a decision, newest first.
+    pub ended: Vec<EndedWork>,
     /// The earlier rejections that left other changes pending. A decision on those does not concern their authors.
     pub separate_rejections: Vec<SeparateRejection>,
+}
+
+/// A draft, a proposal or a pending change that another user retracted or discarded.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct EndedWork {
+    /// The user who ended it, and the time.
+    pub by: SignatureView,
+    /// Whether its content is gone. Otherwise only its proposal has ended.
+    pub is_discarded: bool,
+    /// Whether the policy has no adopted version.
+    pub is_draft: bool,
+    /// Its authors and proposers, unless they have worked on the policy since.
+    pub authors: Vec<SignatureView>,
 }
 
 /// A rejection of only some pending changes.

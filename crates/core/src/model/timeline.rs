@@ -17,6 +17,11 @@ requests! {
         /// The policy ID, or an event's UID.
         policy: String,
     } for Office;
+    /// Undo another user's retraction or discard of a draft, a proposal or a pending change.
+    Reinstate {
+        /// The policy ID, or an event's UID.
+        policy: String,
+    } for Office;
     /// Withdraw a policy from today on.
     Revoke {
         /// The policy ID, or an event's UID.

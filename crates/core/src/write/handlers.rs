@@ -21,6 +21,7 @@ pub(crate) mod members;
 pub(crate) mod plan;
 mod publisher;
 mod reconcile;
+pub(crate) mod reinstate;
 pub(crate) mod resources;
 pub(crate) mod retention;
 pub(crate) mod rewrite;

@@ -98,8 +98,16 @@ pub enum PolicyCall {
     ///   fasti policy terms YSP-2024 --on 2024-10-01 --office Denver
     #[command(verbatim_doc_comment)]
     Terms(super::TermsQueryArgs),
-    /// End your proposal; a policy that is in force stays in force
+    /// End this office's proposal; a policy that is in force stays in force
     Retract {
+        /// The policy ID, such as YSP-2024
+        policy: String,
+        /// Show the effects and warnings, and change nothing
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Bring back a draft, proposal or pending change that another user retracted or discarded
+    Reinstate {
         /// The policy ID, such as YSP-2024
         policy: String,
         /// Show the effects and warnings, and change nothing

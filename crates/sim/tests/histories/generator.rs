@@ -53,6 +53,8 @@ const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[
     (3, Generator::decide_separately),
     (5, Generator::send_with_time),
     (3, Generator::import_edition),
+    (5, Generator::act_as_staff),
+    (3, Generator::end_work),
 ];
 
 /// Seeds whose last six digits are below this number keep their histories when inputs are added, so that the seeds in
@@ -112,6 +114,7 @@ impl Generator {
         let (four_eyes, requires_approval) = (self.rng.chance(0.3), self.rng.chance(0.3));
         self.steps.extend((!four_eyes).then_some(Step::FourEyes(false)));
         self.steps.extend(requires_approval.then_some(Step::RequireApproval(true)));
+        self.steps.extend(self.extended.then_some(Step::AddStaff));
         for version in [Version::Working, Version::Effective, Version::Approved] {
             for format in [Format::Plain, Format::CloudEvents] {
                 let office = self.office();
@@ -223,6 +226,52 @@ impl Generator {
         for action in ["sign-off", "sign-off/retract", "propose", "retract"] {
             self.steps.push(Step::Decide { by, policy, action, body: json!({}) });
         }
+    }
+
+    /// A staff user writes their own event, and then tries any kind of write on any event.
+    fn act_as_staff(&mut self) {
+        let (office, policy, other) = (self.office(), self.policy(), self.office());
+        let (by, own) = (Actor(office, User::Sam), office.huddle());
+        let start = format!("{}T10:00:00", self.day(0, 2));
+        let event = json!({ "title": self.text("Event"), "start": start, "timeZone": ZONE, "duration": "PT1H" });
+        let events = [own, other.huddle(), "lunch", "series", "doctor"].map(Item::Event);
+        let item =
+            self.pick(&[&events[..], &[Item::Policy(policy), Item::MeetingOf(policy)]].concat());
+        let uid = if let Item::Event(uid) = item { uid.to_owned() } else { policy_uid(policy) };
+        let edit = [
+            Edit::Rename(self.text("Title")),
+            Edit::Reschedule(11),
+            Edit::MoveOne(0),
+            Edit::Delete,
+        ];
+        let action =
+            self.pick(&["propose", "retract", "withdraw", "reinstate", "sign-off/retract"]);
+        let attempt = match self.rng.below(10) {
+            0 => {
+                Step::Publish { by, policy, kind: "policy_update", fields: self.fields(&["title"]) }
+            }
+            1 => Step::Decide { by, policy, action, body: json!({}) },
+            2 => Step::Undo { by, steps: 3 },
+            3 => Step::Resolve { by, choice: 0 },
+            4 => Step::CancelEvent { by, uid },
+            5 | 6 => {
+                let (patch, is_whole) = (self.fields(&["title"]), self.rng.chance(0.4));
+                Step::EditEvent { by, uid, patch, is_whole }
+            }
+            _ => Step::EditCalendar { place: Place::App(by), item, edit: self.pick(&edit) },
+        };
+        for step in [Step::CreateEvent { by, uid: own, event }, attempt] {
+            self.steps.push(Step::AsStaff(office, Box::new(step)));
+        }
+    }
+
+    fn end_work(&mut self) {
+        let (office, discards) = (self.office(), self.rng.chance(0.6));
+        // Only the proposer's office can retract.
+        let other = if discards { self.office() } else { office };
+        let users = [Actor(office, User::Ann), Actor(other, User::Bob)];
+        let (policy, title) = (self.pick(&POLICIES), self.text("Title"));
+        self.steps.push(Step::EndWork { users, policy, title, discards });
     }
 
     fn succeed(&mut self) {

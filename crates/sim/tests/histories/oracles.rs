@@ -7,6 +7,7 @@ pub(crate) mod erasure;
 pub(crate) mod outcomes;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
+pub(crate) mod roles;
 pub(crate) mod subscribers;
 pub(crate) mod surprises;
 
@@ -22,6 +23,7 @@ pub(crate) enum Rule {
     EffectsAreTrue,
     ErasureKeepsTerms,
     HiddenTextStaysHidden,
+    RolesHold,
     TrafficStops,
     NothingPanics,
 }
@@ -94,6 +96,7 @@ impl fmt::Display for Fault {
             Rule::EffectsAreTrue => "A write lists its effects, and a dry run predicts them",
             Rule::ErasureKeepsTerms => "Erasure puts no terms in force",
             Rule::HiddenTextStaysHidden => "Erased and private text stays hidden",
+            Rule::RolesHold => "A role limits what its user sees, changes and is asked to do",
             Rule::TrafficStops => "An echo writes nothing, and traffic stops",
             Rule::NothingPanics => "Nothing panics",
         };

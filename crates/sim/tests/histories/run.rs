@@ -2,6 +2,7 @@
 
 mod calendars;
 mod policies;
+mod roles;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -16,7 +17,7 @@ use super::node::Storage;
 use super::oracles::erasure::{TermsInForce, Texts};
 use super::oracles::outcomes::SentTimes;
 use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
-use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, policy_uid};
+use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, User, policy_uid};
 use super::views::Snapshot;
 use super::world::{Response, World, items, text};
 
@@ -52,6 +53,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
             Rule::OutputsAgree,
             Rule::HiddenTextStaysHidden,
             Rule::HistoryDoesNotMatter,
+            Rule::RolesHold,
             Rule::TrafficStops,
         ];
         for step in history.iter().chain(wants(&at_rest).then_some(&Step::Check)) {
@@ -146,6 +148,15 @@ impl Run {
             Step::Resolve { by, choice } => self.resolve(*by, *choice),
             Step::Erase { uid, only_history } => self.erase(uid, *only_history),
             Step::EraseGuest { void_approvals } => self.erase_guest(*void_approvals),
+            Step::AddStaff => {
+                Office::ALL
+                    .into_iter()
+                    .for_each(|at| self.world.add_user(Actor(at, User::Sam), "staff"));
+            }
+            Step::AsStaff(office, step) => return self.act_as_staff(*office, step),
+            Step::EndWork { users, policy, title, discards } => {
+                self.end_work(*users, policy, title, *discards);
+            }
             Step::Wait { days } => self.world.skip_days(*days),
             Step::Cut(one, other) => self.world.network.cut(*one, *other),
             Step::Isolate(office) => {
@@ -187,6 +198,7 @@ impl Run {
         self.settle();
         agreement::check(&mut self.world, &mut self.findings);
         self.texts.check(&mut self.world, &mut self.findings);
+        super::oracles::roles::check(&mut self.world, &mut self.findings);
     }
 
     /// Sends the step's request, and keeps the response for a failure's description.

@@ -22,13 +22,14 @@ pub(crate) enum Office {
     Boston,
 }
 
-/// Every office has these users. Ann may approve, Bob edits, and Rita reads.
+/// Every office has these users. Ann may approve, Bob edits, and Rita reads. Extended histories add Sam, who is staff.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum User {
     Operator,
     Ann,
     Bob,
     Rita,
+    Sam,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +54,7 @@ pub(crate) enum Step {
     SyncCalendar(Office),
     RequireApproval(bool),
     FourEyes(bool),
+    AddStaff,
 
     Publish {
         by: Actor,
@@ -129,6 +131,15 @@ pub(crate) enum Step {
         uid: String,
         only_history: bool,
     },
+    /// A step of the office's staff user, who may not be allowed to take it.
+    AsStaff(Office, Box<Step>),
+    /// The first user submits a title, the second retracts or discards it, and the first undoes that.
+    EndWork {
+        users: [Actor; 2],
+        policy: &'static str,
+        title: String,
+        discards: bool,
+    },
     EraseGuest {
         void_approvals: bool,
     },
@@ -193,6 +204,11 @@ impl Office {
 
     pub(crate) fn operator(self) -> Actor {
         Actor(self, User::Operator)
+    }
+
+    /// The UID of the event that belongs to the office's staff user.
+    pub(crate) fn huddle(self) -> &'static str {
+        ["huddle-core", "huddle-denver", "huddle-boston"][self as usize]
     }
 }
 
@@ -307,6 +323,15 @@ impl fmt::Display for Step {
             Self::Erase { uid, .. } => write!(f, "Core erases {uid}"),
             Self::EraseGuest { void_approvals } => {
                 write!(f, "Core erases {GUEST}, with voiding of approvals {}", on(void_approvals))
+            }
+            Self::AddStaff => write!(f, "Every office adds a staff user"),
+            Self::AsStaff(_, step) => write!(f, "As staff, {step}"),
+            Self::EndWork { users: [author, by], policy, title, discards } => {
+                let verb = if *discards { "discards" } else { "retracts" };
+                write!(
+                    f,
+                    "{author} submits {title:?} for {policy}, {by} {verb} it, and the author undoes that"
+                )
             }
             Self::Wait { days } => write!(f, "{days} days pass"),
             Self::Cut(one, other) => write!(f, "The link between {one} and {other} breaks"),

@@ -87,6 +87,18 @@ impl World {
         self.wait(7);
     }
 
+    pub(crate) fn add_user(&mut self, Actor(office, user): Actor, role: &str) {
+        let body = json!({ "name": user.name(), "role": role });
+        let added = self.expect(office.operator(), "POST /v1/users", &body);
+        let login = format!("{}:{}", user.name(), text(&added["password"]));
+        let header = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
+        self.credentials.insert((office, user), header);
+    }
+
+    pub(crate) fn has_user(&self, Actor(office, user): Actor) -> bool {
+        self.credentials.contains_key(&(office, user))
+    }
+
     pub(crate) fn add_webhook(&mut self, office: Office, version: Version, format: Format) {
         let number = self.systems.borrow().webhooks.len();
         let webhook = Webhook { office, version, format, records: BTreeMap::new() };
@@ -232,14 +244,7 @@ impl World {
     fn add_users_and_feeds(&mut self, office: Office) {
         for (user, role) in [(User::Ann, "approver"), (User::Bob, "editor"), (User::Rita, "reader")]
         {
-            let added = self.expect(
-                office.operator(),
-                "POST /v1/users",
-                &json!({ "name": user.name(), "role": role }),
-            );
-            let login = format!("{}:{}", user.name(), text(&added["password"]));
-            let header = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
-            self.credentials.insert((office, user), header);
+            self.add_user(Actor(office, user), role);
         }
         for calendar in CALENDARS {
             let feed =

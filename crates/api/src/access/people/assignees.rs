@@ -1,6 +1,6 @@
 //! Users as the assignees of duties and the recipients of notices.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
@@ -30,13 +30,13 @@ pub struct MailRecipient {
 /// If the stored users cannot be read.
 pub fn mail_recipients(handle: &Handle) -> io::Result<Vec<MailRecipient>> {
     let users = load(handle)?;
-    let staff = Staff::of(&users);
+    let team = Team::of(&users);
     let recipient = |user: &User| {
         let mut addresses = address::of_account(&user.account, "").into_iter();
         let address = addresses.find(|own| !address::is_of_network(own))?;
         Some(MailRecipient {
             id: user.account.id().to_string(),
-            assignee: staff.assignee(user),
+            assignee: team.assignee(user),
             address,
         })
     };
@@ -46,7 +46,16 @@ pub fn mail_recipients(handle: &Handle) -> io::Result<Vec<MailRecipient>> {
 impl People {
     pub(crate) fn assignee(&self, name: &str) -> Result<Assignee, PeopleError> {
         let users = self.users();
-        Ok(Staff::of(&users).assignee(users.current.get(name).ok_or(PeopleError::Unknown)?))
+        Ok(Team::of(&users).assignee(users.current.get(name).ok_or(PeopleError::Unknown)?))
+    }
+
+    /// The whole office. Without a user who approves, it has only the approvals that the node's token can give.
+    pub(crate) fn office_assignee(&self) -> Assignee {
+        if Team::of(&self.users()).has_approver {
+            return Assignee::office();
+        }
+        let token = Person { name: String::new(), role: PersonRole::Operator };
+        Assignee { viewer: Viewer::Person(token), ..Assignee::office() }
     }
 
     /// Hides one of a user's `open` duties, and forgets those that have ended.
@@ -66,18 +75,22 @@ impl People {
 }
 
 /// The users who can act on duties.
-struct Staff {
-    authors: Arc<BTreeSet<String>>,
+struct Team {
+    roles: Arc<BTreeMap<String, PersonRole>>,
     has_responsible: bool,
     has_approver: bool,
 }
 
-impl Staff {
+impl Team {
     fn of(users: &Registry) -> Self {
         let active = || users.current.values().filter(|user| can_act(user));
+        let roles = active()
+            .flat_map(|user| user.account.authors.iter().map(|author| (author.clone(), user.role)));
         Self {
-            authors: Arc::new(active().flat_map(|user| user.account.authors.clone()).collect()),
-            has_responsible: active().any(|user| user.responsible),
+            roles: Arc::new(roles.collect()),
+            // Single sign-on can lower a responsible user's role.
+            has_responsible: active()
+                .any(|user| user.responsible && user.role >= PersonRole::Editor),
             has_approver: active().any(|user| user.role >= PersonRole::Approver),
         }
     }
@@ -87,7 +100,7 @@ impl Staff {
         Assignee {
             viewer: Viewer::Person(Person { name: user.account.author().to_owned(), role }),
             authors: user.account.authors.clone(),
-            staff: Arc::clone(&self.authors),
+            roles: Arc::clone(&self.roles),
             signs_off: user.responsible
                 || !self.has_responsible && (role >= PersonRole::Approver || !self.has_approver),
             dismissed: user.dismissed_duties.clone(),
@@ -96,5 +109,5 @@ impl Staff {
 }
 
 fn can_act(user: &User) -> bool {
-    !user.is_disabled() && user.role >= PersonRole::Editor
+    !user.is_disabled() && user.role >= PersonRole::Staff
 }

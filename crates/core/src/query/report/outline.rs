@@ -6,14 +6,14 @@ use jiff::civil::Date;
 
 use crate::base::disk::Disk;
 use crate::base::error::CommandError;
-use crate::model::read_plan::{PolicyCalendarPlan, PolicyOutline, SeparateRejection};
+use crate::model::read_plan::{EndedWork, PolicyCalendarPlan, PolicyOutline, SeparateRejection};
 use crate::policy::duties::Request;
 use crate::policy::timeline::Period;
 use crate::policy::{self, Standing};
 use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::record::{PolicyRecord, approval};
+use crate::state::rules::record::{PolicyRecord, approval, endings};
 use crate::state::rules::{history, policies};
 
 /// The number of earlier rejections that an outline examines.
@@ -53,12 +53,24 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
         duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
         changed: view.is_some_and(|view| view.changed),
         discarded: !approval::discarded(&record).is_empty(),
+        ended: ended_work(&record),
         rejection: rejection.map(|rejection| (rejection.by.clone(), rejection.reason.clone())),
         rejected_authors: entry
             .map(|at| approval::refused(&record, at).authors)
             .unwrap_or_default(),
         separate_rejections: separate_rejections(&record, entry),
     })
+}
+
+fn ended_work(record: &PolicyRecord<'_>) -> Vec<EndedWork> {
+    let log = record.scope.log;
+    let view = |ending: endings::Ending| EndedWork {
+        by: history::signature(log, ending.entry),
+        is_discarded: !ending.loss.parts.is_empty(),
+        is_draft: !record.basis.is_adopted(),
+        authors: approval::authors(log, ending.authors.into_iter()),
+    };
+    endings::of(record).into_iter().map(view).collect()
 }
 
 fn separate_rejections(record: &PolicyRecord<'_>, last: Option<Index>) -> Vec<SeparateRejection> {

@@ -6,6 +6,7 @@
 pub(crate) mod approval;
 mod audience;
 mod discards;
+pub(crate) mod endings;
 pub(crate) mod pending;
 pub(crate) mod sign_offs;
 mod timelines;
@@ -254,6 +255,12 @@ impl<'a> PolicyRecord<'a> {
     /// The approval state, with the approved and proposed versions and the authors of the pending change.
     pub(crate) fn view(&self) -> &PolicyView {
         self.cache.view.get_or_init(|| approval::describe(self))
+    }
+
+    /// Whether an open proposal has the working copy's version.
+    pub(crate) fn is_working_copy_proposed(&self) -> bool {
+        let view = self.view();
+        view.proposed.iter().any(|proposal| proposal.version == view.version)
     }
 
     /// The pending changes, and the edits that await a decision.

@@ -27,7 +27,7 @@ pub(super) fn submit(
         Basis::Draft => even_as_draft,
         basis => basis == Basis::Proposal || record.is_revoked || policy.changed,
     };
-    if awaits && policy.proposed.iter().all(|proposal| proposal.version != policy.version) {
+    if awaits && !record.is_working_copy_proposed() {
         check_public(tx.calendars(), uid)?;
         let content = content(tx.event(uid)?.event.object());
         tx.append(Approval::Propose(Propose { uid: uid.to_owned(), content }))?;

@@ -7,21 +7,23 @@ mod approvals;
 
 use std::collections::BTreeSet;
 
-use self::approvals::Reversal;
+use self::approvals::{Reopening, Reversal};
+use super::approvals::propose;
 use super::events::write;
 use crate::base::error::{CommandError, Condition, Written, invalid};
 use crate::base::ids::OfficeId;
 use crate::base::person::{Person, PersonRole, Tag, is_author};
-use crate::events::event::{self, FieldEdits};
+use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::overwrite;
 use crate::events::place::is_calendar;
 use crate::events::status::Status;
 use crate::model::command::{Restore, Undo};
 use crate::model::{AsOf, KeptFieldView, UndoOutcome, UndoneView};
+use crate::policy::marks;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::replication::statement::Statement;
-use crate::state::approvals::Approval;
+use crate::state::approvals::{Approval, What};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, staff};
 use crate::write::interpret::{Change, Target};
@@ -140,14 +142,19 @@ impl Selection<'_> {
         let selected = local
             .take_while(|at| graph.node(*at).time >= earliest)
             .filter(|at| self.contains(log, *at) && log.is_accepted(*at));
-        for statement in selected.filter_map(|at| log.statement(at)) {
+        // A withdrawal by an office that does not approve is a retraction.
+        let is_revocation = |uid: &str, at: Index| {
+            let said = tx.calendars().approvals().policy(uid).and_then(|all| all.said.get(&at));
+            said.is_some_and(|said| matches!(said.what, What::Withdrawn))
+        };
+        for (at, statement) in selected.filter_map(|at| Some((at, log.statement(at)?))) {
             omitted.extend(match &statement {
                 Statement::Edit(edit) if is_calendar(&edit.uid) => Some("changes to calendars"),
                 Statement::Edit(edit) if tx.calendars().private().contains(&edit.uid) => {
                     Some(PRIVATE)
                 }
                 Statement::Approval(Approval::Reject(_)) => Some("rejections"),
-                Statement::Approval(Approval::Withdraw(_) | Approval::Retract(_)) => {
+                Statement::Approval(Approval::Withdraw(ended)) if is_revocation(&ended.uid, at) => {
                     Some("withdrawals")
                 }
                 Statement::SignOff(_) | Statement::SignOffRequests(..) => Some("sign-offs"),
@@ -189,7 +196,7 @@ fn undo_event(
     let without =
         history::fields_at(log, calendars, &uid, |at| !selected.contains(&at)).unwrap_or_default();
     let existed = event::is_created(&without);
-    let edits = if existed {
+    let mut edits = if existed {
         event::replace(target.fields(), &without)
     } else if later.is_empty() && !selected.is_empty() {
         // The user created the event, and no one else has edited it.
@@ -199,6 +206,9 @@ fn undo_event(
     };
     let made = !existed && !edits.is_empty();
     let reversal = approvals::plan(tx, &uid, &|at| selection.contains(log, at), made).transpose();
+    let Reopening { needs_review, needs_proposal } =
+        approvals::reopening(tx, &uid, &selected, &|at| selection.contains(log, at));
+    let needs_proposal = needs_proposal && !made;
     let paths_of = |at: &Index| {
         let fields = edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
         fields.map(|(path, _)| path).filter(|path| !overwrite::is_mark(path))
@@ -209,11 +219,15 @@ fn undo_event(
         let paths = paths_of(at).filter(|path| !existed || selected_paths.contains(path));
         kept.extend(paths.map(|field| KeptFieldView { field, by: history::signature(log, *at) }));
     }
-    if edits.is_empty() && kept.is_empty() && reversal.is_none() {
+    if edits.is_empty() && kept.is_empty() && reversal.is_none() && !needs_proposal {
         return None;
     }
     let (title, mut fields) = (event.title().to_owned(), Vec::from_iter(edits.keys().cloned()));
     let (is_preview, mut problem) = (selection.request.preview, None);
+    let is_reopened = needs_review && !edits.is_empty();
+    if is_reopened {
+        edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+    }
     if !edits.is_empty()
         && !is_preview
         && let Err(error) = write(tx, &uid, Change::Fields(edits), &Condition::Always)
@@ -227,6 +241,16 @@ fn undo_event(
         result.inspect_err(|error| problem = Some(error.to_string())).ok()
     });
     let (made, withdrawn) = (made && !fields.is_empty(), effect.is_some());
+    if needs_proposal
+        && !is_preview
+        && problem.is_none()
+        && !tx.policy(&uid).is_working_copy_proposed()
+    {
+        problem = propose(tx, &uid, &Condition::Always).err().map(|error| error.to_string());
+    }
+    let awaits_approval = (is_reopened || needs_proposal) && problem.is_none();
+    let effect =
+        effect.or_else(|| awaits_approval.then(|| "the work awaits approval again".into()));
     let event = UndoneView { uid, title, fields, made, withdrawn, kept, problem };
     Some(UndoOutcome { event, effect })
 }

@@ -15,8 +15,14 @@ pub(crate) fn list(client: &Client, user: Option<&str>, json: bool) -> anyhow::R
     if duties.is_empty() {
         return Ok("no open duties\n".into());
     }
+    let has_ended = duties.iter().any(|duty| duty.ended.is_some());
+    let hint = if has_ended {
+        "To undo a retraction or a discard: fasti policy reinstate ID\n"
+    } else {
+        ""
+    };
     let row = |duty: Duty| {
         [word(duty.kind).replace('_', " "), duty.subject, duty.title, duty.summary].map(cell)
     };
-    Ok(table(["ACTION", "ID", "TITLE", "DETAILS"], duties.into_iter().map(row).collect()))
+    Ok(table(["ACTION", "ID", "TITLE", "DETAILS"], duties.into_iter().map(row).collect()) + hint)
 }

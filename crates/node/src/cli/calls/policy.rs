@@ -68,6 +68,7 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
         }
         PolicyCall::Withdraw { policy, dry_run } => end("withdraw", policy, dry_run),
         PolicyCall::Retract { policy, dry_run } => end("retract", policy, dry_run),
+        PolicyCall::Reinstate { policy, dry_run } => end("reinstate", policy, dry_run),
         PolicyCall::Revoke { policy, dry_run } => end("revoke", policy, dry_run),
         PolicyCall::Compare { policy, from, to, against } => {
             let query = parameters(&[

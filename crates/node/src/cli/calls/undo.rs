@@ -33,7 +33,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         } else if !event.fields.is_empty() {
             done.push(format!("reverted: {}", event.fields.join(", ")));
         }
-        if event.withdrawn {
+        if event.withdrawn || effect.is_some() {
             let effect = effect.as_ref().map(|effect| format!("undone: {effect}"));
             done.push(effect.unwrap_or_else(|| "withdrawn".into()));
         }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use fasti_api::{Duty, DutyKind};
+use fasti_api::{Duty, DutyKind, Ended};
 use fasti_core::command::{ConflictKind, ConflictView};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -29,6 +29,8 @@ impl Item {
         let action = match duty.kind {
             DutyKind::SignOff if duty.days_left < Some(0) => "Sign-off overdue",
             DutyKind::SignOff => "Sign-off due",
+            DutyKind::Revise if duty.ended == Some(Ended::Retracted) => "Retracted",
+            DutyKind::Revise if duty.ended.is_some() => "Discarded",
             DutyKind::Revise => "Rejected",
             DutyKind::Repair => "Integration failing",
             _ => "Needs a decision",

@@ -1,4 +1,4 @@
-//! Undoes one user's proposals and approvals, and leaves other users' decisions in force.
+//! Undoes one user's proposals, retractions and approvals, and leaves other users' decisions in force.
 //!
 //! The log cannot retract an approval, so the version that it replaced is approved again.
 
@@ -8,7 +8,10 @@ use crate::base::error::CommandError;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::Role;
 use crate::state::approvals::{Approval, Approve, Policy, REJECTIONS, What, Withdraw, version};
+use crate::state::rules::adoption::{Basis, matching};
 use crate::state::rules::permissions::check_approver;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::record::endings::{self, Kind, Loss};
 use crate::write::transaction::Transaction;
 
 /// The statement that ends the selected acts, and its effect in words.
@@ -51,6 +54,35 @@ pub(super) fn plan(
         ));
     };
     Ok(Some(Reversal { statement, effect: "only the proposal ends".into() }))
+}
+
+/// The work that awaits approval again once a user's retractions and discards are undone.
+#[derive(Default)]
+pub(super) struct Reopening {
+    /// Whether the undo restores a pending change, which must not take effect like a published one.
+    pub(super) needs_review: bool,
+    pub(super) needs_proposal: bool,
+}
+
+/// `edits` are the selected edits.
+pub(super) fn reopening(
+    tx: &Transaction<'_>,
+    uid: &str,
+    edits: &[Index],
+    is_selected: &dyn Fn(Index) -> bool,
+) -> Reopening {
+    let now = tx.policy(uid);
+    if now.statements.said.is_empty() && now.awaiting.is_empty() {
+        return Reopening::default();
+    }
+    let is_undone = |what: &What| matches!(what, What::Proposed(_) | What::TakenBack);
+    let statements = matching(&now.statements, is_undone).filter(|at| is_selected(*at));
+    let undone = Vec::from_iter(statements.chain(edits.iter().copied()));
+    endings::without(&now, &undone, |before: &PolicyRecord<'_>| Reopening {
+        needs_review: now.basis == Basis::Published
+            && Loss::between(before, &now).kind() == Kind::Content,
+        needs_proposal: now.view().proposed.is_empty() && !before.view().proposed.is_empty(),
+    })
 }
 
 fn reverse_decisions(

@@ -1,0 +1,62 @@
+//! The command that brings back a draft, a proposal or a pending change that another user ended.
+
+use std::collections::BTreeSet;
+
+use super::approvals::propose;
+use super::events::write;
+use crate::base::error::{CommandError, Condition, Object};
+use crate::events::policy_terms::Policy;
+use crate::policy::fields::REVIEW;
+use crate::policy::{marks, selection};
+use crate::replication::log::graph::Index;
+use crate::state::calendars::working_copy::remove_derived;
+use crate::state::rules::adoption::Basis;
+use crate::state::rules::permissions::check_public;
+use crate::state::rules::policies;
+use crate::state::rules::record::endings;
+use crate::write::interpret::Change;
+use crate::write::transaction::Transaction;
+
+/// Reinstates the actor's own work or, if none has ended, the work that ended last. It puts no terms in force.
+pub(crate) fn reinstate(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    let uid = policies::find(log, calendars, id)?.uid;
+    check_public(calendars, &uid)?;
+    let is_own = |at: &Index| {
+        log.origin_of(*at) == log.origin()
+            && tx.actor().wrote(&log.person_of(*at).unwrap_or_default())
+    };
+    let record = tx.policy(&uid);
+    let (own, others): (Vec<_>, Vec<_>) =
+        endings::of(&record).into_iter().partition(|ending| ending.authors.iter().any(is_own));
+    let chosen = if own.is_empty() { &others[..others.len().min(1)] } else { &own[..] };
+    if chosen.is_empty() {
+        return Err(CommandError::NotAllowed(format!(
+            "policy {id:?} has no draft, proposal or change that another user has recently retracted or discarded"
+        )));
+    }
+    let mut restored: Option<Object> = None;
+    for ending in chosen.iter().filter(|ending| !ending.loss.parts.is_empty()) {
+        // Other authors decide about their own changes.
+        let parts = &ending.loss.parts;
+        let has_own = parts.values().flatten().any(is_own);
+        let wanted = parts.iter().filter(|(_, edits)| !has_own || edits.iter().any(is_own));
+        let keys = BTreeSet::from_iter(wanted.map(|(key, _)| key.clone()));
+        let base = restored.as_ref().unwrap_or_else(|| record.working().event.object());
+        restored = Some(selection::combine(base, &ending.content, &keys)?);
+    }
+    let is_published = record.basis == Basis::Published;
+    let was_proposed = chosen.iter().any(|ending| ending.was_proposed);
+    if let Some(mut content) = restored {
+        remove_derived(&mut content);
+        // Without the mark, an edit of a published policy takes effect at once.
+        if is_published && let Some(terms) = content.get_mut(Policy::FIELD) {
+            terms[REVIEW.name] = marks::PROPOSAL.into();
+        }
+        write(tx, &uid, Change::Revert(content), &Condition::Always)?;
+    }
+    if was_proposed && !tx.policy(&uid).is_working_copy_proposed() {
+        propose(tx, id, &Condition::Always)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,80 @@
+//! Staff change no policy and no other user's event, and see no draft. Duties go only to users who can act on them.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::{Fault, Findings, Rule};
+use crate::histories::step::{Actor, Office, User, policy_uid};
+use crate::histories::views;
+use crate::histories::world::{World, items, text};
+
+pub(crate) const fn fault(subject: &'static str) -> Fault {
+    Fault(Rule::RolesHold, subject)
+}
+
+/// The state of every policy, and of every event except that of the office's staff user.
+pub(crate) fn protected(world: &mut World, office: Office) -> BTreeSet<String> {
+    let events = world.get(office.operator(), "/v1/events?limit=1000");
+    let others = items(&events["events"]).iter().filter(|view| view["uid"] != office.huddle());
+    let policies = world.get(office.operator(), "/v1/policies");
+    let decisions = items(&policies["policies"]).iter().map(|policy| {
+        json!(["uid", "state", "version", "proposed", "approved"].map(|name| &policy[name]))
+    });
+    others.cloned().chain(decisions).map(|state| state.to_string()).collect()
+}
+
+pub(crate) fn check(world: &mut World, findings: &mut Findings) {
+    for office in Office::ALL {
+        let staff = Actor(office, User::Sam);
+        if world.has_user(staff) {
+            check_drafts(world, staff, findings);
+            check_duties(world, staff, &["sign_off", "revise", "approve", "repair"], findings);
+        }
+    }
+    for user in [User::Operator, User::Ann] {
+        check_duties(world, Actor(Office::Boston, user), &["approve"], findings);
+    }
+}
+
+fn check_drafts(world: &mut World, staff: Actor, findings: &mut Findings) {
+    let report = world.get(staff.0.operator(), "/v1/report/overview");
+    for draft in items(&report["drafts"]) {
+        let (id, title) = (text(&draft["policy"]), text(&draft["title"]));
+        let (event, policy) = (format!("events/{}", policy_uid(id)), format!("policies/{id}"));
+        let paths = [
+            "events?limit=1000",
+            "policies",
+            "changes",
+            "conflicts",
+            "report",
+            "report/overview",
+            "export/policies",
+            "search?words=Title",
+            &event,
+            &format!("{event}/history"),
+            &policy,
+            &format!("{policy}/terms"),
+            &format!("{policy}/compare"),
+        ];
+        let read =
+            |path| (path, world.send(staff, &format!("GET /v1/{path}"), &Value::Null).text());
+        let mut outputs = Vec::from_iter(paths.map(read));
+        let in_app = views::app_calendar(world, staff).values().map(ToString::to_string).collect();
+        outputs.push(("a calendar app", in_app));
+        // Only a generated title is unique.
+        let shows_title = |output: &str| title.contains("zq") && output.contains(title);
+        if let Some((path, _)) = outputs.iter().find(|(_, output)| shows_title(output)) {
+            findings.add(fault("staff see a draft"), format!("{staff} reads {title:?} in {path}"));
+        }
+    }
+}
+
+fn check_duties(world: &mut World, by: Actor, impossible: &[&str], findings: &mut Findings) {
+    let duties = world.get(by, "/v1/duties");
+    for duty in
+        items(&duties["duties"]).iter().filter(|duty| impossible.contains(&text(&duty["kind"])))
+    {
+        findings.add(fault("a duty that its user cannot do"), format!("{by} has {duty}"));
+    }
+}
