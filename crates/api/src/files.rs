@@ -4,7 +4,8 @@
 //! HASH            the content, which never changes
 //! HASH.upload     empty; keeps a document that no policy names yet
 //! HASH.damaged    content that no longer has its hash
-//! *.partial       a transfer in progress
+//! HASH.partial    the part that has arrived from peers; it outlasts outages and restarts
+//! *.partial       an upload in progress
 //! ```
 
 use std::fs::{self, File};
@@ -31,7 +32,7 @@ pub struct DocumentFiles {
     pub(crate) changes: Mutex<u64>,
 }
 
-/// A document that is being received. Dropping it deletes its file.
+/// A document that is being received. Dropping it deletes its file, unless it came from [`DocumentFiles::resume`].
 #[derive(Debug)]
 pub struct IncomingDocument {
     file: NamedTempFile,
@@ -52,6 +53,14 @@ impl IncomingDocument {
     pub fn hash(&self) -> DocumentHash {
         DocumentHash(self.hasher.clone().finalize().into())
     }
+
+    /// Deletes the bytes so far.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn discard(self) -> io::Result<()> {
+        remove(self.file.path())
+    }
 }
 
 impl DocumentFiles {
@@ -65,6 +74,35 @@ impl DocumentFiles {
     /// # Errors
     /// If the disk fails.
     pub fn begin(&self) -> io::Result<IncomingDocument> {
+        self.create_dir()?;
+        let file = NamedTempFile::with_suffix_in(format!(".{PARTIAL}"), &self.dir)?;
+        Ok(IncomingDocument { file, hasher: Sha256::new() })
+    }
+
+    /// Starts or continues to receive a document from peers, after the bytes that it has [received](Self::received).
+    ///
+    /// # Errors
+    /// If the disk fails.
+    pub fn resume(&self, hash: DocumentHash) -> io::Result<IncomingDocument> {
+        self.create_dir()?;
+        let mut options = File::options();
+        options.read(true).write(true).create(true).truncate(false);
+        #[cfg(unix)]
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        let mut file = tempfile::Builder::new()
+            .prefix(&format!("{hash}.{PARTIAL}"))
+            .rand_bytes(0)
+            .disable_cleanup(true)
+            .make_in(&self.dir, |path| options.open(path))?;
+        Ok(IncomingDocument { hasher: hash_rest(file.as_file_mut())?, file })
+    }
+
+    /// The number of bytes that peers have sent of a missing document.
+    pub fn received(&self, hash: DocumentHash) -> u64 {
+        fs::metadata(self.path(hash).with_extension(PARTIAL)).map_or(0, |metadata| metadata.len())
+    }
+
+    fn create_dir(&self) -> io::Result<()> {
         if !self.dir.exists() {
             let mut builder = fs::DirBuilder::new();
             #[cfg(unix)]
@@ -72,8 +110,7 @@ impl DocumentFiles {
             builder.recursive(true).create(&self.dir)?;
             File::open(self.dir.join(".."))?.sync_all()?;
         }
-        let file = NamedTempFile::with_suffix_in(format!(".{PARTIAL}"), &self.dir)?;
-        Ok(IncomingDocument { file, hasher: Sha256::new() })
+        Ok(())
     }
 
     /// Makes a document durable under its hash.
@@ -95,11 +132,7 @@ impl DocumentFiles {
     pub fn open(&self, hash: DocumentHash) -> io::Result<Option<File>> {
         let path = self.path(hash);
         let Some(mut file) = if_found(File::open(&path))? else { return Ok(None) };
-        let (mut hasher, mut buffer) = (Sha256::new(), vec![0; BUFFER_BYTES]);
-        while let count @ 1.. = file.read(&mut buffer)? {
-            hasher.update(&buffer[..count]);
-        }
-        if DocumentHash(hasher.finalize().into()) != hash {
+        if DocumentHash(hash_rest(&mut file)?.finalize().into()) != hash {
             tracing::error!(%hash, "a stored document is damaged; unless another office has it, add a copy with `fasti policy upload`");
             self.change(|| if_found(fs::rename(&path, path.with_extension(DAMAGED))).map(drop))?;
             return Ok(None);
@@ -108,11 +141,11 @@ impl DocumentFiles {
         Ok(Some(file))
     }
 
-    /// Deletes the transfers that a crash interrupted.
+    /// Deletes the uploads that a crash interrupted.
     pub(crate) fn new(dir: PathBuf) -> io::Result<Self> {
         let files = Self { dir, changes: Mutex::new(0) };
         for path in files.paths()? {
-            if path.extension().is_some_and(|extension| extension == PARTIAL) {
+            if is_partial(&path) && hash_in_name(&path).is_none() {
                 remove(&path)?;
             }
         }
@@ -159,6 +192,24 @@ impl DocumentFiles {
         let entries = if_found(fs::read_dir(&self.dir))?.into_iter().flatten();
         entries.map(|entry| Ok(entry?.path())).collect()
     }
+}
+
+/// The document that a file belongs to.
+pub(crate) fn hash_in_name(path: &Path) -> Option<DocumentHash> {
+    path.file_stem()?.to_str()?.parse().ok()
+}
+
+pub(crate) fn is_partial(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == PARTIAL)
+}
+
+/// Reads a file to its end.
+fn hash_rest(file: &mut File) -> io::Result<Sha256> {
+    let (mut hasher, mut buffer) = (Sha256::new(), vec![0; BUFFER_BYTES]);
+    while let count @ 1.. = file.read(&mut buffer)? {
+        hasher.update(&buffer[..count]);
+    }
+    Ok(hasher)
 }
 
 pub(crate) fn remove(path: &Path) -> io::Result<()> {

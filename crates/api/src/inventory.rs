@@ -6,18 +6,20 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use fasti_core::policy::documents::DocumentHash;
+use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
 use fasti_core::query::{DocumentReference, Reader};
 use fasti_core::{OfficeId, backup};
 use serde::{Deserialize, Serialize};
 
-use crate::files::{DocumentFiles, UPLOAD, locked, remove};
+use crate::files::{DocumentFiles, UPLOAD, hash_in_name, is_partial, locked, remove};
 use crate::services::Storage;
 
 /// How long an upload waits for a policy to name it.
 const UPLOAD_GRACE: Duration = Duration::from_secs(24 * 60 * 60);
 /// After this time the directory is read again, even if the node has changed nothing.
 const AGE_MAX: Duration = Duration::from_secs(60);
+/// A transfer counts as running for this long after a chunk.
+const CHUNK_GAP_MAX: Duration = Duration::from_secs(8);
 /// The most hashes in [`MissingDocuments`].
 const LISTED_MAX: usize = 20;
 
@@ -28,6 +30,7 @@ pub struct DocumentInventory {
     last: Mutex<Option<Scan>>,
     elsewhere: Mutex<BTreeMap<OfficeId, MissingDocuments>>,
     store_error: Mutex<Option<String>>,
+    last_chunk: Mutex<Option<Instant>>,
 }
 
 /// The documents that this office should have.
@@ -40,6 +43,8 @@ pub struct Holdings {
     pub bytes: u64,
     /// The others, newest first.
     pub missing: Vec<DocumentHash>,
+    /// The same with the sizes that policies state, smallest first.
+    pub wanted: Vec<(u64, DocumentHash)>,
     /// Whether any policy has ever had a document.
     pub is_used: bool,
 }
@@ -78,6 +83,7 @@ impl DocumentInventory {
             last: Mutex::default(),
             elsewhere: Mutex::default(),
             store_error: Mutex::default(),
+            last_chunk: Mutex::default(),
         })
     }
 
@@ -111,17 +117,21 @@ impl DocumentInventory {
         let (mut holdings, mut seen) =
             (Holdings { is_used: version > 0, ..Holdings::default() }, BTreeSet::new());
         let shared = references.iter().rev().filter(|reference| reference.is_shared());
-        for hash in
-            shared.map(|reference| reference.document.sha256).filter(|hash| seen.insert(*hash))
-        {
+        let documents = shared.map(|reference| &reference.document);
+        for document in documents.filter(|document| seen.insert(document.sha256)) {
+            let hash = document.sha256;
             match self.files.size(hash) {
                 Some(size) => {
                     holdings.stored.push(hash);
                     holdings.bytes += size;
                 }
-                None => holdings.missing.push(hash),
+                None => {
+                    holdings.missing.push(hash);
+                    holdings.wanted.push((document.size.min(DOCUMENT_BYTES_MAX), hash));
+                }
             }
         }
+        holdings.wanted.sort_by_key(|(size, _)| *size);
         let scan = last.insert(Scan { inputs, time: Instant::now(), holdings: Arc::new(holdings) });
         Ok(Arc::clone(&scan.holdings))
     }
@@ -136,6 +146,15 @@ impl DocumentInventory {
     /// Records why a document from a peer could not be stored, or that this failure has ended.
     pub fn set_store_error(&self, error: Option<&io::Error>) {
         *locked(&self.store_error) = error.map(ToString::to_string);
+    }
+
+    /// Records that part of a document has arrived.
+    pub fn note_chunk(&self) {
+        *locked(&self.last_chunk) = Some(Instant::now());
+    }
+
+    pub(crate) fn is_receiving(&self) -> bool {
+        locked(&self.last_chunk).is_some_and(|time| time.elapsed() < CHUNK_GAP_MAX)
     }
 
     pub(crate) fn store_error(&self) -> Option<String> {
@@ -153,11 +172,10 @@ impl DocumentInventory {
                 reference.is_valid;
         }
         for path in self.files.paths()? {
-            let hash =
-                path.file_stem().and_then(|stem| stem.to_str()?.parse::<DocumentHash>().ok());
-            let Some(hash) = hash else { continue };
+            let Some(hash) = hash_in_name(&path) else { continue };
             let marker = path.with_extension(UPLOAD);
             let is_unused = match has_valid_reference.get(&hash) {
+                Some(_) if is_partial(&path) => self.files.size(hash).is_some(),
                 Some(is_valid) => *is_valid && path == marker,
                 None => !is_recent(&marker),
             };

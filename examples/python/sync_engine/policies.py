@@ -151,6 +151,8 @@ class SignOff:
     answered: tuple[SignOffRequest, ...] = ()
     open: tuple[SignOffRequest, ...] = ()
     """The requests that this office has yet to answer."""
+    warnings: tuple[str, ...] = ()
+    """Names the version's documents that this office does not have."""
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
@@ -161,6 +163,7 @@ class SignOff:
             repeated=json["repeated"],
             answered=tuple(map(SignOffRequest.from_json, json.get("answered", ()))),
             open=tuple(map(SignOffRequest.from_json, json.get("open", ()))),
+            warnings=tuple(json.get("warnings", ())),
         )
 
 

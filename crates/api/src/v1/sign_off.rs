@@ -3,8 +3,9 @@
 use axum::{Extension, Json};
 use fasti_core::command::{AnswerRequests, AnsweredRequests, RetractSignOff, SignOff, SignOffView};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
+use super::documents::status::sign_off_warnings;
 use super::policies::POLICY;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
@@ -29,6 +30,17 @@ impl Expected for SignOffPolicyBody {
     const DETAIL: &'static str = "expected an object with only the optional strings \"version\" and \"note\", and the list of strings \"requests\"";
 }
 
+/// A sign-off, and the requests that remain.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "SignOff")]
+pub(crate) struct SignOffResult {
+    #[serde(flatten)]
+    answered: AnsweredRequests,
+    /// Names the version's documents that this office does not have.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
 pub(crate) const SIGN_OFF: Doc =
     Doc::new("signOffPolicy", "Record that this office has implemented a policy version")
         .details("The office must be in the version's audience. A sign-off that adds nothing returns the earlier one, so a retry is safe.")
@@ -39,12 +51,14 @@ pub(crate) async fn sign_off(
     app: AppState,
     Id(policy): Id,
     OptionalBody(SignOffPolicyBody { version, note, requests }): OptionalBody<SignOffPolicyBody>,
-) -> Result<(Extension<Did>, Json<AnsweredRequests>), Problem> {
+) -> Result<(Extension<Did>, Json<SignOffResult>), Problem> {
     let sign_off = SignOff { policy, version, note: note.unwrap_or_default() };
     let answered =
         app.handle.ask(AnswerRequests { sign_off, requests: requests.unwrap_or_default() }).await?;
     let SignOffView { version, policy, .. } = &answered.sign_off;
-    Ok((audit::did(format!("signed off version {version} of policy {policy:?}")), Json(answered)))
+    let done = audit::did(format!("signed off version {version} of policy {policy:?}"));
+    let warnings = sign_off_warnings(&app, answered.documents.clone()).await;
+    Ok((done, Json(SignOffResult { answered, warnings })))
 }
 
 #[derive(Deserialize, JsonSchema)]

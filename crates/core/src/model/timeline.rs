@@ -258,6 +258,9 @@ pub struct AnsweredRequests {
     /// The requests that this office has not answered.
     #[serde(default)]
     pub open: Vec<RequestView>,
+    /// The version's documents, in all of its periods.
+    #[serde(skip)]
+    pub documents: Vec<crate::policy::documents::Document>,
 }
 
 /// A request that offices sign off.

@@ -307,7 +307,7 @@ impl Engine {
                 tracing::info!(office, %address, "link up");
                 self.linked.insert(peer);
                 self.io.services.addresses.connected(peer, dialled.then_some(address));
-                self.io.transfers.note_link();
+                self.io.transfers.note_link(net::Key(peer.0));
                 Some(Input::Connected(peer))
             }
             net::Event::Disconnected { peer, reason } => {

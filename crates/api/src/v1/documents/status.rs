@@ -1,5 +1,6 @@
 //! The documents that offices lack, for the status, the doctor and metrics.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_core::command::MemberView;
@@ -24,6 +25,12 @@ pub(crate) struct DocumentStatus {
     bytes: u64,
     #[serde(flatten)]
     here: Shortfall,
+    /// The total size of the documents that this office lacks.
+    missing_bytes: u64,
+    /// The part of that which has arrived.
+    received_bytes: u64,
+    /// Whether one of them is arriving now.
+    receiving: bool,
     /// The other offices that lacked documents when they last reported to this node.
     offices: Vec<OfficeShortfall>,
 }
@@ -62,18 +69,26 @@ pub(crate) async fn read(
         Some((member.office, inventory.missing_at(member.office)?, member.name.clone()))
     };
     let elsewhere = Vec::from_iter(members.iter().filter_map(reported));
-    let holdings = app
-        .handle
-        .aside(move || inventory.update(&*storage))
-        .await?
-        .map_err(Problem::unavailable)?;
+    let updated = Arc::clone(&inventory);
+    let holdings =
+        app.handle.aside(move || updated.update(&*storage)).await?.map_err(Problem::unavailable)?;
     let reading = app.handle.read(move |reader| {
         let mut offices = Vec::new();
         for (office, missing, name) in elsewhere {
             offices.push(OfficeShortfall { office, name, shortfall: shortfall(reader, missing)? });
         }
         let here = shortfall(reader, holdings.summary())?;
-        Ok(DocumentStatus { stored: holdings.stored.len(), bytes: holdings.bytes, here, offices })
+        let received_bytes =
+            holdings.missing.iter().map(|hash| inventory.files().received(*hash)).sum();
+        Ok(DocumentStatus {
+            stored: holdings.stored.len(),
+            bytes: holdings.bytes,
+            here,
+            missing_bytes: holdings.wanted.iter().map(|(size, _)| size).sum(),
+            received_bytes,
+            receiving: received_bytes > 0 && inventory.is_receiving(),
+            offices,
+        })
     });
     reading.await
 }
@@ -92,10 +107,11 @@ pub(crate) async fn check(app: &AppState) -> Option<Check> {
             "Check the disk, and the permissions of `documents` in the data directory.",
         )
     };
-    let Shortfall { missing, missing_documents } = match read(app, &[]).await {
-        Ok(status) => status.here,
+    let status = match read(app, &[]).await {
+        Ok(status) => status,
         Err(problem) => return Some(failure("check", problem.detail())),
     };
+    let Shortfall { missing, missing_documents } = status.here;
     if missing == 0 {
         return Some(Check::ok(ID, "No policy document is missing."));
     }
@@ -113,7 +129,11 @@ pub(crate) async fn check(app: &AppState) -> Option<Check> {
     Some(Check::warning(
         ID,
         format!("This office lacks {missing} of the policies' documents.{details}"),
-        "Connect an office that has them, or add a copy with `fasti policy upload FILE`.",
+        if status.receiving {
+            "Wait for the download that is running. `fasti status` shows its progress."
+        } else {
+            "Connect an office that has them, or add a copy with `fasti policy upload FILE`."
+        },
     ))
 }
 
@@ -131,6 +151,25 @@ pub(crate) async fn metrics(app: &AppState) -> Vec<Metric> {
             status.here.missing as f64,
         ),
     ]
+}
+
+/// A warning for each document that a sign-off covers and this office lacks.
+pub(crate) async fn sign_off_warnings(app: &AppState, documents: Vec<Document>) -> Vec<String> {
+    let Some(inventory) = app.handle.inventory().ok().filter(|_| !documents.is_empty()) else {
+        return Vec::new();
+    };
+    let checking = app.handle.aside(move || {
+        let missing =
+            documents.iter().filter(|found| inventory.files().size(found.sha256).is_none());
+        let names: BTreeSet<&String> = missing.map(|document| &document.name).collect();
+        let warn = |name| {
+            format!(
+                "the sign-off covers the document {name:?}, which this office does not have yet"
+            )
+        };
+        Vec::from_iter(names.into_iter().map(warn))
+    });
+    checking.await.unwrap_or_default()
 }
 
 /// The newest mention of a document in a policy that the reader may see.

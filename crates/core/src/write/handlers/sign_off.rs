@@ -7,7 +7,7 @@ use crate::model::{
     SignOffView,
 };
 use crate::policy::duties::{Request, may_sign};
-use crate::policy::{DutyState, TIMELINES};
+use crate::policy::{DutyState, TIMELINES, documents};
 use crate::replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::sign_offs::Signed;
@@ -65,6 +65,7 @@ pub(crate) fn sign_off(
     let (open, answered) =
         (open.map(view).collect(), answered.iter().map(duty).map(view).collect());
     let (uid, id, digest) = (policy.uid.clone(), policy.policy.clone(), version.digest.clone());
+    let documents = documents::in_event(&version.content);
     let repeated = earlier.is_some();
     let (at, note) = if let Some(earlier) = earlier {
         earlier
@@ -87,7 +88,7 @@ pub(crate) fn sign_off(
     };
     let by = history::signature(tx.log(), at);
     let sign_off = SignOffView { policy: id, uid, version: digest, by, note, repeated };
-    Ok(AnsweredRequests { sign_off, answered, open })
+    Ok(AnsweredRequests { sign_off, answered, open, documents })
 }
 
 /// Returns the retracted sign-off.

@@ -91,13 +91,13 @@ pub(super) fn apply(
 
 /// The lines of `fasti status`.
 pub(super) fn facts(status: &Value) -> Vec<(&'static str, Cell)> {
+    let megabytes = |name: &str| status[name].as_f64().unwrap_or_default() / 1e6;
     let mut facts = Vec::new();
     if status["stored"].as_u64() > Some(0) {
-        let megabytes = status["bytes"].as_f64().unwrap_or_default() / 1e6;
-        facts.push(("documents", cell(format!("{} stored, {megabytes:.1} MB", status["stored"]))));
+        let text = format!("{} stored, {:.1} MB", status["stored"], megabytes("bytes"));
+        facts.push(("documents", cell(text)));
     }
-    let offices = [status].into_iter().chain(status["offices"].as_array().into_iter().flatten());
-    for office in offices.filter(|office| office["missing"].as_u64() > Some(0)) {
+    for office in lacking(status) {
         let newest = office["missing_documents"].as_array().into_iter().flatten();
         let names = Vec::from_iter(
             newest.map(|found| format!("{} ({})", plain(&found["name"]), plain(&found["uid"]))),
@@ -108,7 +108,35 @@ pub(super) fn facts(status: &Value) -> Vec<(&'static str, Cell)> {
             styled(format!("{name} lacks {}: {}", office["missing"], names.join(", ")), YELLOW),
         ));
     }
+    if status["received_bytes"].as_u64() > Some(0) {
+        let state = if status["receiving"] == true { "downloading" } else { "download paused" };
+        let [received, missing] = ["received_bytes", "missing_bytes"].map(megabytes);
+        facts.push((
+            "documents",
+            styled(format!("{state}: {received:.1} of {missing:.1} MB"), YELLOW),
+        ));
+    }
     facts
+}
+
+/// The lines of `fasti status --policy`, whose receipts do not cover files.
+pub(super) fn policy_notes(status: &Value, uid: &str) -> String {
+    let mut notes = String::new();
+    for office in lacking(status) {
+        let name = office["name"].as_str().unwrap_or("this office");
+        let newest = office["missing_documents"].as_array().into_iter().flatten();
+        for found in newest.filter(|found| found["uid"] == uid) {
+            let note = clean(&format!("{name} lacks the document {}", plain(&found["name"])));
+            notes += &format!("{YELLOW}{note}{YELLOW:#}\n");
+        }
+    }
+    notes
+}
+
+/// This office and its direct peers, if they lack documents.
+fn lacking(status: &Value) -> impl Iterator<Item = &Value> {
+    let offices = [status].into_iter().chain(status["offices"].as_array().into_iter().flatten());
+    offices.filter(|office| office["missing"].as_u64() > Some(0))
 }
 
 fn list(client: &Client, policy: &str, json: bool) -> anyhow::Result<String> {

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::args::SignOffArgs;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{card, cell, pretty, signer, time};
+use crate::cli::print::{card, cell, pretty, signer, time, warnings};
 
 pub(crate) fn sign_off(client: &Client, args: &SignOffArgs, json: bool) -> anyhow::Result<String> {
     let path = format!("/v1/policies/{}/sign-off", path_segment(&args.policy));
@@ -21,6 +21,7 @@ pub(crate) fn sign_off(client: &Client, args: &SignOffArgs, json: bool) -> anyho
     if json {
         return Ok(pretty(&answer));
     }
+    warnings(&answer);
     let AnsweredRequests { sign_off, answered, open, .. } = read(&answer)?;
     let SignOffView { policy, version, by, note, repeated, .. } = sign_off;
     let signed = format!("by {} at {}", signer(&by.name, by.person.as_deref()), time(by.time));

@@ -218,6 +218,7 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
             "{YELLOW}a change awaits approval{YELLOW:#}, so systems that have confirmed may not have it"
         );
     }
+    out.push_str(&super::documents::policy_notes(&answer["documents"], &reach.uid));
     let rows: Vec<[Cell; 4]> =
         reach.offices.iter().flat_map(|office| office_rows(office, &status, &dead_here)).collect();
     out.push_str(&table(["OFFICE", "RECEIVED", "SYSTEM", "CONFIRMED"], rows));

@@ -1,37 +1,42 @@
-//! The task that keeps the directory of documents in line with the log: it fetches, deletes and verifies.
+//! The task that keeps the directory of documents in line with the log: it fetches, smallest first, deletes and verifies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_api::{Client, DocumentInventory, Holdings, MissingDocuments};
-use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
+use fasti_core::policy::documents::DocumentHash;
 use fasti_net::{self as net, Key};
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 
-use super::message::{CHUNK_BYTES_MAX, Message, Range, TIMEOUT};
+use super::download::{Download, Outcome, PeerEvent, blocking};
+use super::message::Message;
 
-/// The longest wait between passes. It applies if only the directory has changed.
+/// The longest wait between plans. It applies if only the directory has changed.
 const IDLE_INTERVAL: Duration = Duration::from_secs(2);
-/// The shortest wait, so that a burst of writes costs one pass.
+/// The shortest wait, so that a burst of writes costs one plan.
 const PAUSE: Duration = Duration::from_millis(100);
-/// A pass starts no transfer after this time, so that new documents and erasures do not wait for a backlog.
-const PASS_TIME: Duration = Duration::from_secs(2);
+/// How often the queue is planned again during transfers, so that smaller documents and erasures do not wait for a backlog.
+const PLAN_INTERVAL: Duration = Duration::from_millis(500);
+/// The time that other documents get before peers are asked again for those that no peer had.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// How often peers are asked again without any news, and one stored document is verified.
 const ROUND: Duration = Duration::from_secs(60);
-/// Chunks grow while they arrive faster than this, and shrink otherwise. That limits the time for which one occupies a link.
-const CHUNK_TIME: Duration = Duration::from_millis(100);
-const CHUNK_BYTES_MIN: u32 = 16 << 10;
-
-pub(super) type Reply = (Key, Range, Option<Vec<u8>>);
 
 pub(super) struct Fetcher {
-    pub(super) inventory: Arc<DocumentInventory>,
-    pub(super) client: Client,
-    pub(super) net: net::Handle,
-    pub(super) replies: mpsc::Receiver<Reply>,
+    inventory: Arc<DocumentInventory>,
+    client: Client,
+    net: net::Handle,
+    events: mpsc::Receiver<(Key, PeerEvent)>,
+    /// Changes when a peer may have a missing document.
+    news: watch::Receiver<()>,
+    attempts: Attempts,
+    /// The sizes and hashes of the documents to fetch, smallest first.
+    queue: VecDeque<(u64, DocumentHash)>,
+    planned: Instant,
+    round: Instant,
 }
 
 /// The attempts since the last news from a peer.
@@ -39,67 +44,98 @@ pub(super) struct Fetcher {
 struct Attempts {
     /// No peer had these.
     unavailable: BTreeSet<DocumentHash>,
+    /// When the last of them was added.
+    last_failure: Option<Instant>,
     /// These peers did not answer, or sent wrong bytes.
     failed: BTreeSet<Key>,
     reported: Option<MissingDocuments>,
 }
 
-enum Outcome {
-    Stored,
-    Absent,
-    PeerFailed,
-}
-
 impl Fetcher {
-    pub(super) async fn run(mut self, news: Arc<Notify>) {
-        let (mut attempts, mut round, mut last_error) = (Attempts::default(), Instant::now(), None);
+    pub(super) fn new(
+        inventory: Arc<DocumentInventory>,
+        client: Client,
+        net: net::Handle,
+        events: mpsc::Receiver<(Key, PeerEvent)>,
+        news: watch::Receiver<()>,
+    ) -> Self {
+        let (attempts, queue, now) = (Attempts::default(), VecDeque::new(), Instant::now());
+        Self { inventory, client, net, events, news, attempts, queue, planned: now, round: now }
+    }
+
+    pub(super) async fn run(mut self) {
+        let mut last_error = None;
         while let Ok(mut changes) = self.client.follow() {
-            let is_new_round = round.elapsed() >= ROUND;
-            if is_new_round {
-                (attempts, round) = (Attempts::default(), Instant::now());
-            }
-            let result = self.pass(&mut attempts, is_new_round).await;
-            let error = result.as_ref().err().map(ToString::to_string);
+            let planned = self.plan().await;
+            let result = if planned.is_ok() && !self.queue.is_empty() {
+                // A follower makes the engine keep its changes in memory.
+                drop(changes);
+                self.fetch_queue().await
+            } else {
+                tokio::select! {
+                    biased;
+                    _ = self.news.changed() => self.attempts = Attempts::default(),
+                    _ = timeout(IDLE_INTERVAL, changes.recv()) => {}
+                }
+                drop(changes);
+                planned
+            };
+            let error = result.err().map(|error| error.to_string());
             if error.is_some() && error != last_error {
                 tracing::warn!(error, "cannot update the policies' documents; retrying");
             }
             last_error = error;
-            if !result.unwrap_or(false) {
-                tokio::select! {
-                    biased;
-                    () = news.notified() => attempts = Attempts::default(),
-                    _ = timeout(IDLE_INTERVAL, changes.recv()) => {}
-                }
-            }
-            // A follower makes the engine keep its changes in memory.
-            drop(changes);
             sleep(PAUSE).await;
         }
     }
 
-    /// Returns whether it tried to fetch anything.
-    async fn pass(&mut self, attempts: &mut Attempts, verifies: bool) -> io::Result<bool> {
+    async fn fetch_queue(&mut self) -> io::Result<()> {
+        while let Some(&wanted) = self.queue.front() {
+            let outcome = self.fetch_from_any(wanted).await;
+            match outcome {
+                Ok(Outcome::Interrupted) => continue,
+                Ok(Outcome::Stored) => self.inventory.set_store_error(None),
+                _ => {
+                    self.attempts.unavailable.insert(wanted.1);
+                    self.attempts.last_failure = Some(Instant::now());
+                }
+            }
+            outcome.inspect_err(|error| self.inventory.set_store_error(Some(error)))?;
+            self.queue.retain(|other| *other != wanted);
+            if self.planned.elapsed() >= PLAN_INTERVAL {
+                self.plan().await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Compares the directory with the log, reports the result to peers, and fills the queue.
+    async fn plan(&mut self) -> io::Result<()> {
         let storage = Arc::clone(&self.client.services().storage);
-        let holdings = self.blocking(move |inventory| inventory.update(&*storage)).await?;
-        let summary = holdings.summary();
-        if holdings.is_used && attempts.reported.as_ref() != Some(&summary) {
-            let frame = Message::Missing(attempts.reported.insert(summary).clone()).encode();
+        let holdings =
+            blocking(&self.inventory, move |inventory| inventory.update(&*storage)).await?;
+        if self.round.elapsed() >= ROUND {
+            self.round = Instant::now();
+            self.news.mark_changed();
+            self.verify_one(&holdings).await?;
+        }
+        if self.attempts.last_failure.is_none_or(|time| time.elapsed() >= RETRY_PAUSE)
+            && self.news.borrow_and_update().has_changed()
+        {
+            self.attempts = Attempts::default();
+        }
+        let (Attempts { unavailable, reported, .. }, summary) =
+            (&mut self.attempts, holdings.summary());
+        if holdings.is_used && reported.as_ref() != Some(&summary) {
+            let frame = Message::Missing(reported.insert(summary).clone()).encode();
             self.net.linked().into_iter().for_each(|peer| self.net.push(peer, frame.clone()));
         }
         if holdings.missing.is_empty() {
             self.inventory.set_store_error(None);
         }
-        if verifies {
-            self.verify_one(&holdings).await?;
-        }
-        let (started, mut has_tried) = (Instant::now(), false);
-        for hash in &holdings.missing {
-            if started.elapsed() < PASS_TIME && attempts.unavailable.insert(*hash) {
-                has_tried = true;
-                self.fetch_from_any(*hash, attempts).await?;
-            }
-        }
-        Ok(has_tried)
+        let wanted = holdings.wanted.iter().filter(|(_, hash)| !unavailable.contains(hash));
+        (self.queue, self.planned) = (wanted.copied().collect(), Instant::now());
+        Ok(())
     }
 
     /// The clock picks the document, so a restart does not start over.
@@ -107,88 +143,43 @@ impl Fetcher {
         let round = jiff::Timestamp::now().as_second().unsigned_abs() / ROUND.as_secs();
         let Some(position) = round.checked_rem(holdings.stored.len() as u64) else { return Ok(()) };
         let hash = holdings.stored[position as usize];
-        self.blocking(move |inventory| inventory.files().open(hash).map(drop)).await
+        blocking(&self.inventory, move |inventory| inventory.files().open(hash).map(drop)).await
     }
 
-    async fn fetch_from_any(
-        &mut self,
-        hash: DocumentHash,
-        attempts: &mut Attempts,
-    ) -> io::Result<()> {
-        let mut peers = self.net.linked();
-        peers.retain(|peer| !attempts.failed.contains(peer));
+    async fn fetch_from_any(&mut self, wanted: (u64, DocumentHash)) -> io::Result<Outcome> {
+        let (mut peers, (_, hash)) = (self.net.linked(), wanted);
+        peers.retain(|peer| !self.attempts.failed.contains(peer));
         // Spreads a backlog over the peers.
         peers.sort_by_key(|peer| peer.0[0] ^ hash.0[0]);
         for peer in peers {
-            let outcome = self.fetch(peer, hash).await;
-            match outcome.inspect_err(|error| self.inventory.set_store_error(Some(error)))? {
-                Outcome::Stored => {
-                    self.inventory.set_store_error(None);
-                    attempts.unavailable.remove(&hash);
-                    break;
-                }
-                Outcome::Absent => {}
-                Outcome::PeerFailed => drop(attempts.failed.insert(peer)),
+            let mut outcome = self.fetch(peer, wanted).await?;
+            if matches!(outcome, Outcome::Discarded) {
+                // Only a download from the start shows whether this peer is at fault.
+                outcome = self.fetch(peer, wanted).await?;
+            }
+            match outcome {
+                Outcome::Stored | Outcome::Interrupted => return Ok(outcome),
+                Outcome::Absent | Outcome::Discarded => {}
+                Outcome::PeerFailed => drop(self.attempts.failed.insert(peer)),
             }
         }
-        Ok(())
+        Ok(Outcome::Absent)
     }
 
-    async fn fetch(&mut self, peer: Key, hash: DocumentHash) -> io::Result<Outcome> {
-        let (mut range, mut incoming) = (
-            Range { hash, offset: 0, length: CHUNK_BYTES_MIN },
-            None::<fasti_api::IncomingDocument>,
-        );
-        while u64::from(range.offset) <= DOCUMENT_BYTES_MAX {
-            let started = Instant::now();
-            let Some((_, _, bytes)) = self.request(peer, range).await else {
-                return Ok(Outcome::PeerFailed);
-            };
-            let Some(bytes) = bytes else { return Ok(Outcome::Absent) };
-            let is_last = bytes.len() != range.length as usize;
-            range.offset += range.length;
-            let length =
-                if started.elapsed() < CHUNK_TIME { range.length * 2 } else { range.length / 2 };
-            range.length = length.clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
-            let writing = self.blocking(move |inventory| {
-                let mut file = incoming.map_or_else(|| inventory.files().begin(), Ok)?;
-                file.write(&bytes).map(|()| file)
-            });
-            let file = writing.await?;
-            if !is_last {
-                incoming = Some(file);
-            } else if file.hash() == hash {
-                self.blocking(move |inventory| inventory.files().store(file)).await?;
-                return Ok(Outcome::Stored);
-            } else {
-                break;
+    async fn fetch(&mut self, peer: Key, wanted: (u64, DocumentHash)) -> io::Result<Outcome> {
+        while self.events.try_recv().is_ok() {}
+        let mut download = Download::new(&self.inventory, &self.net, peer, wanted).await?;
+        loop {
+            if let Some(outcome) = download.step(&mut self.events).await? {
+                return Ok(outcome);
             }
-        }
-        tracing::warn!(%peer, %hash, "discarded a peer's document, which does not have its hash");
-        Ok(Outcome::PeerFailed)
-    }
-
-    /// `None` if the link ends or the peer does not answer.
-    async fn request(&mut self, peer: Key, range: Range) -> Option<Reply> {
-        while self.replies.try_recv().is_ok() {}
-        Message::Request(range).send(&self.net, peer).await.then_some(())?;
-        let started = Instant::now();
-        while started.elapsed() < TIMEOUT && self.net.linked().contains(&peer) {
-            if let Ok(reply) = timeout(PAUSE, self.replies.recv()).await {
-                let (sender, answered, _) = reply.as_ref()?;
-                if (*sender, *answered) == (peer, range) {
-                    return reply;
+            // A plan consumes news, which may concern a peer that has just been asked.
+            if download.has_begun() && self.planned.elapsed() >= PLAN_INTERVAL {
+                self.plan().await?;
+                if self.queue.front() != Some(&wanted) {
+                    download.pause();
                 }
             }
         }
-        None
-    }
-
-    async fn blocking<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&DocumentInventory) -> io::Result<T> + Send + 'static,
-    ) -> io::Result<T> {
-        let inventory = Arc::clone(&self.inventory);
-        tokio::task::spawn_blocking(move || work(&inventory)).await?
     }
 }

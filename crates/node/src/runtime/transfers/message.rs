@@ -1,4 +1,6 @@
-//! The frames of document transfers: a marker byte and one message in postcard.
+//! The frames of document transfers: a marker byte, one message in postcard, and the sender's [`REQUESTS_MAX`].
+//!
+//! Release 0.3 ignores that last byte, and does not send it.
 
 use std::time::Duration;
 
@@ -10,6 +12,8 @@ use serde::{Deserialize, Serialize};
 /// In place of the wire version, which begins the core's frames.
 const MARKER: u8 = 0xD0;
 pub(super) const CHUNK_BYTES_MAX: u32 = 256 << 10;
+/// The most requests that one node may have open at another.
+pub(super) const REQUESTS_MAX: u8 = 32;
 const FRAME_BYTES_MAX: usize = CHUNK_BYTES_MAX as usize + 64;
 /// How long a peer may take to accept a frame, or to answer one.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
@@ -35,12 +39,15 @@ pub(crate) fn is_transfer(frame: &[u8]) -> bool {
 }
 
 impl Message {
-    pub(super) fn decode(frame: &[u8]) -> Option<Self> {
-        postcard::from_bytes(frame.get(1..).filter(|body| body.len() <= FRAME_BYTES_MAX)?).ok()
+    /// Also returns the number of open requests that the sender accepts.
+    pub(super) fn decode(frame: &[u8]) -> Option<(Self, Option<u8>)> {
+        let body = frame.get(1..).filter(|body| body.len() <= FRAME_BYTES_MAX)?;
+        let (message, rest) = postcard::take_from_bytes(body).ok()?;
+        Some((message, rest.first().copied()))
     }
 
     pub(super) fn encode(&self) -> bytes::Bytes {
-        postcard::to_extend(self, vec![MARKER]).unwrap_or_default().into()
+        postcard::to_extend(&(self, REQUESTS_MAX), vec![MARKER]).unwrap_or_default().into()
     }
 
     /// Returns whether it was queued on the sync lane.

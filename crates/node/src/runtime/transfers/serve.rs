@@ -12,10 +12,10 @@ use fasti_net::{self as net, Key};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
-use super::message::{CHUNK_BYTES_MAX, Message, Range};
+use super::message::{CHUNK_BYTES_MAX, Message, REQUESTS_MAX, Range};
 
-/// A peer has one open request, and another after a timeout.
-const REQUESTS_MAX: usize = 2;
+/// A peer's open requests, and as many from before a timeout or a lost link.
+const QUEUE_MAX: usize = 2 * REQUESTS_MAX as usize;
 
 pub(super) struct Server {
     source: Source,
@@ -45,7 +45,7 @@ impl Server {
 
     pub(super) fn enqueue(&mut self, peer: Key, range: Range) {
         let queue = self.queues.entry(peer).or_insert_with(|| {
-            let (queue, requests) = mpsc::channel(REQUESTS_MAX);
+            let (queue, requests) = mpsc::channel(QUEUE_MAX);
             self.runtime.spawn(self.source.clone().serve(peer, requests));
             queue
         });
