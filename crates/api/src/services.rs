@@ -23,7 +23,7 @@ pub use backups::{BackupSource, Backups};
 pub use health::{
     BackgroundFacts, BackupRecord, Health, HostFacts, Metric, MetricKind, RepairRecord,
 };
-pub use peers::{PeerAddressError, PeerAddresses, StaticAddresses};
+pub use peers::{ANY_OFFICE, PeerAddressError, PeerAddresses, StaticAddresses};
 pub use targets::{CheckStep, InvalidTarget, Targets};
 
 /// A node's services.

@@ -99,7 +99,10 @@ pub async fn join_v2(
 }
 
 /// The key of the office that completes a handshake at this address.
-pub(crate) async fn identify(secret: [u8; 32], address: &Multiaddr) -> Result<Key, JoinError> {
+///
+/// # Errors
+/// [`JoinError::Failed`] if no office does.
+pub async fn identify(secret: [u8; 32], address: &Multiaddr) -> Result<Key, JoinError> {
     let mut attempt = start_attempt(secret, std::slice::from_ref(address), Vec::new()).await?;
     // The transport's handshake timeout ends every dial.
     while attempt.reached.is_empty() && !attempt.dialling.is_empty() {

@@ -82,7 +82,7 @@ pub use event::{DownReason, Event, Lane};
 pub use handle::{Gone, Handle, SendError};
 pub use identity::{BadKey, key_of, peer_id};
 pub use inbox::Room;
-pub use join::{JoinError, join_v2};
+pub use join::{JoinError, identify, join_v2};
 pub use key::Key;
 pub use libp2p::{Multiaddr, PeerId};
 pub use proxy::with_proxy;

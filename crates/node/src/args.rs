@@ -421,6 +421,7 @@ pub enum MemberCall {
     /// command. Other nodes are not affected.
     ///
     ///   fasti member address Denver denver.example.org:8378
+    ///   fasti member address hub.example.org:8378    # also finds an office that this node does not know yet
     #[command(verbatim_doc_comment)]
     Address(MemberAddressArgs),
     /// List the tickets that can still admit an office

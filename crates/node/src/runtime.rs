@@ -25,6 +25,7 @@ mod notices;
 mod open;
 mod renewal;
 mod requests;
+mod search;
 mod services;
 mod successor;
 mod system_log;

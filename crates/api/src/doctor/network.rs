@@ -116,7 +116,7 @@ pub(super) fn admins(status: &StatusView) -> Check {
 pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
     const ID: &str = "peers";
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
-                          changed, run `fasti member address OFFICE ADDRESS`.";
+                          changed or there is a new hub, run `fasti member address ADDRESS`.";
     let others = status.members.iter().filter(|member| {
         !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
     });

@@ -4,6 +4,9 @@ use fasti_core::OfficeId;
 
 use super::ServiceError;
 
+/// Stands for the member that answers at an address. No office can sign with this key.
+pub const ANY_OFFICE: OfficeId = OfficeId([0; 32]);
+
 /// The addresses at which the node dials other offices, in addition to those that they announce.
 pub trait PeerAddresses: Send + Sync + 'static {
     /// An office's addresses.

@@ -1,8 +1,8 @@
 //! The addresses at which an operator tells this node to dial another office.
 
 use axum::{Extension, Json};
-use fasti_core::CommandError;
-use fasti_core::command::{MemberView, Members};
+use fasti_core::command::Members;
+use fasti_core::{CommandError, OfficeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -11,11 +11,12 @@ use crate::http::extract::Id;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
-use crate::services::{PeerAddressError, StaticAddresses};
+use crate::services::{ANY_OFFICE, PeerAddressError, StaticAddresses};
 use crate::state::AppState;
 
 /// A node dials only a few addresses of each peer, and needs room for those that the peer announces.
 const ADDRESSES_MAX: usize = 4;
+const OFFICE: &str = "The office's public key, as 64 hex digits, or `-` for the member that answers at each address.";
 
 /// The addresses that this node dials in addition to those that the office announces.
 #[derive(Serialize, JsonSchema)]
@@ -36,24 +37,24 @@ pub(crate) struct MemberAddressesBody {
 
 pub(crate) const READ: Doc =
     Doc::new("readMemberAddresses", "Get the addresses that operators set for an office")
-        .path("The office's public key, as 64 hex digits.")
+        .path(OFFICE)
         .errors(&[404]);
 
 pub(crate) async fn read(app: AppState, id: Id) -> Result<Json<MemberAddresses>, Problem> {
-    let member = member(&app, id).await?;
-    Ok(Json(app.handle.services().peers.get(&member.office).into()))
+    let (office, ..) = target(&app, id).await?;
+    Ok(Json(app.handle.services().peers.get(&office).into()))
 }
 
 pub(crate) const SET: Doc = Doc::new("setMemberAddresses", "Set the addresses at which this node dials an office")
     .details("Replaces the addresses that were set before. It affects only this node, applies immediately and survives restarts.")
-    .path("The office's public key, as 64 hex digits.").errors(&[404, 422]);
+    .path(OFFICE).errors(&[404, 422]);
 
 pub(crate) async fn set(
     app: AppState,
     id: Id,
     JsonBody(MemberAddressesBody { addresses }): JsonBody<MemberAddressesBody>,
 ) -> Result<(Extension<Did>, Json<MemberAddresses>), Problem> {
-    let MemberView { office, name, this, .. } = member(&app, id).await?;
+    let (office, name, this) = target(&app, id).await?;
     if this {
         return Err(invalid(format!(
             "{name} is this node's own office; use the announce option here, and set its address at the other offices"
@@ -81,12 +82,17 @@ impl From<StaticAddresses> for MemberAddresses {
     }
 }
 
-async fn member(app: &AppState, id: Id) -> Result<MemberView, Problem> {
+/// The office's key and name, and whether it is this node's.
+async fn target(app: &AppState, id: Id) -> Result<(OfficeId, String, bool), Problem> {
+    if id.0 == "-" {
+        return Ok((ANY_OFFICE, id.0, false));
+    }
     let office = super::offices::find(app, id).await?;
     let members = app.handle.ask(Members).await?.into_iter();
     let member =
         members.filter(|member| office.has_key(&member.office)).max_by_key(|member| member.this);
-    Ok(member.ok_or_else(|| CommandError::UnknownMember(office.key.to_string()))?)
+    let member = member.ok_or_else(|| CommandError::UnknownMember(office.key.to_string()))?;
+    Ok((member.office, member.name, member.this))
 }
 
 fn invalid(problem: String) -> Problem {

@@ -319,6 +319,9 @@ impl Dispatcher<'_> {
             Command::Succeed(succeed) => self.write(actor, succeed, members::rotate_key),
             Command::ReplaceKey(request) => self.write(actor, request, members::replace_key),
             Command::Offices(query) => query.reply(|_| Ok(views::offices::all(log))),
+            Command::FormerAddresses(query) => {
+                query.reply(|_| Ok(super::topology::former_addresses(log, gossip, self.pages)))
+            }
             Command::Introduce(query) => {
                 query.reply(|query| introductions::message(log, &query.peer, None))
             }

@@ -12,9 +12,13 @@ use crate::replication::gossip::Gossip;
 use crate::replication::gossip::overlay::Overlay;
 use crate::replication::notice::{SignedNotice, Topic};
 use crate::replication::replica::Replica;
+use crate::replication::statement::Role;
 use crate::state::calendars::rows::OFFICE_NAME;
 
 type Addresses = BTreeMap<OfficeId, Vec<String>>;
+
+/// The number of removed offices that a node looks for, and of addresses for each.
+const FORMER_MAX: usize = 4;
 
 pub(super) struct Topology {
     pub(super) introductions: Introductions,
@@ -173,6 +177,25 @@ impl Topology {
         addresses.retain(|address| seen.insert(address.clone()));
         addresses
     }
+}
+
+/// The addresses of the offices that were removed last, while an admin is unreachable. That admin may have given one of them
+/// a new key, and the only path to it may lead through that office.
+pub(super) fn former_addresses(log: &Replica, gossip: &Gossip, pages: &Pages) -> Addresses {
+    let roster = log.roster();
+    let is_reachable = |key: &OfficeId| {
+        log.is_own_key(key) || gossip.is_in_touch(key) || gossip.seems_reachable(log, key, || 0)
+    };
+    let mut admins =
+        roster.members().iter().filter(|(_, member)| member.roles.contains(&Role::Admin));
+    if !log.is_member() || admins.all(|(key, _)| is_reachable(key)) {
+        return Addresses::new();
+    }
+    let mut former =
+        Vec::from_iter(roster.removed().iter().filter(|(key, _)| roster.current_key(key) == **key));
+    former.sort_by_key(|(_, member)| Reverse(member.removal().map(|removal| removal.at)));
+    let addresses = |key| advertised(gossip, pages, key).into_iter().take(FORMER_MAX).collect();
+    former.into_iter().take(FORMER_MAX).map(|(key, _)| (*key, addresses(key))).collect()
 }
 
 /// Gossip forgets the notices of a revoked key, but their rows remain.

@@ -24,7 +24,7 @@ pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
 pub use crate::model::members::{
-    AcceptIntroduction, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
+    AcceptIntroduction, FormerAddresses, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
 };
 pub use crate::model::read_plan::{
     EndedWork, PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan,
@@ -184,6 +184,8 @@ commands! {
     Members(Vec<MemberView>) for Members;
     /// By their keys.
     FormerMembers(Vec<FormerMemberView>) for FormerMembers;
+    /// By each office's newest key.
+    FormerAddresses(std::collections::BTreeMap<crate::base::ids::OfficeId, Vec<String>>) for FormerAddresses;
     /// Sorted by ID.
     Offices(Vec<OfficeView>) for Offices;
     /// The office with its new key.

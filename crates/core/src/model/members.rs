@@ -46,6 +46,8 @@ requests! {
     Members {} for Anyone, query = true;
     /// Who belonged to the network and doesn't any more.
     FormerMembers {} for Anyone, query = true;
+    /// Where removed offices were, while this node could miss their return with a new key.
+    FormerAddresses {} for Anyone, query = true;
     /// All current and former offices, with their keys.
     Offices {} for Anyone, query = true;
     /// The message that introduces this node's key to a peer that does not know it.

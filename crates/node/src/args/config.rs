@@ -282,7 +282,7 @@ mod tests {
             ("http = 8377", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("http = '8377'", "line 1: invalid value '8377' for '--http <ADDR>'"),
             ("listen = ['0.0.0.0:8378']", "expected a multiaddress such as /ip4/0.0.0.0/tcp/8378"),
-            ("peer-address = ['hub:8378']", "expected OFFICE=ADDRESS"),
+            ("peer-address = ['hub']", "expected HOST:PORT"),
             ("peer-address = ['Hub=hub']", "expected HOST:PORT"),
             ("listen = [1]", "listen must be a list of strings"),
             ("log-format = 'xml'", "[possible values: human, json]"),

@@ -46,7 +46,8 @@ pub struct RunArgs {
     )]
     pub announce: Vec<Multiaddr>,
     /// An address at which to dial another office besides those it announced, such as Denver=denver.example.org:8378.
-    /// OFFICE is a name or an ID, and ADDRESS is HOST:PORT or a multiaddress (repeatable)
+    /// OFFICE is a name or an ID, and ADDRESS is HOST:PORT or a multiaddress. Without OFFICE=, the node dials the member
+    /// that answers there (repeatable)
     #[arg(
         long = "peer-address",
         env = "FASTI_PEER_ADDRESS",
@@ -270,9 +271,7 @@ fn address(text: &str) -> Result<Multiaddr, String> {
 
 /// An office's name may contain equals signs.
 fn peer_address(text: &str) -> Result<PeerAddress, String> {
-    let parts = text.rsplit_once('=').filter(|(office, _)| !office.trim().is_empty());
-    let (office, address) =
-        parts.ok_or("expected OFFICE=ADDRESS, such as Denver=denver.example.org:8378")?;
+    let (office, address) = text.rsplit_once('=').unwrap_or(("", text));
     let address = fasti_net::parse_address(address.trim()).map_err(|error| error.to_string())?;
     Ok(PeerAddress { office: office.trim().to_owned(), address })
 }

@@ -81,7 +81,7 @@ impl Config {
 /// An address of another office.
 #[derive(Clone, Debug)]
 pub struct PeerAddress {
-    /// The office's name, its ID, or a prefix of its ID.
+    /// The office's name, its ID, or a prefix of its ID. Empty for the member that answers at the address.
     pub office: String,
     /// Where to dial it.
     pub address: Multiaddr,

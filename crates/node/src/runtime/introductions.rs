@@ -33,10 +33,9 @@ pub(crate) struct Introducer {
 
 impl Introducer {
     pub(crate) fn new(network: NetworkId, client: Client, proxy: Proxy) -> Self {
-        let hash = Sha256::new().chain_update(b"fasti/introduce/1\0").chain_update(network.0);
         let runtime = tokio::runtime::Handle::current();
         Self {
-            seed: hash.finalize().into(),
+            seed: seed(network),
             client,
             proxy,
             runtime,
@@ -59,9 +58,7 @@ impl Introducer {
         self.recent.insert(peer, Instant::now());
         let (seed, client) = (self.seed, self.client.clone());
         self.runtime.spawn(net::with_proxy(self.proxy.clone(), async move {
-            if let Err(error) = exchange(seed, &client, peer, address).await {
-                tracing::debug!(%peer, %error, "cannot exchange introductions");
-            }
+            introduce(seed, &client, peer, address).await;
         }));
     }
 
@@ -78,6 +75,18 @@ impl Introducer {
                 Err(error) => tracing::debug!(%error, "refused an introduction"),
             }
         });
+    }
+}
+
+/// The secret of the key with which requesters connect.
+pub(super) fn seed(network: NetworkId) -> [u8; 32] {
+    Sha256::new().chain_update(b"fasti/introduce/1\0").chain_update(network.0).finalize().into()
+}
+
+/// Exchanges introductions with the peer at an address that ends in its ID.
+pub(super) async fn introduce(seed: [u8; 32], client: &Client, peer: Key, address: Multiaddr) {
+    if let Err(error) = exchange(seed, client, peer, address).await {
+        tracing::debug!(%peer, %error, "cannot exchange introductions");
     }
 }
 

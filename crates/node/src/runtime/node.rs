@@ -25,10 +25,11 @@ use super::effects::EffectRunner;
 use super::engine::{Engine, Io};
 use super::error::{RunError, StartError};
 use super::http::HttpServer;
-use super::introductions::Introducer;
+use super::introductions::{self, Introducer};
 use super::open::{self, Opened};
 use super::renewal::Renewal;
 use super::requests::Requests;
+use super::search::Search;
 use super::services::{Host, NodeServices};
 use super::system_log::SystemLog;
 use super::transfers::Transfers;
@@ -204,6 +205,15 @@ impl Parts {
             chunks: ChunkServer::new(disk, network.clone(), runtime.clone()),
             appended: core_end.appended,
         };
+        let search = Search {
+            seed: introductions::seed(store.meta().network),
+            office: store.meta().office,
+            services: Arc::clone(&services),
+            client: handle.clone(),
+            net: network.clone(),
+            proxy: config.proxy.clone(),
+        };
+        runtime.spawn(search.run());
         let reopened = Arc::clone(&store);
         let io = Io {
             clock,

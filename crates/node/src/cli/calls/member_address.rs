@@ -1,21 +1,39 @@
 //! `fasti member address`: tells this node where to dial another office.
 
-use fasti_core::command::MemberView;
+use anyhow::anyhow;
 use serde_json::json;
 
 use crate::args::MemberAddressArgs;
 use crate::cli::client::{Client, read};
 use crate::cli::print::{cell, clean, pretty, table};
 
-pub(crate) fn call(
-    client: &Client,
-    member: &MemberView,
-    args: &MemberAddressArgs,
-    json: bool,
-) -> anyhow::Result<String> {
-    let path = format!("/v1/members/{}/addresses", member.office);
-    let answer = if args.clear || !args.addresses.is_empty() {
-        client.ask("PUT", &path, None, Some(&json!({ "addresses": args.addresses })))?.0
+/// Stands for the office that answers at an address, here and in the API.
+const ANY: &str = "-";
+
+pub(crate) fn call(client: &Client, args: MemberAddressArgs, json: bool) -> anyhow::Result<String> {
+    let MemberAddressArgs { office, mut addresses, clear } = args;
+    let is_bare = fasti_net::parse_address(&office).is_ok();
+    let any = || (ANY.to_owned(), "any office".to_owned());
+    let (id, name) = match super::member::find(client, &office) {
+        _ if office == ANY => any(),
+        Ok(member) => (member.office.to_string(), member.name),
+        Err(_) if is_bare => {
+            if !clear {
+                addresses.insert(0, office);
+            }
+            any()
+        }
+        Err(error) if addresses.is_empty() => return Err(error),
+        Err(error) => {
+            return Err(anyhow!(
+                "{error:#}. For a new or removed office, give only its address: fasti member address {}",
+                addresses.join(" ")
+            ));
+        }
+    };
+    let path = format!("/v1/members/{id}/addresses");
+    let answer = if clear || !addresses.is_empty() {
+        client.ask("PUT", &path, None, Some(&json!({ "addresses": addresses })))?.0
     } else {
         client.get(&path)?
     };
@@ -25,13 +43,13 @@ pub(crate) fn call(
     let mut rows = Vec::new();
     for (field, source) in [("addresses", "command"), ("configured", "configuration")] {
         let addresses: Vec<String> = read(&answer[field])?;
-        rows.extend(
-            addresses.iter().map(|address| [cell(&member.name), cell(address), cell(source)]),
-        );
+        rows.extend(addresses.iter().map(|address| [cell(&name), cell(address), cell(source)]));
     }
-    Ok(if rows.is_empty() {
-        format!("this node dials {} only at the addresses that it announced\n", clean(&member.name))
-    } else {
+    Ok(if !rows.is_empty() {
         table(["OFFICE", "ADDRESS", "SET BY"], rows)
+    } else if id == ANY {
+        "this node has no addresses without an office\n".into()
+    } else {
+        format!("this node dials {} only at the addresses that it announced\n", clean(&name))
     })
 }

@@ -1,11 +1,13 @@
 //! Peers' addresses from operators: stored through the API, or listed in the configuration.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use fasti_api::Client;
-use fasti_api::services::{PeerAddressError, PeerAddresses, ServiceError, StaticAddresses};
+use fasti_api::services::{
+    ANY_OFFICE, PeerAddressError, PeerAddresses, ServiceError, StaticAddresses,
+};
 use fasti_core::command::{OfficeView, Offices};
 use fasti_core::{DiskError, OfficeId};
 use fasti_net::{self as net, Multiaddr};
@@ -27,12 +29,16 @@ pub(crate) struct AddressBook {
     /// Serializes writes, so that readers of `entries` never wait for the disk.
     writing: Mutex<()>,
     members_changed: Notify,
+    /// Wakes the search for offices at addresses that belong to no member.
+    changed: Notify,
 }
 
 #[derive(Default)]
 struct Entries {
     stored: ByOffice,
     configured: ByOffice,
+    /// The keys that the search has found.
+    found: ByOffice,
     offices: Vec<OfficeView>,
 }
 
@@ -60,6 +66,7 @@ impl AddressBook {
             entries: Mutex::default(),
             writing: Mutex::default(),
             members_changed: Notify::new(),
+            changed: Notify::new(),
         };
         book.update(|entries| entries.stored = stored);
         Ok(book)
@@ -67,6 +74,29 @@ impl AddressBook {
 
     pub(crate) fn refresh(&self) {
         self.members_changed.notify_one();
+    }
+
+    /// Waits until the members or the operator's addresses change.
+    pub(crate) async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
+    /// The addresses that operators entered for the selected keys.
+    pub(crate) fn entered(&self, select: impl Fn(&OfficeId) -> bool) -> BTreeSet<Multiaddr> {
+        let entries = self.entries();
+        let all = entries.stored.iter().chain(&entries.configured);
+        all.filter(|(key, _)| select(key)).flat_map(|(_, list)| list).map(without_key).collect()
+    }
+
+    /// Dials these keys where they answered, while they are members.
+    pub(crate) fn set_found(&self, keys: &BTreeMap<Multiaddr, net::Key>) {
+        let mut found = ByOffice::new();
+        for (address, key) in keys {
+            found.entry(OfficeId(key.0)).or_default().push(address.clone());
+        }
+        if self.entries().found != found {
+            self.update(|entries| entries.found = found);
+        }
     }
 
     /// Keeps the addresses matched to offices until the node stops.
@@ -94,6 +124,7 @@ impl AddressBook {
                 };
                 if has_changed {
                     self.update(|entries| (entries.configured, entries.offices) = (matched, known));
+                    self.changed.notify_one();
                 }
             }
             let _ = tokio::time::timeout(REFRESH_INTERVAL, self.members_changed.notified()).await;
@@ -105,7 +136,9 @@ impl AddressBook {
         let mut entries = self.entries();
         change(&mut entries);
         let mut all = BTreeMap::<_, Vec<_>>::new();
-        for (office, addresses) in entries.stored.iter().chain(&entries.configured) {
+        for (office, addresses) in
+            entries.stored.iter().chain(&entries.configured).chain(&entries.found)
+        {
             for key in entries.keys_of(office) {
                 all.entry(net::Key(key.0)).or_default().extend(addresses.iter().map(without_key));
             }
@@ -145,12 +178,16 @@ impl PeerAddresses for AddressBook {
         let saved = self.store.set(settings::PEER_ADDRESSES, &encode(&stored));
         saved.map_err(|error| PeerAddressError::Storage(error.into()))?;
         self.update(|entries| entries.stored = stored);
+        self.changed.notify_one();
         Ok(self.get(&office))
     }
 }
 
 /// The offices with this name or ID. Dialing the wrong one of two namesakes is harmless, because links are authenticated.
 fn find(offices: &[OfficeView], name_or_id: &str) -> Vec<OfficeId> {
+    if name_or_id.is_empty() {
+        return vec![ANY_OFFICE];
+    }
     // A node that has just joined knows no names yet.
     if let Ok(office) = name_or_id.parse() {
         return vec![office];
@@ -168,8 +205,10 @@ fn without_key(address: &Multiaddr) -> Multiaddr {
 fn parse(text: &str, keys: &[OfficeId]) -> Result<Multiaddr, ServiceError> {
     let address = net::parse_address(text)?;
     let named = text.rsplit_once("/p2p/").and_then(|(_, peer)| peer.parse().ok());
-    if named
-        .is_some_and(|peer| net::key_of(&peer).is_none_or(|key| !keys.contains(&OfficeId(key.0))))
+    if keys != [ANY_OFFICE]
+        && named.is_some_and(|peer| {
+            net::key_of(&peer).is_none_or(|key| !keys.contains(&OfficeId(key.0)))
+        })
     {
         return Err(format!("{address} ends in the ID of another office").into());
     }

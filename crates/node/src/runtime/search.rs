@@ -1,0 +1,85 @@
+//! Finds out which office answers at addresses that belong to no member, so that a branch can reach a hub with an unknown key.
+//!
+//! Those are an operator's bare addresses, and the addresses of removed offices, which may have returned with a new key.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use fasti_api::Client;
+use fasti_core::command::{FormerAddresses, OfficeView, Offices};
+use fasti_core::{CommandError, OfficeId};
+use fasti_net::{self as net, Key, Multiaddr};
+use fasti_proxy::Proxy;
+use tokio::task::JoinSet;
+
+use super::introductions;
+use super::services::NodeServices;
+
+/// The pause between searches doubles, like the one between dials.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// The pause while there is no address to try.
+const IDLE_INTERVAL: Duration = Duration::from_secs(5);
+
+pub(super) struct Search {
+    /// The seed of the key for introductions, which every member accepts.
+    pub(super) seed: [u8; 32],
+    pub(super) office: OfficeId,
+    pub(super) services: Arc<NodeServices>,
+    pub(super) client: Client,
+    pub(super) net: net::Handle,
+    pub(super) proxy: Proxy,
+}
+
+impl Search {
+    /// Runs until the node stops.
+    pub(super) async fn run(self) {
+        let (mut found, mut backoff) = (BTreeMap::new(), PAUSE_MIN);
+        loop {
+            let has_tried = self.search(&mut found).await.unwrap_or(false);
+            let pause = if has_tried { backoff } else { IDLE_INTERVAL };
+            let is_woken = tokio::time::timeout(pause, self.services.peers.changed()).await.is_ok();
+            backoff = if has_tried && !is_woken { (backoff * 2).min(PAUSE_MAX) } else { PAUSE_MIN };
+        }
+    }
+
+    /// Updates the key that last answered at each address. Returns whether any address had no link.
+    async fn search(&self, found: &mut BTreeMap<Multiaddr, Key>) -> Result<bool, CommandError> {
+        let offices: Arc<[OfficeView]> = self.client.ask(Offices).await?.into();
+        let former = self.client.ask(FormerAddresses).await?;
+        let is_former = |key: &OfficeId| {
+            offices.iter().any(|office| office.has_key(key) && former.contains_key(&office.key))
+        };
+        let mut addresses =
+            self.services.peers.entered(|key| !is_known(&offices, key) || is_former(key));
+        addresses
+            .extend(former.values().flatten().filter_map(|text| text.parse::<Multiaddr>().ok()));
+        found.retain(|address, _| addresses.contains(address));
+        let mut reached = BTreeSet::from_iter(self.net.linked());
+        reached.insert(Key(self.office.0));
+        addresses.retain(|address| found.get(address).is_none_or(|key| !reached.contains(key)));
+        let mut attempts = JoinSet::new();
+        for address in addresses.clone() {
+            let (seed, client, offices) = (self.seed, self.client.clone(), Arc::clone(&offices));
+            attempts.spawn(net::with_proxy(self.proxy.clone(), async move {
+                let peer = net::identify(seed, &address).await.ok()?;
+                if !is_known(&offices, &OfficeId(peer.0)) {
+                    let address = address.clone().with_p2p(net::peer_id(&peer).ok()?).ok()?;
+                    introductions::introduce(seed, &client, peer, address).await;
+                }
+                Some((address, peer))
+            }));
+        }
+        while let Some(attempt) = attempts.join_next().await {
+            found.extend(attempt.ok().flatten());
+            self.services.peers.set_found(found);
+        }
+        self.services.peers.set_found(found);
+        Ok(!addresses.is_empty())
+    }
+}
+
+fn is_known(offices: &[OfficeView], key: &OfficeId) -> bool {
+    offices.iter().any(|office| office.has_key(key))
+}
