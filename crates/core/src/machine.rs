@@ -251,6 +251,7 @@ impl Core {
         } else if !finished.appended.is_empty() {
             self.gossip.note_progress(&self.log, now);
         }
+        self.gossip.report_clocks();
         let mut effects: Vec<_> =
             self.gossip.take_effects().into_iter().map(Effect::send).collect();
         effects
@@ -260,7 +261,7 @@ impl Core {
 
         let Self { log, gossip, pages, notes, .. } = self;
         self.topology.update(log, gossip, pages, now, &mut effects, &mut notes.alarms);
-        self.announcer.warn_of_clock(gossip, &mut notes.alarms);
+        self.announcer.warn_of_clock(log, gossip, &mut notes.alarms);
         self.announcer.warn_of_time_zones(log, gossip, &mut notes.alarms);
         if self.keys_expire <= now.monotonic && !gossip.clock_stops_writes() {
             self.keys_expire = idempotency::expire(pages, now);

@@ -152,6 +152,7 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
 
 pub(super) fn clock(status: &StatusView) -> Check {
     const ID: &str = "clock";
+    let differences = status.clock_differences();
     match status.clock {
         None => Check::ok(ID, "Not checked: no connected peer has reported its time yet."),
         Some(clock) if clock.stops => Check::error(
@@ -161,8 +162,13 @@ pub(super) fn clock(status: &StatusView) -> Check {
         ),
         Some(clock) if clock.off => Check::warning(
             ID,
-            format!("This clock is {} that of a peer.", clock.words()),
+            format!("One of two clocks is wrong: {}.", list(differences)),
             "Synchronize the clocks of both machines with NTP.",
+        ),
+        Some(_) if !differences.is_empty() => Check::warning(
+            ID,
+            format!("Another office's clock is wrong: {}.", list(differences)),
+            "Synchronize that office's clock with NTP, and check the dates of its recent changes and sign-offs.",
         ),
         Some(_) => Check::ok(ID, "The clock agrees with those of the peers."),
     }

@@ -278,6 +278,11 @@ fn precondition(now: &Option<String>) -> String {
     }
 }
 
+/// Describes a peer's clock that is `ahead` of this node's by that many milliseconds.
+pub(crate) fn clock_difference(office: &str, ahead: i64) -> String {
+    format!("the clock of {office} is {} this machine's clock", apart(ahead))
+}
+
 /// Two clocks in words, as "3 hours ahead of".
 pub(crate) fn apart(millis: i64) -> String {
     let minutes = millis.unsigned_abs() / 60_000;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::base::disk::{Pages, Table};
-use crate::base::error::{CommandError, apart};
-use crate::base::ids::EntryHash;
+use crate::base::error::{CommandError, clock_difference};
+use crate::base::ids::{EntryHash, OfficeId};
 use crate::base::level::Level;
 use crate::base::time::{Instant, Now, SECOND};
 use crate::model::Appended;
@@ -24,8 +24,10 @@ const SYSTEMS_INTERVAL: u64 = SECOND;
 pub(super) struct Announcer {
     systems_due: Instant,
     has_systems_news: bool,
-    /// After a warning about the clock, whether it said that writes are blocked.
-    clock_warning: Option<bool>,
+    /// Whether operators were warned that the clock blocks writes.
+    is_clock_blocking: bool,
+    /// The peers whose different clocks they were warned about.
+    other_clocks: BTreeSet<OfficeId>,
     /// The count of presence notices at the last comparison of time zone databases.
     presences: u64,
     /// The other time zone database versions that operators were warned about.
@@ -41,7 +43,8 @@ impl Announcer {
         Self {
             systems_due: now,
             has_systems_news: true,
-            clock_warning: None,
+            is_clock_blocking: false,
+            other_clocks: BTreeSet::new(),
             presences: 0,
             other_tzdbs: BTreeSet::new(),
             may_write: None,
@@ -73,21 +76,25 @@ impl Announcer {
     }
 
     /// Warns operators once when the clock disagrees with those of peers.
-    pub(super) fn warn_of_clock(&mut self, gossip: &Gossip, alarms: &mut Vec<String>) {
-        let skew = gossip.clocks.view().filter(|clock| clock.off);
-        let warning = skew.map(|clock| clock.stops);
-        if std::mem::replace(&mut self.clock_warning, warning) == warning {
-            return;
+    pub(super) fn warn_of_clock(
+        &mut self,
+        log: &Replica,
+        gossip: &Gossip,
+        alarms: &mut Vec<String>,
+    ) {
+        let before = std::mem::take(&mut self.other_clocks);
+        for (office, ahead) in gossip.clocks.differences() {
+            self.other_clocks.insert(office);
+            if !before.contains(&office) {
+                alarms.push(clock_difference(&log.label(&office), ahead));
+            }
         }
-        let Some(ClockView { ahead, offices, stops, .. }) = skew else { return };
-        alarms.push(if stops {
-            format!("{}: correct it, preferably with NTP", CommandError::Clock { ahead, offices })
-        } else {
-            format!(
-                "this machine's clock is {} that of a connected office: one of the two is wrong",
-                apart(ahead)
-            )
-        });
+        let blocking = gossip.clocks.view().filter(|clock| clock.stops);
+        let was_blocking = std::mem::replace(&mut self.is_clock_blocking, blocking.is_some());
+        if let Some(ClockView { ahead, offices, .. }) = blocking.filter(|_| !was_blocking) {
+            let error = CommandError::Clock { ahead, offices };
+            alarms.push(format!("{error}: correct it, preferably with NTP"));
+        }
     }
 
     /// Warns operators once for each time zone database version that differs from this node's.

@@ -109,6 +109,9 @@ pub struct MemberView {
     /// The version of its time zone database, such as `2025b`. Null if it does not report one.
     #[serde(default)]
     pub tzdb: Option<String>,
+    /// How far its clock is ahead of this node's, in milliseconds. Null unless it is a direct peer and that exceeds five minutes.
+    #[serde(default)]
+    pub clock_ahead: Option<i64>,
     /// Whether another office joined with the same ticket during a partition. An admin should check both.
     pub shared_ticket: bool,
     /// The actions that the caller may take now. Absent if the request has no user.

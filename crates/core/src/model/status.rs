@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::base::error::clock_difference;
 use crate::base::ids::{NetworkId, OfficeId};
 use crate::model::{KeptView, MemberView, PrivateVisibility, SystemView};
 use crate::replication::gossip::clocks::ClockView;
@@ -92,6 +93,15 @@ pub struct StatusView {
     pub deliveries: Deliveries,
     /// The external systems of all offices, as those offices report them.
     pub systems: Vec<SystemView>,
+}
+
+impl StatusView {
+    /// Describes each peer whose clock differs from this node's.
+    pub fn clock_differences(&self) -> Vec<String> {
+        let describe =
+            |member: &MemberView| Some(clock_difference(&member.name, member.clock_ahead?));
+        self.members.iter().filter_map(describe).collect()
+    }
 }
 
 /// An office that follows a revoked key, and rejects the admin that revoked it.

@@ -224,6 +224,7 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
                 addresses,
                 version,
                 tzdb,
+                clock_ahead: gossip.clocks.difference(office),
                 shared_ticket: member.shared_ticket,
             }
         })

@@ -40,6 +40,7 @@ use crate::replication::gossip::outgoing::Outgoing;
 use crate::replication::gossip::overlay::{MESH_MAX, Overlay};
 use crate::replication::gossip::pending::Pending;
 use crate::replication::log::graph::{Index, Line};
+use crate::replication::notice::{SignedNotice, Topic};
 use crate::replication::replica::{Replica, StateMachine};
 
 /// How often a node compares frontiers with one of its peers, in turn, when nothing calls for it. Ten
@@ -269,6 +270,19 @@ impl Gossip {
         self.clocks.view().is_some_and(|clock| clock.stops)
     }
 
+    /// Tells each peer with a different clock how many other peers agree with either.
+    pub(crate) fn report_clocks(&mut self) {
+        let is_supported = |office: &OfficeId| {
+            let presence =
+                self.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
+            presence.is_some_and(|presence| presence.supports_clocks())
+        };
+        for (to, witnesses) in self.clocks.take_reports(is_supported) {
+            let frame = Message::Clocks(witnesses).encode();
+            self.effects.push(Outgoing::Push { to: vec![to], frame });
+        }
+    }
+
     pub(crate) fn take_effects(&mut self) -> Vec<Outgoing> {
         std::mem::take(&mut self.effects)
     }
@@ -409,6 +423,7 @@ impl Gossip {
                 self.take_reply(replica, now, from, notice);
             }
             Message::Reply { author, hops, notice } => self.route_reply(author, hops, notice),
+            Message::Clocks(witnesses) => self.clocks.receive(from, witnesses),
             Message::AskPresent { from: since } => self.asked_for_present(from, since),
             Message::Present { last, events } => {
                 return self.told_present(replica, now, from, last).then_some(events);

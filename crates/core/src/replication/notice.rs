@@ -76,9 +76,14 @@ impl Presence {
         format!("{version}{TZDB_TAG}{tzdb}")
     }
 
-    /// This release's version, with the tag of [`Self::supports_selections`].
+    /// This release's version, with the tags of [`Self::supports_clocks`] and [`Self::supports_selections`].
     pub(crate) fn own_version() -> String {
-        format!("{}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
+        format!("{}{CLOCKS_TAG}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
+    }
+
+    /// Whether the node reads reports on its clock.
+    pub(crate) fn supports_clocks(&self) -> bool {
+        self.version.split('+').any(|tag| tag == &CLOCKS_TAG[1..])
     }
 
     /// Whether the node knows that a decision can leave earlier edits unreviewed.
@@ -90,7 +95,7 @@ impl Presence {
     pub fn program_version(&self) -> &str {
         let version = Level::untag(&self.version).0;
         let version = version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version);
-        version.trim_end_matches(SELECTIONS_TAG)
+        version.trim_end_matches(SELECTIONS_TAG).trim_end_matches(CLOCKS_TAG)
     }
 
     /// The version of the time zone database, such as `2025b`. Fasti 0.1 does not report it.
@@ -100,6 +105,7 @@ impl Presence {
 }
 
 const TZDB_TAG: &str = "+tzdb.";
+const CLOCKS_TAG: &str = "+clocks";
 
 /// Precedes [`TZDB_TAG`], so release 0.3 takes it for part of the program's version.
 pub(crate) const SELECTIONS_TAG: &str = "+selections";

@@ -118,6 +118,8 @@ pub struct World {
     pub attempts: VecDeque<(OfficeId, Attempt)>,
     /// Bytes of frames by kind of message.
     pub bytes: BTreeMap<&'static str, usize>,
+    /// How far some offices' wall clocks are ahead, in milliseconds.
+    pub clock_offsets: BTreeMap<OfficeId, i64>,
     /// Who checks signatures.
     pub verifier: Arc<dyn Verifier>,
     /// What offices understand that are started.
@@ -139,6 +141,7 @@ fn kind(message: &Message) -> &'static str {
         Message::Chunk { .. } => "chunk",
         Message::Notices { .. } => "notices",
         Message::Poll(_) => "poll",
+        Message::Clocks(_) => "clocks",
         Message::Reply { .. } => "reply",
         Message::AskPresent { .. } | Message::Present { .. } => "present",
     }
@@ -161,6 +164,7 @@ impl World {
             replies: BTreeMap::new(),
             attempts: VecDeque::new(),
             bytes: BTreeMap::new(),
+            clock_offsets: BTreeMap::new(),
             verifier: Arc::new(Ed25519),
             rules: RULES,
             level: Level::NEWEST,
@@ -318,6 +322,7 @@ impl World {
             replies: BTreeMap::new(),
             attempts: VecDeque::new(),
             bytes: BTreeMap::new(),
+            clock_offsets: BTreeMap::new(),
             verifier: self.verifier.clone(),
             rules: self.rules,
             level: self.level,
@@ -343,8 +348,12 @@ impl World {
         }
     }
 
+    fn now_at(&self, id: OfficeId) -> Now {
+        Now { wall: self.now.wall + self.clock_offsets.get(&id).unwrap_or(&0), ..self.now }
+    }
+
     pub fn input(&mut self, id: OfficeId, input: Input) {
-        let now = self.now;
+        let now = self.now_at(id);
         if let Some(office) = self.offices.get_mut(&id) {
             office.core.handle(now, input);
             self.step(id);
@@ -352,7 +361,7 @@ impl World {
     }
 
     fn step(&mut self, id: OfficeId) {
-        let now = self.now;
+        let now = self.now_at(id);
         let office = self.offices.get_mut(&id).unwrap();
         let disk = &mut office.disk;
         let step = office.core.step(now);
@@ -478,10 +487,11 @@ impl World {
         id: OfficeId,
         commands: [Command; N],
     ) -> [Reply; N] {
+        let now = self.now_at(id);
         let office = self.offices.get_mut(&id).unwrap();
         let requests = commands.map(|command| {
             self.requests += 1;
-            office.core.handle(self.now, Input::Command(self.requests, command));
+            office.core.handle(now, Input::Command(self.requests, command));
             self.requests
         });
         self.step(id);

@@ -64,7 +64,7 @@ impl Oracles {
         let about_liar = liars.any(|liar| text.contains(&format!("{:?}", liar.id)));
         let fork_is_known =
             faults.forks() && (about_liar || faults.liars == 0 || faults.restore > 0.0);
-        let about_clock = text.contains("this machine's clock is") && clocks_are_off(world);
+        let about_clock = text.contains("this machine's clock") && clocks_are_off(world);
         // Clients move events between calendars, and operators change filters.
         let about_filter = text.contains("is no longer in the calendars of subscription");
         if about_clock

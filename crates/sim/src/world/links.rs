@@ -56,6 +56,7 @@ impl Frame {
             Some(5) => "notices",
             Some(8) => "poll",
             Some(9) => "reply",
+            Some(10) => "clocks",
             _ => "garbage",
         }
     }

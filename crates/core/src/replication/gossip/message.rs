@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{Digest, LogId, OfficeId};
+pub use crate::replication::gossip::clocks::Witnesses;
 use crate::replication::log::entry::{BUNDLE_BYTES_MAX, Bundle};
 pub use crate::replication::log::graph::Line;
 use crate::replication::notice::SignedNotice;
@@ -129,6 +130,8 @@ pub enum Message {
         /// Signed by the replying office.
         notice: SignedNotice,
     },
+    /// The recipient's clock differs from the sender's. Only for peers that advertise support.
+    Clocks(Witnesses),
 }
 
 /// Why a frame could not be read.

@@ -91,6 +91,10 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
         let words = format!("{} that of {offices}: {then}", clock.words());
         facts.push(("clock", styled(words, style)));
     }
+    if status.clock.is_some_and(|clock| !clock.off) {
+        let differences = status.clock_differences().into_iter();
+        facts.extend(differences.map(|text| ("clock", styled(text, YELLOW))));
+    }
     facts.extend(documents);
     facts.extend(own_backups.map(|it| ("backups", backups(&it))));
     // What an operator has to do something about, and only then.
