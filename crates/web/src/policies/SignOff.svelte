@@ -14,6 +14,7 @@
   import type { PolicyReport } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
+  import { send } from './requests';
   import { amendmentChanges } from './differences';
   import Differences from './Differences.svelte';
   import Duties from './Duties.svelte';
@@ -65,7 +66,7 @@
     event.preventDefault();
     // The version on the screen, even if another is approved before the request is sent.
     const body = { version: shown.version, note: note.now, requests: next && directory.hasLevel3 ? [next] : undefined };
-    void record(t.signOff.signOff, explanation, () => post(path, body), t.signOff.signed(title));
+    void record(t.signOff.signOff, explanation, () => send(path, body), t.signOff.signed(title));
   }
 
   const nameOf = (request: string) => (isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original);
