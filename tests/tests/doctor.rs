@@ -86,7 +86,7 @@ fn findings_go_away_with_their_remedies() {
     // Denver's HTTP port is closed once it has stopped.
     let url = format!("{}/hook", cluster.nodes[1].api().address().0);
     cluster.nodes[1].stop().unwrap();
-    assert_check(dir, "peers", "error", "fasti member address OFFICE ADDRESS");
+    assert_check(dir, "peers", "error", "fasti member address ADDRESS");
     cluster.nodes[0].stop().unwrap();
     cluster.nodes[0].start().unwrap();
     let status = says(dir, &["status"]);

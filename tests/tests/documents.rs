@@ -5,9 +5,10 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
+use fasti_tests::{Cluster, Node, fasti, refuses, wait_for, warns};
 use serde_json::{Value, json};
 
+use crate::compat::Release;
 use crate::doctor::assert_check;
 use crate::health::metric;
 use crate::stall::{DOCUMENT_WRITES, Stall};
@@ -169,6 +170,54 @@ fn log_entries_overtake_a_document_in_transfer() {
     drop(stalled);
     assert_arrives(denver, &hash, &content);
     assert!(sent() > 1 << 20);
+}
+
+#[test]
+fn a_restart_keeps_the_received_part_and_a_sign_off_warns_until_the_rest_arrives() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let [core, denver] = &mut cluster.nodes[..] else { unreachable!() };
+    let mut contents = [vec![0; 1_000_000], vec![0; 100_000]];
+    contents.iter_mut().for_each(|content| getrandom::fill(content).unwrap());
+    let hashes = [publish(core, "A", &contents[0]), publish(core, "B", &contents[1])];
+    wait_for("both documents", || Ok(status(denver)["stored"] == 2)).unwrap();
+    core.stop().unwrap();
+    denver.stop().unwrap();
+    // The second part is damaged.
+    for (hash, part) in hashes.iter().zip([&contents[0][..850_000], &[0; 50_000]]) {
+        fs::remove_file(file(denver, hash)).unwrap();
+        fs::write(file(denver, hash).with_extension("partial"), part).unwrap();
+    }
+    denver.start().unwrap();
+    assert!(run(denver, "status").contains("download paused: 0.9 of 1.1 MB"));
+    assert!(run(denver, "status --policy A").contains("this office lacks the document rules.pdf"));
+    let sign_off = ["policy", "sign-off", "A"];
+    warns(denver.dir(), &sign_off, "\"rules.pdf\", which this office does not have");
+
+    core.start().unwrap();
+    for (hash, content) in hashes.iter().zip(&contents) {
+        assert_arrives(denver, hash, content);
+    }
+    assert!(metric(core.api(), r#"fasti_bytes_out_total{lane="sync"}"#) < 400_000);
+    assert_eq!(fs::read_dir(denver.dir().join("documents")).unwrap().count(), 2);
+    fasti().prints(denver.dir(), &sign_off);
+}
+
+#[test]
+#[ignore = "needs the releases' binaries; run .ci/compat"]
+fn previous_release_sends_and_receives_documents() {
+    let mut cluster = Cluster::of(&Release("9dd289c2".into()).binary(), &["Old", "New"]).unwrap();
+    let [old, new] = &mut cluster.nodes[..] else { unreachable!() };
+    new.stop().unwrap();
+    new.upgrade_to(&fasti());
+    new.start().unwrap();
+    for (from, to) in [(&*old, &*new), (&*new, &*old)] {
+        let mut content = vec![0; 4 << 20];
+        getrandom::fill(&mut content).unwrap();
+        assert_arrives(to, &publish(from, &from.name, &content), &content);
+        // A dropped request would have ended the first attempt, and some bytes would have been sent twice.
+        let sent = metric(from.api(), r#"fasti_bytes_out_total{lane="sync"}"#);
+        assert!(sent < (4 << 20) + (16 << 10), "{sent}");
+    }
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! `fasti member address`: its output and its errors. `nat::moving` tests its effect.
+//! `fasti member address`: its output and its errors. `nat::moving` and `nat::hub` test its effect.
 #![allow(clippy::unwrap_used)]
 
 use fasti_tests::{Cluster, fasti, free_port, refuses, says};
@@ -36,4 +36,10 @@ fn addresses_are_validated_replaced_and_cleared() {
 
     call(&[&fasti_node::NodeFile::read(boston).unwrap().listen[0]]);
     assert!(call(&["--clear"]).contains("only at the addresses that it announced"));
+
+    let bare = |args: &[&str]| says(denver, &[&["member", "address"], args].concat());
+    bare(&[&unused]);
+    assert!(bare(&["-"]).contains(&format!("/ip4/127.0.0.1/tcp/{first}")));
+    assert!(call(&[]).contains("only at the addresses that it announced"));
+    assert!(bare(&["-", "--clear"]).contains("no addresses"));
 }

@@ -17,6 +17,7 @@ mod found;
 mod garbage;
 mod holds;
 mod hostile;
+mod hub;
 mod interleavings;
 mod keys;
 mod large;

@@ -53,6 +53,8 @@ pub struct Scenario {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Network {
+    /// Only the founder accepts connections. All other offices are branches that dial out, and join through it.
+    pub hub: bool,
     /// One way, for each link drawn once from this range.
     pub latency_ms: [u64; 2],
     /// Added to each frame, up to this; streams keep their order.
@@ -72,6 +74,7 @@ pub struct Network {
 impl Default for Network {
     fn default() -> Self {
         Self {
+            hub: false,
             latency_ms: [10, 100],
             jitter_ms: 2,
             bandwidth: 0,

@@ -84,6 +84,7 @@ scenarios! {
     everything: 10,
     forks: 12,
     garbage: 20,
+    hub: 12,
     joins: 12,
     keys: 40,
     levels: 10,

@@ -69,6 +69,7 @@ impl Life {
             return Ok(());
         }
         let answers = self.world.offices[to].core.is_some()
+            && self.world.is_listening(to)
             && self.world.admits(from, to)
             && self.world.admits(to, from)
             && !self.world.is_cut(from, to)

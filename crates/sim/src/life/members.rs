@@ -220,7 +220,9 @@ impl Life {
         let sponsors: Vec<usize> = (0..self.world.offices.len())
             .filter(|at| {
                 let office = &self.world.offices[*at];
-                office.core.is_some() && office.tickets.contains(&ticket)
+                office.core.is_some()
+                    && office.tickets.contains(&ticket)
+                    && self.world.is_listening(*at)
             })
             .collect();
         let Some(at) = self.world.rng.pick(&sponsors).copied() else { return Ok(()) };

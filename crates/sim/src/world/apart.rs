@@ -48,11 +48,16 @@ impl World {
         self.apart.has(a, b)
     }
 
+    /// Whether an office accepts connections.
+    pub(crate) fn is_listening(&self, at: usize) -> bool {
+        !self.scenario.network.hub || at == 0
+    }
+
     /// Draws with whom of those before it an office can't be linked.
     pub(crate) fn set_apart(&mut self, at: usize) {
         let (pairs, hidden) = (self.scenario.faults.apart, self.scenario.faults.hidden);
         // The founder let all others in, so that they could dial it.
-        if at > 0 && self.rng.chance(hidden) {
+        if !self.is_listening(at) || at > 0 && self.rng.chance(hidden) {
             self.apart.hidden.insert(at);
         }
         for other in 0..at {
