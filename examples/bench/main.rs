@@ -27,6 +27,8 @@ mod pages;
 mod proofs;
 mod settle;
 mod traffic;
+#[cfg(target_os = "linux")]
+mod wan;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -92,6 +94,8 @@ enum What {
     Simulated,
     /// Where the bytes of a single edit among 40 simulated offices go, and their lower bound
     LoneEdit,
+    /// Entries and documents over lines with delay, loss and an outage, beside curl; needs root and `.ci/setup wan`
+    Wan,
     /// Bytes written to disk for each publication
     Disk,
     /// A fresh node gets everything
@@ -207,6 +211,10 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::LoneEdit) {
         note("lone_edit", traffic::lone_edit().context("lone-edit")?);
+    }
+    #[cfg(target_os = "linux")]
+    if wants(What::Wan) {
+        note("wan", wan::measure(fasti).context("wan")?);
     }
     if wants(What::Disk) {
         note("disk", traffic::disk(fasti).context("disk")?);

@@ -78,6 +78,11 @@ impl Internet {
         Ok(host)
     }
 
+    /// The namespace of the bridge `exchange`, and its port for the newest host or router.
+    pub fn last_port(&self) -> (String, String) {
+        (format!("{}-net", self.name), format!("port{}", self.hosts))
+    }
+
     fn namespace(&mut self, name: &str) -> anyhow::Result<String> {
         let namespace = format!("{}-{name}", self.name);
         run(Command::new("ip").args(["netns", "add", &namespace]))?;
@@ -89,7 +94,7 @@ impl Internet {
     /// Links a namespace with the exchange; gives its address (of those that RFC 5737 keeps for examples).
     fn plug_in(&mut self, namespace: &str) -> anyhow::Result<String> {
         self.hosts += 1;
-        let (exchange, port) = (format!("{}-net", self.name), format!("port{}", self.hosts));
+        let (exchange, port) = self.last_port();
         ip(namespace, &format!("link add wan type veth peer name {port} netns {exchange}"))?;
         ip(&exchange, &format!("link set {port} master exchange up"))?;
         let address = format!("203.0.113.{}", self.hosts);
