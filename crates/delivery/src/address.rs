@@ -76,10 +76,10 @@ pub(crate) fn check_password(field: &str, url: &str) -> Result<(), TargetError> 
         Some((host, port)) if !port.ends_with(']') => (host, Some(port)),
         _ => (server, None),
     };
+    // After a login, a domain may be the middle of a password such as `a@b.org/c`.
     let is_clear_host = host == "localhost"
         || host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
-        || is_domain(host)
-        || !login.is_empty() && port.is_some();
+        || if login.contains(':') { port.is_some() } else { is_domain(host) };
     let user = login.split([':', '@', '%']).next().unwrap_or_default();
     let is_sound = match scheme {
         // These have no use for an `@` after the host.
@@ -91,7 +91,8 @@ pub(crate) fn check_password(field: &str, url: &str) -> Result<(), TargetError> 
         // The `@` is in a parameter, a nested path, or the user's own collection.
         _ => {
             is_clear_host
-                || lead[1..].contains(['=', '/'])
+                || lead[1..].contains('/')
+                || lead.split_once('?').is_some_and(|(_, query)| query.contains('='))
                 || !user.is_empty() && lead[1..] == *user
         }
     };

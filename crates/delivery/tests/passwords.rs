@@ -9,7 +9,8 @@ use crate::common::refused;
 #[test]
 fn an_unencoded_password_is_refused_without_quoting_it() {
     let schemes = ["https", "webcals", "caldavs", "amqps", "nats", "kafka", "smtps", "imaps"];
-    for start in ["", "zq", "2024", "zq@zq", "zq@zq@zq", "zq:zq", "zq@zq.7", "zq@z!q.zq", "zq@"] {
+    let starts = ["", "zq", "2024", "zq@zq", "zq@zq@zq", "zq:zq", "zq@zq.7", "zq@z!q.zq", "zq@"];
+    for start in starts.into_iter().chain(["zq@zq.example"]) {
         for (separator, scheme) in ["/", "?", "#"].iter().flat_map(|one| schemes.map(|s| (one, s)))
         {
             let url = format!("{scheme}://ann:{start}{separator}zq@server.example.org/office");
@@ -20,6 +21,9 @@ fn an_unencoded_password_is_refused_without_quoting_it() {
             assert!(problem.contains("unencoded password") && !problem.contains("zq"), "{url}");
         }
     }
+    let equals =
+        refused(Reach::Any, "https://ann:zq@zq.example/zq=@server.example.org", &json!({}));
+    assert!(equals.contains("unencoded password"), "{equals}");
     let token = refused(Reach::Any, "nats://zq/zq@server.example.org/office", &json!({}));
     assert!(token.contains("unencoded password"), "{token}");
 }
