@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `FASTI_SEEDS=120..130` | Runs these seeds instead |
 //! | `FASTI_SHOW=text` | Shrinks and reports only the faults whose name has this text, even known ones |
+//! | `FASTI_WHOLE=1` | Reports a history without shrinking it, which is slow for a long one |
 #![allow(clippy::unwrap_used)]
 
 mod calendar_server;
@@ -168,8 +169,11 @@ fn history(seed: u64) -> Vec<Step> {
 /// Shrinks a history, and lists its steps with their responses.
 fn describe(history: Vec<Step>, finding: &Finding) -> String {
     let fault = finding.fault;
-    let history =
-        shrink::shrink(history, |shorter| run(shorter, Some(fault)).findings.get(fault).is_some());
+    let fails = |shorter: &[Step]| run(shorter, Some(fault)).findings.get(fault).is_some();
+    let history = match setting("FASTI_WHOLE") {
+        Some(_) => history,
+        None => shrink::shrink(history, fails),
+    };
     let (outcome, mut text) = (run(&history, Some(fault)), format!("  Today is {FIRST_DAY}.\n"));
     for (number, (step, response)) in history.iter().zip(&outcome.responses).enumerate() {
         writeln!(text, "  {}. {step}", number + 1).unwrap();
