@@ -129,7 +129,7 @@ pub(crate) fn of(
 }
 
 /// The days in `fasti:moved_meetings` that have no meeting.
-pub(super) fn stray_moves(policy: &Object) -> Vec<Date> {
+pub(crate) fn stray_moves(policy: &Object) -> Vec<Date> {
     let has_meeting = meeting_days(policy);
     moves(policy).into_keys().filter(|day| !has_meeting(*day)).collect()
 }

@@ -1,15 +1,17 @@
-//! Amendments whose text, documents or stay undo a concurrent change to an earlier period.
+//! Amendments whose text, documents or stay undo a concurrent change to an earlier period, and meeting rules that
+//! leave a concurrently moved meeting without its day.
 
 use jiff::civil::Date;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{is_covered, moved};
 use crate::base::error::Object;
-use crate::events::event::{FieldEdits, Flat};
+use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::parsed::Event;
 use crate::policy::amendments::{self, ORIGINAL, locate, path_in};
-use crate::policy::fields::{DOCUMENTS, SUSPENDED};
-use crate::policy::{carry, marks, text};
+use crate::policy::fields::{DOCUMENTS, MEETING, MOVES, SUSPENDED};
+use crate::policy::timeline::Timeline;
+use crate::policy::{carry, marks, parts, text};
 use crate::replication::log::graph::Index;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
@@ -30,6 +32,7 @@ const FIELDS: [&str; 3] = [text::FIELD, DOCUMENTS.name, SUSPENDED.name];
 pub(crate) struct Outdated {
     pub(crate) day: Date,
     name: &'static str,
+    path: String,
     pub(crate) value: Value,
     pub(crate) writer: Index,
     /// The preceding value that the writer knew.
@@ -44,16 +47,23 @@ pub(crate) struct Outdated {
 
 impl Outdated {
     pub(crate) fn path(&self) -> String {
-        path_in(self.day, self.name)
+        self.path.clone()
     }
 
     pub(crate) fn is_stay(&self) -> bool {
         self.name == SUSPENDED.name
     }
 
+    pub(crate) fn is_meeting(&self) -> bool {
+        self.name == MEETING.name
+    }
+
     pub(crate) fn problem(&self) -> String {
         let effect = match self.name {
             text::FIELD => "undoes a concurrent change to the earlier text",
+            _ if self.is_meeting() => {
+                "has no meeting on a day whose meeting was moved concurrently"
+            }
             _ if self.is_stay() => "lifts a stay that was entered concurrently",
             _ => "undoes a concurrent change to the earlier documents",
         };
@@ -62,7 +72,8 @@ impl Outdated {
 
     /// The value with both changes, unless they overlap.
     pub(crate) fn merged(&self) -> Option<Value> {
-        carry::apply(self.name, &self.base, &self.preceding, &self.value)
+        let apply = || carry::apply(self.name, &self.base, &self.preceding, &self.value);
+        (!self.is_meeting()).then(apply)?
     }
 
     /// Whether a plain edit that resolves it would publish a proposal's content.
@@ -99,7 +110,8 @@ pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
 /// Like [`open`], for readers without marks. It reads no history unless an amendment has one of the [`FIELDS`].
 pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> Vec<Outdated> {
     let mut all = amendments::all(working_copy).into_values();
-    let is_possible = all.any(|fields| FIELDS.iter().any(|name| fields.contains_key(*name)));
+    let is_possible = all.any(|fields| FIELDS.iter().any(|name| fields.contains_key(*name)))
+        || MOVES.value(working_copy).is_some() && !parts::stray_moves(working_copy).is_empty();
     if is_possible { find(scope, uid) } else { Vec::new() }
 }
 
@@ -161,6 +173,7 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             let found = Outdated {
                 day,
                 name,
+                path: path_in(day, name),
                 value: leaf.to_json(),
                 writer,
                 base,
@@ -171,7 +184,27 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             found.lacks_change().then_some(found)
         })
     };
-    FIELDS.into_iter().filter_map(earliest).collect()
+    let writer = |path: &str| log.graph().index_by_prefix(&values.get(path)?.by);
+    let policy = event::unflatten(&fields);
+    let lost_move = parts::stray_moves(&policy).into_iter().find_map(|moved| {
+        let (day, value) =
+            amendments::values(&policy, &MEETING).filter(|(day, _)| *day <= moved).last()?;
+        let path = if day == ORIGINAL { MEETING.path() } else { path_in(day, MEETING.name) };
+        let (rival, writer) = (writer(&format!("{}/{moved}", MOVES.path()))?, writer(&path)?);
+        let start = &MOVES.value(&policy)?[moved.to_string()];
+        (!scope.precedes(rival, writer) && !scope.precedes(writer, rival)).then(|| Outdated {
+            day: day.max(Timeline::of(&policy).first),
+            name: MEETING.name,
+            path,
+            value: value.clone(),
+            writer,
+            base: Value::Null,
+            preceding: json!({ moved.to_string(): start }),
+            rival,
+            unseen: vec![rival],
+        })
+    });
+    FIELDS.into_iter().filter_map(earliest).chain(lost_move).collect()
 }
 
 pub(super) fn detect(
