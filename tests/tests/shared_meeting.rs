@@ -318,30 +318,51 @@ fn deletions_restores_and_reminders_stay_at_their_office() {
     };
     copy(&folder, &backup);
     network.run(CORE, "policy publish policy_start --policy B --title Newer --start 2090-01-01");
-    let lunch = json!({"title": "Lunch", "start": "2090-01-02T12:00:00", "status": "confirmed"});
-    network.cluster.nodes[CORE].api().send("PUT", "/v1/events/lunch", &lunch).unwrap();
-    network.becomes(|| network.has(DENVER, "Newer") && network.has(DENVER, "Lunch"), true);
-    // Radicale stores each token that it issues. The node must have one for this state.
-    let tokens =
-        |folder: &Path| fs::read_dir(folder.join(".Radicale.cache/sync-token")).unwrap().count();
-    network.becomes(|| tokens(&folder) > tokens(&backup), true);
+    network.becomes(|| network.has(DENVER, "Newer"), true);
+    // Once the appointment is imported, the node has a sync token that the backup lacks.
+    let lunch = "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:lunch\nSUMMARY:Lunch\nSTATUS:CONFIRMED\n\
+                 DTSTAMP:20260101T000000Z\nDTSTART:20900102T120000Z\nEND:VEVENT\nEND:VCALENDAR\n";
+    network.servers[DENVER].write("lunch.ics", lunch).unwrap();
+    network.becomes(|| network.status("lunch"), json!("confirmed"));
+    for is_node_stopped in [false, true] {
+        network
+            .becomes(|| network.get(DENVER, "/v1/subscriptions/Own")["pending"].take(), json!(0));
+        if is_node_stopped {
+            network.cluster.nodes[DENVER].stop().unwrap();
+        }
+        network.servers[DENVER].end();
+        fs::remove_dir_all(&folder).unwrap();
+        copy(&backup, &folder);
+        network.servers[DENVER].go_on().unwrap();
+        if is_node_stopped {
+            network.cluster.nodes[DENVER].start().unwrap();
+        }
+        network.becomes(|| network.problem(DENVER).contains("2 events were deleted"), true);
+        network.cluster.wait_until_equal().unwrap();
+        assert_eq!([network.status("policy-B"), network.status("lunch")], ["confirmed"; 2]);
+        network.run(DENVER, "subscription resolve Own --keep fasti");
+        network.becomes(|| network.has(DENVER, "Newer") && network.has(DENVER, "Lunch"), true);
+    }
     network.becomes(|| network.get(DENVER, "/v1/subscriptions/Own")["pending"].take(), json!(0));
-    std::thread::sleep(Duration::from_secs(2));
-    network.servers[DENVER].end();
-    fs::remove_dir_all(&folder).unwrap();
-    copy(&backup, &folder);
-    network.servers[DENVER].go_on().unwrap();
-    network.becomes(|| network.problem(DENVER).contains("2 events were deleted"), true);
-    network.cluster.wait_until_equal().unwrap();
-    assert_eq!([network.status("policy-B"), network.status("lunch")], ["confirmed"; 2]);
+
+    // Canceling a policy's copy is held, and the operator rejects it.
+    let policy = network.servers[DENVER].read("policy-B.ics").unwrap().unwrap().1;
+    network.servers[DENVER]
+        .write("policy-B.ics", &policy.replace("CONFIRMED", "CANCELLED"))
+        .unwrap();
+    network
+        .becomes(|| network.problem(DENVER).contains("1 policies were deleted or canceled"), true);
     network.run(DENVER, "subscription resolve Own --keep fasti");
-    network.becomes(|| network.has(DENVER, "Newer") && network.has(DENVER, "Lunch"), true);
-    network.becomes(|| network.get(DENVER, "/v1/subscriptions/Own")["pending"].take(), json!(0));
+    network.becomes(|| network.has(DENVER, "CANCELLED"), false);
+    network.becomes(|| network.problem(DENVER).contains("held"), false);
 
     // Deleting a policy needs an operator, and holds no other deletion.
     network.servers[DENVER].delete("policy-B.ics").unwrap();
     network.becomes(|| network.problem(DENVER).contains("1 policies were deleted"), true);
+    // The server reports this deletion after a restart, so it is no restore.
+    network.cluster.nodes[DENVER].stop().unwrap();
     network.servers[DENVER].delete("lunch.ics").unwrap();
+    network.cluster.nodes[DENVER].start().unwrap();
     network.becomes(|| network.status("lunch"), json!("cancelled"));
     assert_eq!(network.status("policy-B"), "confirmed");
     network.run(DENVER, "subscription resolve Own --keep remote");

@@ -21,6 +21,7 @@ mod outcomes;
 mod overview;
 mod paging;
 mod people;
+mod policy_meetings;
 mod report;
 mod retries;
 mod search;

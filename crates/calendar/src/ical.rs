@@ -206,7 +206,7 @@ pub(crate) fn preserved(event: &Object) -> Component {
 }
 
 /// The time of an event's last change, as an export would state it.
-pub(crate) fn modified(event: &Object) -> Option<Timestamp> {
+pub fn modified(event: &Object) -> Option<Timestamp> {
     let stamps = kept::restore(event, &|group| matches!(group, "DTSTAMP" | "LAST-MODIFIED"));
     let original = kept::components(event, &stamps).first().and_then(entries::modified);
     original.or_else(|| event.get("updated")?.as_str()?.parse().ok())

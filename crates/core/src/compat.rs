@@ -5,13 +5,14 @@ pub mod command;
 mod commands;
 pub mod domain;
 pub mod reader;
+pub mod scheduling;
 
 pub use self::reader::Reader;
 #[cfg(feature = "mutations")]
 pub use crate::base::mutation;
 pub use crate::base::{disk, ids, level, time};
 pub use crate::events::collection;
-pub use crate::events::{address, attachments, event, scheduling};
+pub use crate::events::{address, attachments, event};
 pub use crate::machine::{backup, step};
 pub use crate::query::report::proof;
 pub use crate::replication::bodies::{receipts, resource, retention};

@@ -43,7 +43,7 @@ use std::sync::Arc;
 use self::current::Current;
 pub use self::delivered::confirmed_deliveries;
 use self::line::{Line, Slot};
-pub use self::progress::receipts_since;
+pub use self::progress::{receipts_since, sync_token};
 pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
 use self::row::{Row, key};
@@ -66,6 +66,7 @@ use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+pub use crate::state::calendars::copies::edit_notes;
 
 /// The name in [`Table::Meta`] of the last version that a delivery was given.
 const VERSION: &[u8] = b"version";

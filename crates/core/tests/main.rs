@@ -16,6 +16,7 @@ mod erasing;
 mod found;
 mod garbage;
 mod holds;
+mod homes;
 mod hostile;
 mod hub;
 mod interleavings;

@@ -5,19 +5,22 @@ use fasti_calendar::ical;
 use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     AgendaQuery, Condition, CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Object, Observation,
-    PersonRole, Put, PutObject, Split, Version,
+    PersonRole, Put, PutObject, Resolve, Split, Version,
 };
-use fasti_core::outbox::{Filter, SubscriptionId};
+use fasti_core::outbox::{Filter, SubscriptionId, edit_notes};
 use fasti_core::{Answer, CommandError};
 use serde_json::{Value, json};
 
-use crate::effective::offices::Offices;
+use crate::common::records::{heal, isolate};
+use crate::common::systems::confirm_all;
+use crate::effective::offices::{Offices, reject};
 
 /// The clock is on Tuesday, November 14, 2023.
 const MONDAYS: [&str; 7] =
     ["11-06 09", "11-13 09", "11-20 09", "11-27 09", "12-04 09", "12-11 09", "12-18 09"];
 const START: &str = "DTSTART;TZID=America/Denver:20231106T090000";
 const END: &str = "END:VEVENT";
+const SERVER: &str = "caldavs://calendar.example";
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Route {
@@ -39,13 +42,15 @@ struct Meeting {
 
 impl Meeting {
     fn new(route: Route, rule: &str) -> Self {
-        let mut offices = Offices::new();
+        Self::among(Offices::new(), route, rule)
+    }
+
+    fn among(mut offices: Offices, route: Route, rule: &str) -> Self {
         let meeting = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": rule, "title": "Sync"});
         let payload =
             json!({"start_date": "2023-11-06", "end_date": "2023-12-24", "fasti:meeting": meeting});
         offices.publish("policy_update", payload).unwrap();
-        let subscription =
-            offices.subscribe(1, "caldavs://calendar.example", "{}", Filter::default());
+        let subscription = offices.subscribe(1, SERVER, "{}", Filter::default());
         offices.world.settle();
         let items = offices.reader(1).items("policies", "", 10).unwrap();
         let uid = items.into_iter().find(|item| item.uid.ends_with("meeting")).unwrap().uid;
@@ -91,7 +96,15 @@ impl Meeting {
     fn save_as(&mut self, uid: &str, text: &str) -> String {
         let office = self.offices.all[1];
         let command = match self.route {
-            Route::Synced => return self.import(uid, text),
+            Route::Synced => {
+                // Each note has a later time than the last.
+                self.offices.world.pass(1);
+                let since = self.offices.world.wall();
+                self.import(uid, text);
+                let notes = edit_notes(&*self.offices.world.offices[&office].disk.0, SERVER);
+                let new = notes.unwrap().into_iter().filter(|note| note.time >= since);
+                return new.map(|note| note.text).collect();
+            }
             Route::App => {
                 let mut request = self.offices.put_request(&self.uid, &[]);
                 if uid != self.uid {
@@ -119,7 +132,7 @@ impl Meeting {
         }
     }
 
-    fn import(&mut self, uid: &str, text: &str) -> String {
+    fn import(&mut self, uid: &str, text: &str) -> CopyOutcome {
         let edit = ImportEdit {
             subscription: self.subscription,
             uid: uid.into(),
@@ -130,16 +143,32 @@ impl Meeting {
             owner: CopyOwner::Shared,
         };
         let office = self.offices.all[1];
-        crate::common::systems::confirm_all(&mut self.offices.world, office);
+        confirm_all(&mut self.offices.world, office);
         let outcome =
             self.offices.world.ask(office, ImportCopy { edit, observed: Observation::default() });
         self.offices.world.settle();
-        match outcome.unwrap() {
-            CopyOutcome::Decided(note) | CopyOutcome::Absorbed { note, .. } => {
-                note.map(|note| note.text).unwrap_or_default()
-            }
-            other => panic!("{other:?}"),
-        }
+        assert!(matches!(outcome, Ok(CopyOutcome::Decided | CopyOutcome::Absorbed)), "{outcome:?}");
+        outcome.unwrap()
+    }
+
+    /// The description of the series in the editor's calendar, after the deliveries that are due.
+    fn shown_to_editor(&mut self) -> String {
+        let event = if self.route == Route::App {
+            self.offices
+                .reader(1)
+                .for_user("bob")
+                .unwrap()
+                .reader()
+                .item_of(&self.uid)
+                .unwrap()
+                .unwrap()
+                .event
+        } else {
+            let office = self.offices.all[1];
+            let mut all = confirm_all(&mut self.offices.world, office).into_iter();
+            all.rfind(|attempt| attempt.delivery.uid == self.uid).unwrap().delivery.event
+        };
+        event["description"].as_str().unwrap().to_owned()
     }
 
     /// The day and hour of every timed occurrence at another office.
@@ -411,4 +440,123 @@ fn a_reader_cannot_move_a_meeting() {
     let refusal = meeting.offices.by(office, "rita", PersonRole::Reader, request.into());
     assert!(matches!(refusal, Err(ref error) if !matches!(error, CommandError::Invalid { .. })));
     assert_eq!(meeting.starts(), MONDAYS);
+}
+
+#[test]
+fn a_restart_between_the_halves_of_a_split_leaves_one_meeting() {
+    let expected = [&MONDAYS[..4], &["12-06 11", "12-13 11", "12-20 11"]].concat();
+    for (route, is_reversed) in
+        [Route::Synced, Route::App].into_iter().flat_map(|route| [(route, false), (route, true)])
+    {
+        let mut meeting = Meeting::weekly(route);
+        let [mut first, mut second] = meeting.halves();
+        if is_reversed {
+            std::mem::swap(&mut first, &mut second);
+        }
+        let now = jiff::Timestamp::from_millisecond(meeting.offices.world.wall()).unwrap();
+        let stamp = now.strftime("%Y%m%dT%H%M%SZ");
+        let is_stamp =
+            |line: &str| line.starts_with("DTSTAMP") || line.starts_with("LAST-MODIFIED");
+        let lines = Vec::from_iter(second.1.lines().filter(|line| !is_stamp(line)));
+        let stamped = format!("DTSTAMP:{stamp}\nLAST-MODIFIED:{stamp}\n{END}");
+        meeting.save_as(&first.0, &first.1);
+        // The calendar server has the second half while the node is down.
+        meeting.offices.world.pass(if route == Route::Synced { 3_600_000 } else { 0 });
+        meeting.offices.world.restart(meeting.offices.all[1]);
+        meeting.offices.world.settle();
+        meeting.save_as(&second.0, &lines.join("\n").replace(END, &stamped));
+        assert_eq!(meeting.starts(), expected, "{route:?} {is_reversed}");
+    }
+}
+
+#[test]
+fn an_absorbed_series_stays_absorbed_until_it_is_deleted() {
+    let mut meeting = Meeting::weekly(Route::Synced);
+    let [(uid, shortened), (next, following)] = meeting.halves();
+    meeting.import(&uid, &shortened);
+    for _ in 0..2 {
+        assert_eq!(meeting.import(&next, &following), CopyOutcome::Absorbed);
+        meeting.offices.world.restart(meeting.offices.all[1]);
+        meeting.offices.world.settle();
+    }
+    assert_eq!(meeting.starts().len(), MONDAYS.len());
+}
+
+#[test]
+fn a_split_at_the_last_meeting_moves_it() {
+    for (route, is_reversed) in
+        [Route::Synced, Route::App].into_iter().flat_map(|route| [(route, false), (route, true)])
+    {
+        let mut meeting = Meeting::weekly(route);
+        let rule = meeting.text.lines().rfind(|line| line.starts_with("RRULE")).unwrap();
+        let single = meeting.edited(&[
+            (&meeting.uid, "next"),
+            (START, "DTSTART;TZID=America/Denver:20231220T110000"),
+            (&format!("{rule}\n"), ""),
+        ]);
+        let shortened = meeting.edited(&[("UNTIL=20231225", "UNTIL=20231218")]);
+        let mut halves = [(meeting.uid.clone(), shortened), ("next".into(), single)];
+        if is_reversed {
+            halves.reverse();
+        }
+        let told = halves.map(|(uid, text)| meeting.save_as(&uid, &text));
+        assert_eq!(meeting.starts(), [&MONDAYS[..6], &["12-20 11"]].concat(), "{route:?} {told:?}");
+        let next = meeting.offices.reader(2).event("next").unwrap();
+        assert!(next.is_none_or(|next| next.event["status"] == "cancelled"), "{route:?}");
+    }
+}
+
+#[test]
+fn a_note_outlasts_a_restart_and_ends_with_a_rejection() {
+    for route in [Route::Synced, Route::App] {
+        let mut meeting = Meeting::weekly(route);
+        meeting.offices.approve("YSP", &[]);
+        meeting.fetch();
+        meeting.save(&[(END, &meeting.exception(&denver("1127T09"), &denver("1128T14")))]);
+        meeting.offices.world.attempts.clear();
+        meeting.offices.world.restart(meeting.offices.all[1]);
+        meeting.offices.world.settle();
+        assert!(meeting.shown_to_editor().contains("was submitted for approval"), "{route:?}");
+        let core = meeting.offices.all[0];
+        meeting.offices.by(core, "ann", PersonRole::Approver, reject("Mondays stay")).unwrap();
+        assert_eq!(meeting.shown_to_editor(), "Required by policy YSP.", "{route:?}");
+    }
+}
+
+#[test]
+fn a_move_that_a_concurrent_weekday_leaves_without_its_day_is_a_conflict() {
+    let wednesdays = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=WE"});
+    for from in [None, Some("2023-12-04")] {
+        let mut meeting = Meeting::weekly(Route::Api);
+        let [core, denver, _] = meeting.offices.all;
+        isolate(&mut meeting.offices.world, denver);
+        let moved = json!({"recurrenceOverrides": {"2023-12-11T09:00:00": {"start": "2023-12-12T14:00:00"}}});
+        meeting.offices.world.patch(core, &meeting.uid, moved);
+        let mut payload = json!({"fasti:meeting": wednesdays});
+        from.into_iter().for_each(|from| payload["fasti:from"] = json!(from));
+        meeting.offices.publish("policy_update", payload).unwrap();
+        heal(&mut meeting.offices.world);
+        meeting.offices.world.settle();
+        let conflicts = meeting.offices.world.conflicts(denver);
+        assert_eq!(conflicts, meeting.offices.world.conflicts(core));
+        let [conflict] = &conflicts[..] else { panic!("{from:?}: {conflicts:?}") };
+        assert!(json!(conflict).to_string().contains("2023-12-12T14:00"), "{conflict:?}");
+        let resolve = Resolve { conflict: conflict.id.clone(), keep: json!("as-written") };
+        meeting.offices.world.ask(denver, resolve).unwrap();
+        meeting.offices.world.settle();
+        assert_eq!(meeting.offices.world.conflicts(core), []);
+        assert!(meeting.starts().contains(&"12-13 09".to_owned()));
+    }
+}
+
+#[test]
+fn a_move_needs_level_3() {
+    for route in ROUTES {
+        let mut meeting = Meeting::among(Offices::at_level(2), route, "FREQ=WEEKLY;BYDAY=MO");
+        let told =
+            meeting.save(&[(END, &meeting.exception(&denver("1127T09"), &denver("1128T14")))]);
+        assert!(told.contains("needs feature level 3"), "{route:?}: {told}");
+        assert_eq!(told.starts_with("refused"), route != Route::Synced, "{told}");
+        assert_eq!(meeting.starts(), MONDAYS);
+    }
 }

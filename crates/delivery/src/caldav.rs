@@ -8,7 +8,7 @@ mod schedule_agent;
 use std::sync::OnceLock;
 
 use fasti_core::address;
-use fasti_core::command::CopyOwner;
+use fasti_core::command::{CopyOwner, Scheduling};
 use fasti_core::domain::Status;
 use hyper::header::ETAG;
 use hyper::{Request, Response, StatusCode, Uri};
@@ -123,9 +123,9 @@ impl Remote for CalDav {
             let (text, _) = CopyMark::split(write.text);
             let mut body = write.mark.map_or_else(|| text.clone(), |mark| mark.add_to(&text));
             let is_invitee = || self.owner_in(&text).is_some_and(|owner| owner.invitee().is_some());
-            if write.is_mailed && self.delivers_invitations() && !is_invitee() {
+            if write.is_mailed && self.scheduling() == Scheduling::Server && !is_invitee() {
                 let old = self.fetch_one(&href).await?.map(|old| old.identity).unwrap_or_default();
-                body = schedule_agent::claim(&body, &old.invited_by_server);
+                body = schedule_agent::claim(&body, &old.left_to_server);
             }
             let there = self.put(&href, write.etag, &text, &body).await?;
             Ok(Written::There(href, there))
@@ -166,12 +166,8 @@ impl Remote for CalDav {
         })
     }
 
-    fn takes_invitations(&self) -> bool {
-        true
-    }
-
-    fn delivers_invitations(&self) -> bool {
-        self.schedules.get() != Some(&false)
+    fn scheduling(&self) -> Scheduling {
+        if self.schedules.get() == Some(&false) { Scheduling::Client } else { Scheduling::Server }
     }
 
     fn delete<'a>(&'a self, href: &'a str) -> Asked<'a, ()> {
@@ -411,7 +407,7 @@ fn resource(etag: String, text: &str) -> Resource {
     let (text, mark) = CopyMark::split(text);
     let (text, invited) = schedule_agent::split(text);
     let mut resource = Resource::new(etag, text);
-    (resource.identity.mark, resource.identity.invited_by_server) = (mark, invited);
+    (resource.identity.mark, resource.identity.left_to_server) = (mark, invited);
     resource
 }
 

@@ -18,7 +18,7 @@ use crate::target::TargetError;
 
 impl Deliverer {
     /// Like [`Deliverer::with_observations`], but changes in synced calendars arrive as [`Report::Read`]. They then cannot
-    /// change a policy's meeting, keep reminders local or get notes.
+    /// change a policy's meeting, keep reminders local or get notes, and no sync token is stored.
     pub fn with_proxy(
         reach: Reach,
         proxy: Proxy,
@@ -28,7 +28,8 @@ impl Deliverer {
         let (sender, released) = mpsc::unbounded_channel();
         tokio::spawn(async move {
             while let Some(report) = reports.recv().await
-                && sender.send(as_released(report)).is_ok()
+                && (matches!(report, Report::Synced(..))
+                    || sender.send(as_released(report)).is_ok())
             {}
         });
         (deliverer, released)
@@ -62,7 +63,7 @@ fn as_released(report: Report) -> Report {
     let (sender, reply) = oneshot::channel::<Reply>();
     tokio::spawn(async move {
         let outcome = ImportEdit::from_reply(reply.await.ok()?).map(|is_taken| match is_taken {
-            true => CopyOutcome::Decided(None),
+            true => CopyOutcome::Decided,
             false => CopyOutcome::Deferred,
         });
         answer.send(outcome.map(ImportCopy::answer)).ok()

@@ -2,7 +2,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use fasti_core::command::{CopyOutcome, ImportCopy, ImportEdit, Request};
+use fasti_core::command::{ImportEdit, Request};
 use fasti_core::{CommandError, Reply};
 use tokio::sync::{mpsc, oneshot};
 
@@ -27,15 +27,8 @@ pub(crate) async fn import(
     ask::<ImportEdit>(reports, |answer| Report::Read(said, answer)).await
 }
 
-/// Has the core decide on a change in a synced calendar.
-pub(crate) async fn import_copy(
-    reports: &mpsc::UnboundedSender<Report>,
-    copy: ImportCopy,
-) -> Result<CopyOutcome, Refusal> {
-    ask::<ImportCopy>(reports, |answer| Report::Observed(Box::new(copy), answer)).await
-}
-
-async fn ask<R: Request>(
+/// Sends a request to the core, and waits for its response.
+pub(crate) async fn ask<R: Request>(
     reports: &mpsc::UnboundedSender<Report>,
     report: impl FnOnce(oneshot::Sender<Reply>) -> Report,
 ) -> Result<R::Answer, Refusal> {

@@ -7,8 +7,7 @@ mod guard;
 mod identity;
 mod import;
 mod loops;
-mod notes;
-mod originals;
+mod observation;
 mod preview;
 mod replay;
 mod roles;
@@ -19,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_calendar::ical;
-use fasti_core::command::CopyOwner;
+use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::domain::Status;
 use fasti_core::outbox::{
     self, Attempt, Delivery, DeliveryState, Direction, SplitReceipt, SubscriptionId, TargetKind,
@@ -33,7 +32,6 @@ use tokio::sync::{Notify, OnceCell, RwLock};
 use self::guard::Trail;
 pub(crate) use self::import::Importer;
 use self::loops::{Loops, Subject};
-use self::notes::Notes;
 use self::unconfirmed::{FailedWrite, Unconfirmed, Unwritten};
 use crate::copy_mark::CopyMark;
 use crate::envelope;
@@ -62,9 +60,6 @@ pub(crate) struct Mirror {
     rereads: Mutex<BTreeSet<String>>,
     /// Meetings whose copies here do not follow a change in Fasti, each with its warning.
     unsent: Mutex<BTreeMap<String, &'static str>>,
-    notes: Mutex<Notes>,
-    /// The hrefs of series that became part of a policy's meeting, until they are deleted.
-    absorbed: Mutex<BTreeSet<String>>,
     loops: Mutex<Loops>,
     unconfirmed: Mutex<Unconfirmed>,
     unwritten: Mutex<Unwritten>,
@@ -104,9 +99,9 @@ struct Receipt {
     /// See [`crate::remote::Identity::revision`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     revision: Option<String>,
-    /// `None` if it is unknown: the item was found beside an existing event, or Fasti 0.2 synced it.
+    /// `None` if the item does not show it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    origin: Option<Origin>,
+    origin: Option<Provenance>,
     /// The start of the ID of the office that marked the item as its copy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     writer: Option<String>,
@@ -114,17 +109,6 @@ struct Receipt {
     local: LocalFields,
     #[serde(flatten)]
     trail: Trail,
-}
-
-/// How an event came into the calendar.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Origin {
-    /// Fasti wrote it.
-    Copy,
-    /// A user or the service created it.
-    Original,
-    /// The original moved here, and replaced the copy.
-    Moved,
 }
 
 impl Receipt {
@@ -191,8 +175,6 @@ impl Mirror {
             conflict: Notify::new(),
             rereads: Mutex::default(),
             unsent: Mutex::default(),
-            notes: Mutex::default(),
-            absorbed: Mutex::default(),
             loops: Mutex::default(),
             unconfirmed: Mutex::default(),
             unwritten: Mutex::default(),
@@ -249,7 +231,7 @@ impl Mirror {
             {
                 true if is_cancelled => self.check_no_late_write(uid).map(|()| confirmed(None)),
                 true => Ok(skipped(None)),
-                false => self.write(attempt, &written(&self.with_note(delivery)), None).await,
+                false => self.write(attempt, &written(delivery), None).await,
             };
         };
         match self.known().get(&before.href) {
@@ -259,8 +241,7 @@ impl Mirror {
             None => {}
         }
         if self.has_declined(&before, &delivery.event)
-            || !self.may_write(&before.owner, &delivery.event)
-            || self.outranks(&before, uid, &delivery.event)
+            || !self.may_write(&before, uid, &delivery.event)
         {
             return Ok(skipped(self.withhold(before, delivery)));
         }
@@ -414,10 +395,7 @@ impl Mirror {
             Some((href, found)) => Some(self.new_receipt(uid, &href, found)),
             None => before.map(|before| Receipt { etag: None, ..before }),
         };
-        if current.as_ref().is_some_and(|current| {
-            !self.may_write(&current.owner, &delivery.event)
-                || self.outranks(current, uid, &delivery.event)
-        }) {
+        if current.as_ref().is_some_and(|current| !self.may_write(current, uid, &delivery.event)) {
             return Ok(skipped(None));
         }
         self.write_on(attempt, text, current).await.map(confirmed)
@@ -434,7 +412,7 @@ impl Mirror {
         let etag = before.as_ref().and_then(|it| it.etag.as_deref());
         let expected = before.as_ref().map(|before| (before.text.as_str(), &before.owner));
         let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
-        let is_copy = before.as_ref().is_none_or(|before| before.origin == Some(Origin::Copy));
+        let is_copy = before.as_ref().is_none_or(|before| before.origin == Some(Provenance::Copy));
         let mark = is_copy.then(|| CopyMark::new(uid, attempt.delivery.source.1));
         let (mark, is_mailed) = (mark.as_ref(), attempt.delivery.is_mailed);
         let write = Write { uid, text, href, etag, expected, mark, is_mailed, is_taken };
@@ -464,7 +442,15 @@ impl Mirror {
                 self.set_known(&href, uid, Some(&there.etag));
                 let sent = (there.text != text).then(|| hashed(text));
                 let trail = before.as_ref().map(Receipt::next_trail).unwrap_or_default();
+                let mut observed = self.observe_calendar();
+                observed.invited = there.identity.invited();
                 let new = self.new_receipt(uid, &href, there);
+                // An import records whom the server has invited.
+                if new.owner == CopyOwner::Organizer
+                    && observed.leave_to_server(&attempt.delivery.event).is_some()
+                {
+                    lock(&self.rereads).insert(href);
+                }
                 let origin = before.as_ref().map_or(new.origin, |before| before.origin);
                 let local = before.map(|before| before.local).unwrap_or_default();
                 Some(Receipt { sent, trail, origin, local, ..new })
@@ -535,7 +521,7 @@ impl Mirror {
             sent: None,
             creation: identity.creation,
             revision: identity.revision,
-            origin: is_copy.then_some(Origin::Copy),
+            origin: is_copy.then_some(Provenance::Copy),
             writer,
             local: LocalFields::default(),
             trail: Trail::default(),

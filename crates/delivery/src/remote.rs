@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use data_encoding::HEXLOWER;
 use fasti_calendar::{Object, Zone, ical};
-use fasti_core::command::CopyOwner;
+use fasti_core::command::{CopyOwner, Scheduling};
 use fasti_core::outbox::{Direction, Target};
 use fasti_proxy::Proxy;
 use futures::future::BoxFuture;
@@ -98,14 +98,8 @@ pub(crate) trait Remote: Send + Sync {
         None
     }
 
-    /// Whether a written meeting keeps its organizer, so that Fasti can write an attendee's copy.
-    fn takes_invitations(&self) -> bool {
-        false
-    }
-
-    /// Whether the server itself puts invitations into the calendar.
-    fn delivers_invitations(&self) -> bool {
-        true
+    fn scheduling(&self) -> Scheduling {
+        Scheduling::Service
     }
 
     /// Deletes an event, whatever it says.
@@ -200,11 +194,17 @@ pub(crate) struct Identity {
     pub(crate) is_ignored: bool,
     /// For an invitation to a single occurrence: the UID of its series.
     pub(crate) series: Option<String>,
-    /// The addresses of the attendees that a CalDAV server invites itself.
-    pub(crate) invited_by_server: BTreeSet<String>,
+    /// The addresses of the attendees that are left to a CalDAV server, each with whether it reports their invitation as sent.
+    pub(crate) left_to_server: BTreeMap<String, bool>,
 }
 
 impl Identity {
+    /// See [`Observation::invited`](fasti_core::command::Observation::invited).
+    pub(crate) fn invited(&self) -> BTreeSet<String> {
+        let sent = self.left_to_server.iter().filter(|(_, is_sent)| **is_sent);
+        sent.map(|(address, _)| address.clone()).collect()
+    }
+
     /// See [`CopyMark::writer`].
     pub(crate) fn writer(&self, uid: &str) -> Option<&str> {
         self.mark.as_ref()?.writer(uid)

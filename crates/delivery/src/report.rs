@@ -1,7 +1,9 @@
 //! What is reported to the core: outcomes of attempts, and edits that were made in other systems.
 
 use fasti_core::Reply;
-use fasti_core::command::{ImportCopy, ImportEdit, SaveMailReceipt, SaveRefreshToken};
+use fasti_core::command::{
+    ImportCopy, ImportEdit, SaveMailReceipt, SaveRefreshToken, SaveSyncToken,
+};
 use fasti_core::outbox::Tried;
 use tokio::sync::oneshot;
 
@@ -15,6 +17,8 @@ pub enum Report {
     /// A change in a synced calendar, and who waits for the outcome. Only for
     /// [`Deliverer::with_observations`](crate::Deliverer::with_observations).
     Observed(Box<ImportCopy>, oneshot::Sender<Reply>),
+    /// A synced calendar's sync token to store, and who waits until it is durable. Only for the same constructor.
+    Synced(SaveSyncToken, oneshot::Sender<Reply>),
     /// A new OAuth refresh token to store, and who waits until it is durable.
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),
     /// The receipt of an incomplete mail delivery to store, and who waits until it is durable.

@@ -104,6 +104,7 @@ fn cyrus_and_a_mail_subscription_send_one_invitation() {
     // Without a mail subscription, its invitation is the only one.
     invite("early");
     becomes(denver, || server.sent_mail().contains("early@partner.example"), true);
+    becomes(boston, || event(boston, "early").to_string().contains("scheduleAgent"), true);
 
     let sink = SmtpSink::start().unwrap();
     boston
@@ -123,7 +124,8 @@ fn cyrus_and_a_mail_subscription_send_one_invitation() {
         write(denver, "PATCH", uid, json!({ "start": format!("{}T09:00:00", day(1)) }));
     }
     becomes(boston, mails, 3);
-    delivers_all(denver);
+    [denver, boston].into_iter().for_each(delivers_all);
+    assert!(sink.invitations_to("early@partner.example").is_empty());
     let sent = server.sent_mail();
     assert!(!sent.contains("late@partner.example") && !sent.contains("CANCEL"), "{sent}");
 }

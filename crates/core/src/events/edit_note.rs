@@ -19,20 +19,27 @@ pub struct EditNote {
     pub uid: String,
     /// Completes the sentence "An edit in this calendar …".
     pub text: String,
+    /// The Unix time of the edit, in milliseconds.
+    pub time: i64,
     /// Whether the edit was dropped, in whole or in part.
     pub is_undone: bool,
+    /// Whether the edit awaits approval. The note ends with the decision.
+    pub(crate) is_pending: bool,
+    /// The first day that a shortened meeting lost. The edit may be half of "this and following".
+    pub(crate) cut: Option<String>,
     /// The note disappears with this version of the event.
     version: String,
 }
 
 impl EditNote {
-    /// `event` is the version that calendars show after the edit.
-    pub(crate) fn new(uid: &str, event: &Object, text: String, is_undone: bool) -> Self {
-        Self { uid: uid.to_owned(), text, is_undone, version: version(event) }
+    /// The note on an undone edit. `event` is the version that calendars show afterward.
+    pub(crate) fn new(uid: &str, event: &Object, text: String, time: i64) -> Self {
+        let (uid, version) = (uid.to_owned(), version(event));
+        Self { uid, text, time, is_undone: true, is_pending: false, cut: None, version }
     }
 
     /// Puts the note before the description, unless the event has changed since.
-    pub fn add_to(&self, event: &mut Object) {
+    pub(crate) fn add_to(&self, event: &mut Object) {
         if version(event) == self.version {
             let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
             let text = format!("{OPENING}{}.\n\n{own}", self.text.replace(char::is_control, " "));

@@ -179,8 +179,8 @@ pub(crate) struct Personal {
     pub(crate) deleted_occurrences: BTreeSet<String>,
     /// Values of [`CALENDAR_SETTINGS`]. Null hides the default.
     pub(crate) settings: Object,
-    /// What became of the user's last edit in a calendar app.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// What became of the user's last edit in a calendar app. It is loaded from a row of its own.
+    #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub(crate) note: Option<EditNote>,
 }
 

@@ -5,10 +5,7 @@ use serde_json::json;
 
 pub use super::edit_note::{EditNote, remove_edit_notes};
 use super::meeting::Meeting;
-pub use super::origin::{
-    CopyFacts, INVITE, KEEPS_RESPONSES, ONLY_A_COPY, ORGANIZER_CONNECTED, REDELIVER, UNMAILED,
-    UNVERIFIED, UNWRITTEN_SINCE, unverified_sources,
-};
+pub use super::origin::{INVITE, ORGANIZER_CONNECTED, UNMAILED, UNVERIFIED, unverified_sources};
 use super::participant::Response;
 use super::personal::Aspect;
 pub use super::personal::{LocalFields, keep_personal};

@@ -15,7 +15,7 @@ use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Request};
 use crate::model::read_plan::ReadPlan;
 use crate::model::{
-    AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, PrivateVisibility,
+    AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, PrivateVisibility, Provenance,
     SourceImport, SourceImported, StatusView,
 };
 use crate::outbox::{self, Outbox, StepContext};
@@ -84,14 +84,16 @@ impl Dispatcher<'_> {
                 idempotency::release(self.pages, &release.key);
                 Ok(Answer::Claimed(false))
             }
-            Command::ImportEdit(edit) => edit.reply(|mut edit| {
-                let observed = Observation::take_marks(&mut edit);
-                Ok(self.import(edit, &observed, import::Role::Source)? != CopyOutcome::Deferred)
+            Command::ImportEdit(edit) => edit.reply(|edit| {
+                Ok(self.import(edit.into(), import::Role::Source)? != CopyOutcome::Deferred)
             }),
-            Command::ImportCopy(request) => request.reply(|ImportCopy { mut edit, observed }| {
+            Command::ImportCopy(request) => request.reply(|ImportCopy { edit, observed }| {
                 // An item can have any member, but only the connector's facts count.
-                Observation::take_marks(&mut edit);
-                self.import(edit, &observed, import::Role::Calendar)
+                self.import(ImportCopy { observed, ..edit.into() }, import::Role::Calendar)
+            }),
+            Command::SaveSyncToken(request) => request.reply(|request| {
+                self.outbox.save_sync_token(request.subscription, request.token);
+                Ok(())
             }),
             Command::SkipCatchUp(_) => {
                 self.end_catch_up();
@@ -628,11 +630,9 @@ impl Dispatcher<'_> {
     /// `role` applies unless the calendar is a room's or an invitee's.
     fn import(
         &mut self,
-        mut edit: ImportEdit,
-        observed: &Observation,
+        ImportCopy { mut edit, observed }: ImportCopy,
         role: import::Role,
     ) -> Result<CopyOutcome, CommandError> {
-        let redelivers = observed.needs_delivery;
         let (id, uid) = (edit.subscription, &edit.uid.clone());
         let subscription = self.outbox.subscription(&id.to_string())?;
         let actor = Actor::system(&subscription.name);
@@ -648,7 +648,7 @@ impl Dispatcher<'_> {
             (None, Some(_)) => import::Role::Room,
             (None, None) => role,
         };
-        let cx = import::Context { observed, role, branch_log };
+        let cx = import::Context { observed: &observed, role, branch_log };
         let existed = !history::heads(self.log, self.calendars, uid).is_empty();
         let is_source = !is_stand_in
             && match edit.owner {
@@ -658,7 +658,7 @@ impl Dispatcher<'_> {
                 CopyOwner::Shared
                     if existed
                         && edit.before.is_none()
-                        && observed.copy.as_ref().is_some_and(|facts| facts.is_from_fasti) =>
+                        && observed.provenance == Some(Provenance::Copy) =>
                 {
                     false
                 }
@@ -674,6 +674,8 @@ impl Dispatcher<'_> {
         if subscription.target.is_import_only() {
             import::keep_redactions(tx, &mut edit, !subscription.target.is_calendar())?;
         }
+        let redelivers =
+            observed.needs_delivery || import::is_edited_invitation(tx, &edit, &observed);
         // The system has only applied one of Fasti's own writes, perhaps of an event that is gone.
         let echo = edit.before.as_ref().filter(|(before, _)| Some(before) == edit.event.as_ref());
         let import::Imported { heads, outcome } = match (echo.filter(|_| redelivers), room) {
@@ -684,7 +686,7 @@ impl Dispatcher<'_> {
             })?,
             (None, None) => app_splits::with_import(tx, &edit, |tx| import::import(tx, &edit, cx))?,
         };
-        if matches!(outcome, CopyOutcome::Held | CopyOutcome::Absorbed { .. }) {
+        if matches!(outcome, CopyOutcome::Held | CopyOutcome::Absorbed) {
             return Ok(outcome);
         }
         // A confidential or erased event has no edit to replay.

@@ -27,6 +27,7 @@ const LOCAL_ROWS: &[&[u8]] = &[
     b"earlier key ",
     b"expired/",
     b"exported/",
+    b"home/",
     b"import/",
     b"people/",
     b"person-erased/",

@@ -66,7 +66,9 @@ pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
     ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
-pub use crate::model::{CopyOutcome, ImportCopy, Observation};
+pub use crate::model::{
+    CopyOutcome, ImportCopy, Observation, Provenance, SaveSyncToken, Scheduling,
+};
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
@@ -179,7 +181,7 @@ commands! {
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
-        SaveMailReceipt, Unsubscribe, CheckCalendarHold;
+        SaveMailReceipt, SaveSyncToken, Unsubscribe, CheckCalendarHold;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.

@@ -1,14 +1,17 @@
 //! What a connector observed in a synced calendar, and what became of it.
 
-use serde_json::{from_value, json};
+use std::collections::BTreeSet;
 
-use super::ImportEdit;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::systems::SubscriptionId;
+use super::{CopyOwner, ImportEdit};
+use crate::base::error::Object;
 use crate::base::ids::EntryHash;
-use crate::events::edit_note::EditNote;
-use crate::events::origin::{
-    CopyFacts, EXTERNAL, KEEPS_RESPONSES, ONLY_A_COPY, REDELIVER, UNVERIFIED, UNWRITTEN_SINCE,
-    is_external_meeting, unverified_sources,
-};
+use crate::events::address;
+use crate::events::origin::{is_external_meeting, is_invited_elsewhere, unverified_sources};
+use crate::events::participant::PARTICIPANTS;
 
 requests! {
     /// Decide on a change in a synced calendar.
@@ -18,20 +21,37 @@ requests! {
         /// What else the connector knows about it.
         observed: Observation,
     } for Office;
+    /// Store a synced calendar's sync token.
+    SaveSyncToken {
+        /// The calendar's subscription.
+        subscription: SubscriptionId,
+        /// Opaque to the core.
+        token: String,
+    } for Anyone;
 }
 
-/// The facts about an item that only its connector knows.
-#[derive(Clone, Debug, Default)]
+/// The facts about an item that only its connector knows. None of them depends on Fasti's version of the event.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Observation {
-    /// Present unless the item is known to be its event's original.
-    pub copy: Option<CopyFacts>,
-    /// Identifies a calendar that has the meeting, but is not known to be its organizer's.
-    pub unverified_source: Option<String>,
+    /// Identifies the calendar at all offices. `None` for a feed or a mailbox, whose items are originals.
+    pub calendar: Option<String>,
+    /// The mail address of the calendar's owner.
+    pub address: Option<String>,
+    /// How the calendar gets invitations.
+    pub scheduling: Scheduling,
+    /// `None` if the item does not show how it came into the calendar.
+    pub provenance: Option<Provenance>,
+    /// The start of the ID of the office that marked a newly found item as its copy.
+    pub writer: Option<String>,
+    /// Whether another of this office's calendars has an unmarked item with this UID.
+    pub has_rival: bool,
+    /// Whether the item names an organizer.
+    pub has_organizer: bool,
+    /// The addresses of the guests that the server reports as invited.
+    pub invited: BTreeSet<String>,
     /// Whether the calendar needs the event again, as after a write that took effect late.
     pub needs_delivery: bool,
-    /// Whether the server may keep responses when a meeting moves.
-    pub keeps_responses: bool,
     /// The item's earlier heads, if the edits since then needed no write.
     pub unwritten_since: Vec<EntryHash>,
     /// Whether the calendar's owner has taken over the meeting since the earlier version.
@@ -40,72 +60,89 @@ pub struct Observation {
     pub is_confirmed: bool,
 }
 
-impl Observation {
-    /// Removes the members in which callers of [`ImportEdit`] pass these facts.
-    pub(crate) fn take_marks(edit: &mut ImportEdit) -> Self {
-        let before = edit.before.as_ref().map(|(before, _)| before);
-        let Some(first) = before.or(edit.event.as_ref()) else { return Self::default() };
-        let mark = |name: &str| first.get(name).cloned().unwrap_or_default();
-        let observed = Self {
-            copy: from_value(mark(ONLY_A_COPY)).ok(),
-            unverified_source: unverified_sources(first).next().cloned(),
-            needs_delivery: first.contains_key(REDELIVER),
-            keeps_responses: first.contains_key(KEEPS_RESPONSES),
-            unwritten_since: from_value(mark(UNWRITTEN_SINCE)).unwrap_or_default(),
-            became_organizer: before.is_some_and(|before| {
-                is_external_meeting(before) && !before.contains_key("replyTo")
-            }),
-            is_confirmed: false,
-        };
-        let marks = [ONLY_A_COPY, UNVERIFIED, REDELIVER, KEEPS_RESPONSES, UNWRITTEN_SINCE];
-        for version in edit.event.iter_mut().chain(edit.before.iter_mut().map(|(before, _)| before))
-        {
-            version.retain(|name, _| !marks.contains(&name.as_str()));
-        }
-        observed
-    }
+/// How an item came into its calendar. Receipts store the variants' names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Provenance {
+    /// Fasti wrote it.
+    Copy,
+    /// A user or the service created it.
+    Original,
+    /// The original moved here, and replaced the copy.
+    Moved,
 }
 
-/// Passes the observation in the members that [`ImportEdit`] has for it.
-impl From<ImportCopy> for ImportEdit {
-    fn from(ImportCopy { mut edit, observed }: ImportCopy) -> Self {
-        Observation::take_marks(&mut edit);
-        let marks = [
-            (ONLY_A_COPY, observed.copy.map(|facts| json!(facts))),
-            (UNVERIFIED, observed.unverified_source.map(|hash| json!({ hash: true }))),
-            (REDELIVER, observed.needs_delivery.then_some(json!(true))),
-            (KEEPS_RESPONSES, observed.keeps_responses.then_some(json!(true))),
-            (
-                UNWRITTEN_SINCE,
-                Some(json!(observed.unwritten_since)).filter(|all| !all[0].is_null()),
-            ),
-            (EXTERNAL, observed.became_organizer.then_some(json!(true))),
-        ];
-        if let Some(first) = edit.before.as_mut().map(|(before, _)| before).or(edit.event.as_mut())
-        {
-            first.extend(marks.into_iter().filter_map(|(name, mark)| Some((name.into(), mark?))));
-        }
-        edit
-    }
+/// How a calendar gets invitations.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Scheduling {
+    /// Only from its service, which makes the owner the organizer of any meeting that Fasti writes.
+    #[default]
+    Service,
+    /// From its server (RFC 6638), and from Fasti.
+    Server,
+    /// Only from Fasti.
+    Client,
 }
 
 /// The response to [`ImportCopy`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CopyOutcome {
     /// Nothing was recorded, because a delivery is in flight or the node is catching up. Send it again later.
     Deferred,
-    /// It was applied, proposed, left in its calendar or undone. The note belongs in the next delivery.
-    Decided(Option<EditNote>),
+    /// It was applied, proposed, left in its calendar or undone.
+    Decided,
     /// It was dropped, but the item is not restored, because it may be an original that another office imports.
     Ignored,
     /// Nothing was recorded, because it needs an operator's decision.
     Held,
     /// The item became part of a policy's meeting, and must be deleted. Its receipt was not recorded.
-    Absorbed {
-        /// The UID of the meeting's series, whose earlier note no longer applies.
-        series: String,
-        /// Its new note.
-        note: Option<EditNote>,
-    },
+    Absorbed,
+}
+
+impl Observation {
+    /// Whether Fasti may write its version of the event over the item.
+    pub fn may_write(&self, owner: &CopyOwner, event: &Object) -> bool {
+        match owner {
+            _ if owner.is_former() => false,
+            CopyOwner::Shared => !self.outranks(owner, event),
+            CopyOwner::Organizer => !is_external_meeting(event) && !self.outranks(owner, event),
+            CopyOwner::Attendee(_) | CopyOwner::Room(_) => self.scheduling.writes_invitation(event),
+        }
+    }
+
+    /// The patch that stops Fasti's mail to the guests that the server has invited, if it changes the event.
+    /// Taking them over instead would make the server send a cancellation (RFC 6638, section 3.2.1.2).
+    pub fn leave_to_server(&self, event: &Object) -> Option<Object> {
+        let all = event.get(PARTICIPANTS)?.as_object().filter(|_| !is_invited_elsewhere(event))?;
+        let is_invited = |guest: &Value| {
+            let address = guest["sendTo"]["imip"].as_str().map(address::in_uri);
+            address.is_some_and(|address| self.invited.contains(&address))
+        };
+        let new =
+            all.iter().filter(|(_, guest)| is_invited(guest) && guest["scheduleAgent"].is_null());
+        let new = new.map(|(id, _)| (id.clone(), json!({ "scheduleAgent": "client" })));
+        let new = Object::from_iter(new);
+        (!new.is_empty()).then(|| Object::from_iter([(PARTICIPANTS.into(), new.into())]))
+    }
+
+    /// Whether the item may be the organizer's, while Fasti's version came from another calendar that may not be.
+    pub(crate) fn outranks(&self, owner: &CopyOwner, event: &Object) -> bool {
+        let may_organize = *owner == CopyOwner::Organizer
+            || *owner == CopyOwner::Shared && self.address.is_none() && self.has_organizer;
+        let is_other = |source| Some(source) != self.calendar.as_ref();
+        may_organize
+            && self.provenance != Some(Provenance::Copy)
+            && (is_external_meeting(event) || unverified_sources(event).any(is_other))
+    }
+}
+
+impl Scheduling {
+    /// Fasti keeps an invitee's copy current if it has the organizer's version, and the server does not deliver that itself.
+    pub fn writes_invitation(self, event: &Object) -> bool {
+        match self {
+            Self::Service => false,
+            Self::Server => !is_invited_elsewhere(event),
+            Self::Client => !is_invited_elsewhere(event) || !is_external_meeting(event),
+        }
+    }
 }

@@ -179,7 +179,13 @@ impl Outbox {
             return Err(CommandError::UnknownEvent(uid.to_owned()));
         }
         let subscription = Arc::clone(&self.lines[&id].subscription);
+        let is_synced =
+            subscription.target.is_calendar() && origin::is_synced(&self.pages, id, uid);
         let is_allowed = |current: &Current<'_>| {
+            // A restored calendar can have an item that it must drop.
+            if is_synced && current.is_absent(subscription.as_ref().into()) {
+                return true;
+            }
             let facts = current.facts(&subscription.filter);
             (!subscription.filter.approved || facts.approved || facts.gone)
                 && !calendars.projection().is_draft(uid)

@@ -19,6 +19,7 @@ use crate::model::systems::{
 };
 use crate::policy::{PolicyKind, parts};
 use crate::replication::log::graph::Index;
+use crate::state::calendars::copies;
 use crate::state::rules::history;
 
 /// How often an invitation that waits for other offices' notices is checked.
@@ -71,6 +72,7 @@ impl Outbox {
             let subscription = Arc::clone(&self.lines[&id].subscription);
             let (filter, target) = (&subscription.filter, &subscription.target);
             let mailers = target.is_calendar().then(|| self.mailers(log, gossip));
+            let editor = target.is_calendar().then(|| copies::editor_of(&subscription.name));
             while let Some((uid, owed)) = self.lines.get_mut(&id).and_then(|line| line.next(now)) {
                 // Expiry leaves a copy that may be the original, or that is in a guest's mailbox.
                 if (target.is_mail() || origin::of(&self.pages, id, &uid) == Some(Origin::Original))
@@ -105,6 +107,10 @@ impl Outbox {
                 }
                 if let Some(base) = bases::issue(&current, &subscription, &mut delivery) {
                     base.store(&mut self.pages);
+                }
+                let notes = calendars.people().pages();
+                if let Some(note) = editor.and_then(|editor| copies::note(notes, editor, &uid)) {
+                    note.add_to(&mut delivery.event);
                 }
                 // A CloudEvents receiver may wait for the settled state, so the transition stays open.
                 let is_last =

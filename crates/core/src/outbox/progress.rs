@@ -25,6 +25,16 @@ pub(super) const FILTERED_SINCE: Progress<i64> = Progress("s", PhantomData);
 pub(super) const RECEIPTS_SINCE: Progress<i64> = Progress("t", PhantomData);
 /// The range of entries that the node fetched after a restore. The end is [`Index::MAX`] until it has caught up.
 pub(super) const CATCH_UP: Progress<(Index, Index)> = Progress("u", PhantomData);
+/// See [`sync_token`].
+pub(super) const SYNC_TOKEN: Progress<String> = Progress("k", PhantomData);
+
+/// The last token up to which a synced calendar's changes were imported.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn sync_token(disk: &dyn Disk, id: SubscriptionId) -> Result<Option<String>, DiskError> {
+    read(disk, Table::Meta, &row(id, SYNC_TOKEN.0))
+}
 
 /// The Unix time in milliseconds since which a mail subscription has kept all its receipts. Backups
 /// omit receipts, so an older event may have had mail that the node does not know of.

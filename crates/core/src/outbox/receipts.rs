@@ -17,6 +17,12 @@ impl Outbox {
         self.agree(edit.subscription, &edit.uid, &agreed, Origin::Original);
     }
 
+    pub(crate) fn save_sync_token(&mut self, id: SubscriptionId, token: String) {
+        if self.lines.contains_key(&id) {
+            super::progress::SYNC_TOKEN.set(&mut self.pages, id, &token);
+        }
+    }
+
     /// `origin` counts only for an event's first exchange with a system.
     pub(super) fn agree(&mut self, id: SubscriptionId, uid: &str, agreed: &Agreed, origin: Origin) {
         origin::record(&mut self.pages, id, uid, origin);

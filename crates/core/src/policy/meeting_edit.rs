@@ -168,7 +168,19 @@ impl MeetingSeries {
         before: &Object,
         following: &Object,
     ) -> Option<MeetingEdit> {
-        let from = self.slots(following, self.today).first()?.day.min(cut).max(self.today);
+        let (lost, wanted) = (self.slots(&self.event, cut), self.slots(following, self.today));
+        let from = wanted.first()?.day.min(cut).max(self.today);
+        if !following.contains_key(RULES) {
+            // Apps save the last meeting of a series as a single event.
+            let [last] = lost[..] else { return None };
+            let (start, mut edit) = (self.zone().to_local(wanted[0].start), MeetingEdit::default());
+            let length = |slot: Slot| slot.end.duration_since(slot.start);
+            edit.moves.insert(cut, (wanted[0].start != last.start).then_some(start));
+            let is_edited =
+                length(wanted[0]) != length(last) || details(following) != details(before);
+            edit.dropped.extend(is_edited.then_some(Dropped::Details));
+            return (!Schedule::of(following).is_all_day()).then_some(edit);
+        }
         if self.slots(&self.event, from).first()?.day < cut {
             return None;
         }
@@ -367,6 +379,12 @@ impl Days {
         }
         days
     }
+}
+
+/// Whether two versions of a policy set and move the same meetings.
+pub(crate) fn has_same_meetings(one: &Object, other: &Object) -> bool {
+    let terms = |policy| (Meeting::by_period(policy, Date::MIN), parts::moves(policy));
+    terms(one) == terms(other)
 }
 
 /// Whether the shorter list begins the longer one.

@@ -7,6 +7,7 @@ pub(crate) mod acknowledgments;
 pub(crate) mod changes;
 pub(crate) mod cleanup;
 pub(crate) mod conflicts;
+pub(crate) mod copies;
 pub(crate) mod dated;
 pub(crate) mod directory;
 pub(crate) mod document_index;

@@ -5,14 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use jiff::civil::Date;
-
 use crate::base::account::UserId;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
 use crate::base::level::Activate;
 use crate::base::person::{Tag, User};
+use crate::events::edit_note::EditNote;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::parsed::Event;
 use crate::events::personal::Personal;
@@ -23,12 +22,14 @@ use crate::query::viewer::Context;
 use crate::replication::bodies::receipts::SignOff;
 use crate::replication::bodies::resource::Reservation;
 use crate::replication::log::entry::BODY_BYTES_MAX;
+use crate::replication::log::graph::Index;
 use crate::replication::replica::{Branch, Draft, Replica};
 use crate::replication::statement::{
     Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
 use crate::state::CalendarState;
 use crate::state::approvals::{Approval, FourEyes};
+use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::imports::ImportIndex;
 use crate::state::calendars::private::Overlay;
 use crate::state::calendars::projection::Address;
@@ -317,11 +318,6 @@ impl<'a> Transaction<'a> {
         self.calendars.recent_mut().add(uid, half, user, self.time);
     }
 
-    /// Call when a later request has completed the event's upload.
-    pub(crate) fn forget_upload(&mut self, uid: &str) {
-        self.calendars.recent_mut().remove(uid);
-    }
-
     /// The UID of the actor's latest upload of this kind, if it was recent.
     pub(crate) fn recent_upload(&self, half: &Half) -> Option<String> {
         self.recent_uploads(half, 1).pop()
@@ -333,14 +329,26 @@ impl<'a> Transaction<'a> {
         recent.filter(|(_, other)| *other == half).take(limit).map(|(uid, _)| uid.clone()).collect()
     }
 
-    /// The policy meetings that the actor has recently shortened, each with the first day that it lost.
-    pub(crate) fn recent_cuts(&self, limit: usize) -> Vec<(String, Date)> {
-        let recent = self.calendars.recent().by(self.actor.name().unwrap_or_default(), self.time);
-        let cuts = recent.filter_map(|(uid, half)| match half {
-            Half::MeetingCut(day) => Some((uid.clone(), *day)),
-            _ => None,
-        });
-        cuts.take(limit).collect()
+    /// Whether the actor wrote an entry at this office.
+    pub(crate) fn is_author_of(&self, at: Index) -> bool {
+        self.log.origin_of(at) == self.log.origin()
+            && self.log.person_of(at).as_deref() == self.actor.name()
+    }
+
+    /// The key of the actor's notes.
+    pub(crate) fn editor(&self) -> Tag {
+        let user = meetings::user(self.log, &self.actor);
+        user.map_or_else(|| Tag::of(self.actor.name().unwrap_or_default()), |user| user.key())
+    }
+
+    /// Sets or removes the note that the actor's calendar shows on an event.
+    pub(crate) fn set_note(&mut self, uid: &str, note: Option<&EditNote>) {
+        let editor = self.editor();
+        copies::set_note(self.calendars.people_mut().pages_mut(), editor, uid, note);
+    }
+
+    pub(crate) fn record_home(&mut self, uid: &str, home: RecordedHome) {
+        copies::set_home(self.calendars.people_mut().pages_mut(), uid, home);
     }
 
     pub(crate) fn imports_mut(&mut self) -> &mut ImportIndex {

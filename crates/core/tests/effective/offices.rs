@@ -56,6 +56,14 @@ impl Offices {
         offices
     }
 
+    pub(crate) fn at_level(level: u16) -> Self {
+        let mut offices = Self::before_activation();
+        let activate = ActivateLevel { level: Level(level), force: true };
+        offices.world.ask(offices.all[0], activate).unwrap();
+        offices.world.settle();
+        offices
+    }
+
     pub(crate) fn approved() -> Self {
         let mut offices = Self::new();
         offices.approve("YSP", &[]);

@@ -2,21 +2,21 @@
 //!
 //! The parameter exists only on the server. In the event, it would mean that a user's app invites them, and stop Fasti's mail.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use fasti_calendar::ical::{self, Component};
 use fasti_core::address;
-use fasti_core::scheduling::{attendees, is_left_to_server};
+use fasti_core::scheduling::{STATUS, attendees, is_left_to_server};
 
 /// The second parameter tells Fasti's `SCHEDULE-AGENT` from an app's.
 const PARAMETERS: [&str; 2] = [";SCHEDULE-AGENT=CLIENT", ";X-FASTI-MAIL=TRUE"];
 
 /// Takes over the attendees that the server has not invited. It would send the others a cancellation (section 3.2.1.2).
-pub(super) fn claim(text: &str, invited: &BTreeSet<String>) -> String {
+pub(super) fn claim(text: &str, invited: &BTreeMap<String, bool>) -> String {
     let mut calendars = ical::components_of(text.as_bytes());
     for line in calendars.iter_mut().flat_map(|all| &mut all.components).flat_map(attendees) {
         if line.param("SCHEDULE-AGENT").is_none()
-            && !invited.contains(&address::in_uri(&line.value))
+            && !invited.contains_key(&address::in_uri(&line.value))
         {
             let end = line.text.find([';', ':']).unwrap_or_default();
             line.text.insert_str(end, &PARAMETERS.concat());
@@ -25,12 +25,16 @@ pub(super) fn claim(text: &str, invited: &BTreeSet<String>) -> String {
     calendars.iter().map(Component::text).collect()
 }
 
-/// Reverses [`claim`]. Also returns the addresses that the server invites.
-pub(super) fn split(text: String) -> (String, BTreeSet<String>) {
+/// Reverses [`claim`]. Also returns the addresses that the server invites, and whether it has.
+pub(super) fn split(text: String) -> (String, BTreeMap<String, bool>) {
     let mut calendars = ical::components_of(text.as_bytes());
-    let (mut invited, mut is_claimed) = (BTreeSet::new(), false);
+    let (mut invited, mut is_claimed) = (BTreeMap::new(), false);
     for line in calendars.iter_mut().flat_map(|all| &mut all.components).flat_map(attendees) {
-        invited.extend(is_left_to_server(line).then(|| address::in_uri(&line.value)));
+        if is_left_to_server(line) {
+            // Section 3.2.9: the codes of failures begin with 3 or 5.
+            let is_sent = line.param(STATUS).is_some_and(|code| code.starts_with(['1', '2']));
+            *invited.entry(address::in_uri(&line.value)).or_default() |= is_sent;
+        }
         if line.text.contains(PARAMETERS[1]) {
             line.text = line.text.replacen(PARAMETERS[0], "", 1).replacen(PARAMETERS[1], "", 1);
             is_claimed = true;

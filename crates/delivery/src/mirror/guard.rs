@@ -18,7 +18,7 @@ use crate::remote::{Resource, event_in, hashed};
 const FINGERPRINTS_MAX: usize = 64;
 /// Hex digits. Receipts outlive erased text, so they keep no full hash of it.
 const FINGERPRINT_LENGTH: usize = 8;
-const DAY_MS: i64 = 86_400_000;
+pub(super) const DAY_MS: i64 = 86_400_000;
 pub(super) const LONGEST_WINDOW_MS: i64 = 7 * DAY_MS;
 
 /// The longest that deletions wait for a pause between them.
@@ -47,12 +47,9 @@ pub(super) struct Trail {
     /// The server has an older version than the receipt, which awaits a decision.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) reverted: bool,
-    /// The item's deletion awaits a decision because of what the item is. That holds no other change.
+    /// The item's deletion or cancellation awaits a decision because of what the item is. That holds no other change.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_held_alone: bool,
-    /// The item became part of a policy's meeting, and has no event of its own.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_absorbed: bool,
     /// Set if a remote deletion canceled the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deletion: Option<Deletion>,

@@ -5,6 +5,7 @@ mod busy;
 mod deletions;
 mod held;
 mod items;
+mod resume;
 mod submit;
 mod versions;
 
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_calendar::Object;
+use fasti_core::command::CopyOutcome;
 use fasti_core::domain::Status;
 use fasti_core::outbox::{Subscription, all_agreed};
 use fasti_core::query::Reader;
@@ -43,16 +45,6 @@ struct Suspects {
     revived: Vec<String>,
 }
 
-/// How to treat an event that is gone from the server.
-#[derive(Clone, Copy)]
-enum Removal {
-    Hold,
-    /// Cancel it. A [`Deletion`] counts toward the guard's limits.
-    Cancel(Option<Deletion>),
-    /// An operator accepted the deletion.
-    Accept,
-}
-
 /// The mark on an item, which still applies if an app drops it before the import.
 struct FoundCopy {
     uid: String,
@@ -69,6 +61,10 @@ pub(crate) struct Importer {
     is_loaded: bool,
     /// Where the last list of changes ended.
     token: Option<String>,
+    /// The token in the store, or empty for none. `None` before the first listing.
+    saved_token: Option<String>,
+    /// Whether it imports held changes that an operator has accepted.
+    is_resolving: bool,
     /// What is to be taken over: the etag that was seen last, none if it was deleted.
     pending: BTreeMap<String, Option<String>>,
     /// What can't be, and why, until it is changed again.
@@ -109,6 +105,8 @@ impl Importer {
             reports,
             is_loaded: false,
             token: None,
+            saved_token: None,
+            is_resolving: false,
             pending,
             refused,
             held,
@@ -170,10 +168,7 @@ impl Importer {
                 if busy::may_be_busy_policy(uid, &receipt) {
                     self.busy_policies.insert(uid.to_owned());
                 }
-                let Receipt { href, etag, trail, .. } = receipt;
-                if trail.is_absorbed {
-                    lock(&self.mirror.absorbed).insert(href.clone());
-                }
+                let Receipt { href, etag, .. } = receipt;
                 // Another event may have come in the place of one that was deleted.
                 if etag.is_some() || !known.contains_key(&href) {
                     known.insert(href, KnownResource { uid: uid.to_owned(), etag });
@@ -203,6 +198,9 @@ impl Importer {
         {
             let _turn = mirror.turn.write().await;
             self.note(changes);
+        }
+        if self.saved_token.is_none() {
+            self.resume().await?;
         }
         for (href, copy) in &mut self.found_copies {
             if copy.is_early && Reader::office(&*mirror.disk).event(&copy.uid)?.is_some() {
@@ -241,10 +239,12 @@ impl Importer {
             let _turn = mirror.turn.write().await;
             gone.extend(self.take_changed(hrefs, None).await?);
         }
-        let _turn = mirror.turn.write().await;
+        let turn = mirror.turn.write().await;
         self.take_gone(gone).await?;
         self.free_policies().await?;
-        self.delete_absorbed().await
+        drop(turn);
+        self.save_token().await;
+        Ok(())
     }
 
     /// Keeps in mind what of a list is news.
@@ -290,11 +290,14 @@ impl Importer {
     fn settle(
         &mut self,
         href: String,
-        outcome: Result<bool, Refusal>,
+        outcome: Result<CopyOutcome, Refusal>,
     ) -> Result<(), DeliveryError> {
         match outcome {
-            Ok(false) => {}
-            Ok(true) => {
+            Ok(CopyOutcome::Deferred) => {}
+            Ok(outcome) => {
+                if outcome == CopyOutcome::Held {
+                    self.held.extend(self.mirror.known().get(&href).map(|item| item.uid.clone()));
+                }
                 self.pending.remove(&href);
                 self.refused.remove(&href);
                 self.found_copies.remove(&href);

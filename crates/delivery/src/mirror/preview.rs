@@ -46,7 +46,7 @@ impl Mirror {
             for delivery in page {
                 let found = remote.get(&delivery.uid);
                 let is_writable = match found {
-                    Some(found) => self.may_write(&found.owner, &delivery.event),
+                    Some(found) => self.observe_calendar().may_write(&found.owner, &delivery.event),
                     None => {
                         delivery.state != DeliveryState::Cancelled
                             && !self.awaits_invitation(&delivery.event)

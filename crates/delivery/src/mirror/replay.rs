@@ -1,9 +1,9 @@
 //! Lets a replay repair a write that was confirmed but not stored.
 
-use fasti_core::command::CopyOwner;
+use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::outbox::{self, Attempt};
 
-use super::{Mirror, Origin, Receipt, cancelled};
+use super::{Mirror, Receipt, cancelled};
 use crate::error::DeliveryError;
 use crate::remote::{Resource, is_same};
 
@@ -27,7 +27,7 @@ impl Mirror {
             return Ok(differs.then(|| last.clone()));
         }
         // Only Fasti's own, unedited copy is deleted again.
-        if last.origin != Some(Origin::Copy) || last.owner != CopyOwner::Shared {
+        if last.origin != Some(Provenance::Copy) || last.owner != CopyOwner::Shared {
             return Ok(None);
         }
         let found = self.remote.fetch(std::slice::from_ref(&last.href)).await?.pop();

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::{Object, ical};
 use fasti_core::address;
-use fasti_core::command::CopyOwner;
+use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::domain::{Participant, Privacy, Status, is_external_meeting, is_invited_elsewhere};
 use fasti_core::outbox::{Delivery, DeliveryState};
 use fasti_core::query::Reader;
 use fasti_core::scheduling::{awaits_occurrence_response, keep_personal};
 use serde_json::Value;
 
-use super::{Mirror, Origin, Receipt, lock, written};
+use super::{Mirror, Receipt, lock, written};
 use crate::error::DeliveryError;
 use crate::remote::event_in;
 
@@ -21,26 +21,14 @@ const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer'
 pub(super) const MAY_BE_A_COPY: &str = "was changed or deleted in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay NAME --event UID`. A meeting's organizer needs the `address` option";
 
 impl Mirror {
-    pub(super) fn may_write(&self, owner: &CopyOwner, event: &Object) -> bool {
-        match owner {
-            CopyOwner::Shared => true,
-            _ if owner.is_former() => false,
-            CopyOwner::Organizer => !is_external_meeting(event),
-            CopyOwner::Attendee(_) | CopyOwner::Room(_) => self.writes_invitation(event),
-        }
-    }
-
-    /// Fasti keeps an invitee's copy current if it has the organizer's version, and the server does not deliver that itself.
-    fn writes_invitation(&self, event: &Object) -> bool {
-        self.remote.takes_invitations()
-            && (!is_invited_elsewhere(event)
-                || !self.remote.delivers_invitations() && !is_external_meeting(event))
+    pub(super) fn may_write(&self, receipt: &Receipt, uid: &str, event: &Object) -> bool {
+        self.observe(receipt, uid).may_write(&receipt.owner, event)
     }
 
     /// Whether an invitee deleted their copy, and has not been asked again since.
     pub(super) fn has_declined(&self, receipt: &Receipt, event: &Object) -> bool {
         let is_asked = |own: &str| {
-            self.writes_invitation(event)
+            self.remote.scheduling().writes_invitation(event)
                 && (awaits_occurrence_response(event, own)
                     || address::participants(event).any(|(address, invitee)| {
                         address == own && invitee["participationStatus"] != "declined"
@@ -60,7 +48,7 @@ impl Mirror {
                 .is_some_and(|(one, other)| one.eq_ignore_ascii_case(other))
         };
         is_invited_elsewhere(event)
-            && !self.writes_invitation(event)
+            && !self.remote.scheduling().writes_invitation(event)
             && Participant::all(event).iter().any(is_owner)
     }
 
@@ -107,7 +95,7 @@ impl Mirror {
             receipt.origin.is_none() || receipt.writer.as_deref().is_some_and(is_other_office);
         is_placeholder(&delivery.event)
             && (receipt.owner == CopyOwner::Organizer
-                || receipt.origin == Some(Origin::Moved)
+                || receipt.origin == Some(Provenance::Moved)
                 || may_be_others && !knows_details())
             && event_in(&receipt.text)
                 .is_ok_and(|copy| Privacy::of(&copy) != Privacy::Public && !is_placeholder(&copy))
@@ -134,17 +122,9 @@ impl Mirror {
         receipt.released().filter(|_| Status::has_cancellation(&delivery.event))
     }
 
-    pub(super) fn with_note(&self, delivery: &Delivery) -> Delivery {
-        let mut delivery = delivery.clone();
-        if let Some(note) = lock(&self.notes).get(&delivery.uid) {
-            note.add_to(&mut delivery.event);
-        }
-        delivery
-    }
-
     /// The text that replaces a copy.
     pub(super) fn written_over(&self, receipt: &Receipt, delivery: &Delivery) -> String {
-        let mut delivery = self.with_note(delivery);
+        let mut delivery = delivery.clone();
         let Ok(copy) = event_in(&receipt.text) else { return written(&delivery) };
         // A confidential meeting is only private in Fasti once it has a room, and that must not change the organizer's copy.
         if receipt.owner == CopyOwner::Organizer
@@ -156,7 +136,7 @@ impl Mirror {
         // A guest's copy also keeps its own availability.
         let is_guests = receipt.owner.invitee().is_some()
             || receipt.owner == CopyOwner::Shared
-                && receipt.origin == Some(Origin::Copy)
+                && receipt.origin == Some(Provenance::Copy)
                 && delivery.policy.is_none();
         if is_guests && delivery.event.contains_key("replyTo") && copy.contains_key("replyTo") {
             keep_personal(&mut delivery.event, copy);
@@ -193,9 +173,5 @@ fn differs_in_time(receipt: &Receipt, delivery: &Delivery) -> bool {
     }
     let ours = ical::as_read(&delivery.event);
     delivery.state == DeliveryState::Cancelled && Status::has_cancellation(&ours)
-        || is_moved(&ours, &copy)
-}
-
-pub(super) fn is_moved(one: &Object, other: &Object) -> bool {
-    ["start", "duration"].iter().any(|name| one.get(*name) != other.get(*name))
+        || ["start", "duration"].iter().any(|name| ours.get(*name) != copy.get(*name))
 }

@@ -96,7 +96,9 @@ impl Node {
                 Report::Read(_, answer) => answer.send(Ok(Answer::TakenOver(false))).unwrap(),
                 // This node has no database. The end-to-end tests cover storing the token.
                 Report::Rotated(..) | Report::Mailing(..) => {}
-                Report::Observed(..) => panic!("this constructor sends the released reports"),
+                Report::Observed(..) | Report::Synced(..) => {
+                    panic!("this constructor sends the released reports")
+                }
             }
         }
     }

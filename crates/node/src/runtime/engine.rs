@@ -257,6 +257,7 @@ impl Engine {
                 self.ask(Command::ImportEdit(said), reply);
             }
             Wakeup::Report(Report::Observed(copy, reply)) => self.ask((*copy).into(), reply),
+            Wakeup::Report(Report::Synced(token, reply)) => self.ask(token.into(), reply),
             Wakeup::Report(Report::Rotated(token, reply)) => self.ask(token.into(), reply),
             Wakeup::Report(Report::Mailing(receipt, reply)) => self.ask(receipt.into(), reply),
             Wakeup::Due => self.input(Input::Tick),

@@ -199,6 +199,7 @@ impl Network {
             Report::Tried(tried) => self.input(office, Input::Tried(tried)),
             Report::Read(edit, reply) => self.command(office, Command::ImportEdit(edit), reply),
             Report::Observed(copy, reply) => self.command(office, (*copy).into(), reply),
+            Report::Synced(token, reply) => self.command(office, token.into(), reply),
             Report::Rotated(token, reply) => self.command(office, token.into(), reply),
             Report::Mailing(receipt, reply) => self.command(office, receipt.into(), reply),
         }

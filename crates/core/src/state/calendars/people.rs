@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::copies;
 use crate::base::account::Account;
 use crate::base::disk::{Disk, DiskError, Pages, Table, Write, decoded, read};
 use crate::base::person::{Tag, User};
@@ -69,11 +70,12 @@ impl PeopleIndex {
         Self { pages, visibility, backfill }
     }
 
-    pub(super) fn pages(&self) -> &Pages {
+    /// Also has the rows of [`copies`].
+    pub(crate) fn pages(&self) -> &Pages {
         &self.pages
     }
 
-    pub(super) fn pages_mut(&mut self) -> &mut Pages {
+    pub(crate) fn pages_mut(&mut self) -> &mut Pages {
         &mut self.pages
     }
 
@@ -158,7 +160,8 @@ impl PeopleIndex {
 
     pub(crate) fn personal(&self, uid: &str, user: &User) -> Personal {
         let row = self.pages.read_as::<PersonalRow>(Table::Meta, &personal_key(uid, user));
-        row.map(|row| row.personal()).unwrap_or_default()
+        let note = || copies::note(&self.pages, user.key(), uid);
+        row.map(|row| Personal { note: note(), ..row.personal() }).unwrap_or_default()
     }
 
     /// The row stays even if the data is empty, because sync tokens need its number.
@@ -328,7 +331,9 @@ pub(crate) fn read_personal(
     user: &User,
 ) -> Result<Option<(u64, Personal)>, DiskError> {
     let row: Option<PersonalRow> = read(disk, Table::Meta, &personal_key(uid, user))?;
-    Ok(row.map(|row| (row.number, row.personal())))
+    let Some(row) = row else { return Ok(None) };
+    let note = copies::read_note(disk, user.key(), uid)?;
+    Ok(Some((row.number, Personal { note, ..row.personal() })))
 }
 
 pub(crate) fn read_account(disk: &dyn Disk, author: &str) -> Result<Account, DiskError> {

@@ -2,10 +2,8 @@
 
 use std::collections::VecDeque;
 
-use jiff::civil::Date;
-
 /// For how long the second half is expected, in milliseconds.
-const WINDOW: i64 = 5 * 60 * 1000;
+pub(crate) const WINDOW: i64 = 5 * 60 * 1000;
 const UPLOADS_MAX: usize = 10_000;
 
 #[derive(Clone, Default)]
@@ -20,8 +18,6 @@ pub(crate) enum Half {
     Shortened,
     /// It is a new series.
     Created,
-    /// A policy's meeting was saved without its occurrences from this day on.
-    MeetingCut(Date),
 }
 
 #[derive(Clone)]
@@ -41,10 +37,6 @@ impl RecentUploads {
             self.0.pop_front();
         }
         self.0.push_back(Upload { uid: uid.to_owned(), half, user: user.to_owned(), time });
-    }
-
-    pub(crate) fn remove(&mut self, uid: &str) {
-        self.0.retain(|upload| upload.uid != uid);
     }
 
     /// A user's recent uploads with their UIDs, newest first.

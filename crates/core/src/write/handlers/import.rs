@@ -6,7 +6,7 @@ mod redactions;
 mod table;
 
 use fasti_calendar::ical;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use self::changes::Permitted;
 pub(crate) use self::redactions::keep_redactions;
@@ -19,14 +19,16 @@ use crate::events::edit_note::EditNote;
 use crate::events::origin::{
     EXTERNAL, INVITE, ORGANIZER_CONNECTED, is_external_meeting, is_invited_elsewhere,
 };
+use crate::events::parsed::Event;
 use crate::events::participant::Response;
 use crate::events::place::says_when;
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::events::{overrides, timing};
-use crate::model::{CopyOutcome, CopyOwner, ImportEdit, Observation};
-use crate::policy::parts;
+use crate::model::{CopyOutcome, CopyOwner, ImportEdit, Observation, Provenance};
+use crate::policy::{parts, readable};
 use crate::replication::log::graph::Index;
+use crate::state::calendars::copies::RecordedHome;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::invitations::Invited;
 use crate::state::rules::{bookings, effective, history, policies};
@@ -50,7 +52,7 @@ pub(crate) struct Imported {
 
 impl From<Vec<EntryHash>> for Imported {
     fn from(heads: Vec<EntryHash>) -> Self {
-        Self { heads, outcome: CopyOutcome::Decided(None) }
+        Self { heads, outcome: CopyOutcome::Decided }
     }
 }
 
@@ -64,51 +66,47 @@ pub(crate) fn import(
     }
     mark_earlier_import(tx, edit)?;
     home::check_arrived(tx, edit, cx.observed)?;
-    let (home, mut edit) = (home::of(tx, edit, cx.observed), edit.clone());
+    let ((home, may_be_original), mut edit) = (home::of(tx, edit, cx.observed), edit.clone());
     if verdict(home, cx.role, Kind::Personal) == Verdict::KeepLocal {
         changes::keep_local(tx, &mut edit);
     }
+    // Without a common version, a policy's copy can have the label of an earlier state.
+    if matches!(home, Home::Policy | Home::ApprovedPolicy)
+        && edit.before.is_none()
+        && let Some(Value::String(title)) =
+            edit.event.as_mut().and_then(|copy| copy.get_mut("title"))
+    {
+        *title = readable::without_label(title, title).to_owned();
+    }
     let (edit, uid) = (&edit, &edit.uid);
-    if let Some(outcome) = hold(tx, edit, home, cx) {
-        return Ok(Imported { heads: Vec::new(), outcome });
+    if is_held(tx, edit, home, cx) {
+        return Ok(Imported { heads: Vec::new(), outcome: CopyOutcome::Held });
     }
     if let Some(outcome) = change_meeting(tx, edit, home, cx)? {
         return Ok(Imported { heads: Vec::new(), outcome });
     }
     let Permitted { edit: permitted, dropped } = changes::permitted(tx, edit, home, cx.role)?;
-    if is_dragged_invitation(tx, edit) {
-        tx.resend(uid);
-    }
     let heads = match permitted.filter(|_| !parts::is_part(uid)) {
         Some(permitted) => write(tx, &permitted, home, cx)?,
         None => history::heads(tx.log(), tx.calendars(), uid),
     };
-    let outcome = match dropped {
-        None => CopyOutcome::Decided(None),
-        // A part has no original in any calendar.
-        Some(_)
-            if !parts::is_part(uid)
-                && cx.observed.copy.as_ref().is_some_and(|facts| facts.may_be_original) =>
-        {
-            CopyOutcome::Ignored
-        }
+    match dropped {
+        Some(_) if may_be_original => return Ok(Imported { heads, outcome: CopyOutcome::Ignored }),
         Some(reason) => restore(tx, uid, reason, cx.role),
-    };
-    Ok(Imported { heads, outcome })
+        None if edit.before.as_ref().map(|(before, _)| before) != edit.event.as_ref() => {
+            tx.set_note(uid, None);
+        }
+        None => {}
+    }
+    Ok(heads.into())
 }
 
-fn hold(
-    tx: &Transaction<'_>,
-    edit: &ImportEdit,
-    home: Home,
-    cx: Context<'_>,
-) -> Option<CopyOutcome> {
-    let (before, _) = edit.before.as_ref().filter(|_| edit.event.is_none())?;
-    let is_held = verdict(home, cx.role, Kind::Deletion) == Verdict::Hold
+fn is_held(tx: &Transaction<'_>, edit: &ImportEdit, home: Home, cx: Context<'_>) -> bool {
+    verdict(home, cx.role, Kind::Deletion) == Verdict::Hold
         && !cx.observed.is_confirmed
-        && !Status::has_cancellation(before)
-        && changes::is_visible(tx, edit);
-    is_held.then_some(CopyOutcome::Held)
+        && edit.event.as_ref().is_none_or(Status::has_cancellation)
+        && edit.before.as_ref().is_some_and(|(before, _)| !Status::has_cancellation(before))
+        && changes::is_visible(tx, edit)
 }
 
 /// Applies an edit of a policy's meeting, or the new series that continues it.
@@ -125,35 +123,40 @@ fn change_meeting(
         (Home::PolicyMeeting, Some((before, _))) if before != after && tx.event(uid).is_ok() => {
             meeting_edits::edit(tx, uid, before, after, true).map(Some)
         }
+        // The connector stopped before it deleted the item.
+        (Home::Here, None) if home::recorded(tx, uid) == Some(RecordedHome::Meeting) => {
+            return Ok(Some(CopyOutcome::Absorbed));
+        }
         (Home::Here, None) => meeting_edits::continue_with(tx, uid, after),
         _ => Ok(None),
     };
     let outcome = match result {
         Ok(Some(outcome)) => outcome,
         Err(CommandError::Invalid { problem, .. }) if home == Home::PolicyMeeting => {
-            return Ok(Some(restore(tx, uid, &problem, cx.role)));
+            restore(tx, uid, &problem, cx.role);
+            return Ok(Some(CopyOutcome::Decided));
         }
         other => return other.map(|_| None),
     };
+    outcome.leave_note(tx);
     if let Some(uid) = outcome.outdated_copy() {
         tx.resend(uid);
     }
-    let note = outcome.note(tx);
-    Ok(Some(if home == Home::Here {
-        CopyOutcome::Absorbed { series: outcome.uid, note }
-    } else {
-        CopyOutcome::Decided(note)
-    }))
+    if home == Home::PolicyMeeting {
+        return Ok(Some(CopyOutcome::Decided));
+    }
+    tx.record_home(uid, RecordedHome::Meeting);
+    Ok(Some(CopyOutcome::Absorbed))
 }
 
 /// Has the copy written again. Rooms' and attendees' calendars get no note.
-fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: Role) -> CopyOutcome {
+fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: Role) {
     tx.resend(uid);
     let shown = effective::scheduled(tx.log(), tx.calendars(), uid);
-    let note = shown
-        .filter(|_| role == Role::Calendar)
-        .map(|event| EditNote::new(uid, event.object(), format!("was undone: {reason}"), true));
-    CopyOutcome::Decided(note)
+    let note = shown.filter(|_| role == Role::Calendar).map(|event| {
+        EditNote::new(uid, event.object(), format!("was undone: {reason}"), tx.time())
+    });
+    tx.set_note(uid, note.as_ref());
 }
 
 fn write(
@@ -162,38 +165,56 @@ fn write(
     home: Home,
     cx: Context<'_>,
 ) -> Result<Vec<EntryHash>, CommandError> {
+    let (uid, current) = (&edit.uid, tx.event(&edit.uid).ok().map(|copy| copy.event));
+    let is_foreign =
+        |event: &Event| event.policy().is_none() && is_invited_elsewhere(event.object());
     let reveals_organizer = edit.owner == CopyOwner::Organizer
         && edit.before.is_none()
-        && tx.event(&edit.uid).is_ok_and(|copy| {
-            let event = copy.event.object();
-            copy.event.policy().is_none()
-                && is_invited_elsewhere(event)
-                && !is_external_meeting(event)
-        })
-        && !home::is_inviter(tx, &edit.uid);
+        && current
+            .as_ref()
+            .is_some_and(|event| is_foreign(event) && !is_external_meeting(event.object()))
+        && !home::is_inviter(tx, uid);
     // A calendar that can only respond is no source of the meeting.
     let mut observed = cx.observed.clone();
-    observed.unverified_source.take_if(|_| home == Home::Organizer);
+    observed.has_organizer &= home != Home::Organizer && current.as_ref().is_none_or(is_foreign);
     let cx = Context { observed: &observed, ..cx };
     let heads = attachments::retry_copy_without(tx, edit, |tx, edit| apply_copy(tx, edit, cx))?;
     // The calendar that imported the meeting first stops counting as its organizer.
     if reveals_organizer {
         let mark = Object::from_iter([(ORGANIZER_CONNECTED.into(), json!(true))]);
-        events::write(tx, &edit.uid, Change::Patch(mark), &Condition::Always)?;
+        events::write(tx, uid, Change::Patch(mark), &Condition::Always)?;
+    }
+    let is_original = observed.calendar.is_some() && observed.provenance != Some(Provenance::Copy);
+    if is_original && current.is_none() && tx.event(uid).is_ok() {
+        tx.record_home(uid, RecordedHome::Calendar(edit.subscription));
+    }
+    if edit.owner == CopyOwner::Organizer
+        && let Ok(copy) = tx.event(uid)
+        && let Some(patch) = observed.leave_to_server(copy.event.object())
+    {
+        events::write(tx, uid, Change::Patch(patch), &Condition::Always)?;
     }
     Ok(heads)
 }
 
-/// Whether an invitee moved their copy of a meeting that no connected calendar organizes. A delivery then
-/// restores the copy, or warns if it cannot.
-fn is_dragged_invitation(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
+/// Whether an invitee changed what only the organizer may. A delivery then restores the copy, or warns if it cannot.
+pub(crate) fn is_edited_invitation(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+    observed: &Observation,
+) -> bool {
     let versions = edit.before.as_ref().zip(edit.event.as_ref());
-    edit.owner.invitee().is_some()
-        && versions.is_some_and(|((before, _), after)| timing::is_moved(before, after))
-        && tx.event(&edit.uid).is_ok_and(|copy| {
-            let event = copy.event.object();
-            !is_invited_elsewhere(event) || is_external_meeting(event)
-        })
+    let Some(((before, _), after)) = versions.filter(|_| edit.owner.invitee().is_some()) else {
+        return false;
+    };
+    let is_reworded =
+        ["title", "description"].iter().any(|name| before.get(*name) != after.get(*name));
+    tx.event(&edit.uid).is_ok_and(|copy| match copy.event.object() {
+        event if observed.may_write(&edit.owner, event) => {
+            is_reworded || timing::is_moved(before, after)
+        }
+        event => is_external_meeting(event) && timing::is_moved(before, after),
+    })
 }
 
 /// The event continues in another calendar. A meeting follows its invitees' copies until the new
@@ -262,15 +283,14 @@ pub(crate) fn ignore(
     room: Option<ResourceId>,
     role: Role,
 ) -> Result<Imported, CommandError> {
-    let mut imported = Imported::from(history::heads(tx.log(), tx.calendars(), &edit.uid));
+    let heads = history::heads(tx.log(), tx.calendars(), &edit.uid);
     if let Some(room) = room.filter(|_| edit.event.as_ref().is_none_or(Status::has_cancellation)) {
         tx.refresh_bookings();
         claims::release(tx, &edit.uid, &[room])?;
     } else if changes::is_visible(tx, edit) {
-        imported.outcome =
-            restore(tx, &edit.uid, "only its owner can change a private event", role);
+        restore(tx, &edit.uid, "only its owner can change a private event", role);
     }
-    Ok(imported)
+    Ok(heads.into())
 }
 
 /// Marks a meeting as external if this system created it before its copy was known to be an invitee's.
@@ -328,7 +348,7 @@ pub(crate) fn import_from_room(
         && tx.event(uid).is_ok_and(|copy| has_organizer(copy.event.object()))
         && !home::began_here(tx, uid);
     let may_cancel =
-        verdict(home::of(tx, edit, cx.observed), cx.role, Kind::Cancellation).is_written();
+        verdict(home::of(tx, edit, cx.observed).0, cx.role, Kind::Cancellation).is_written();
     let (log, all_bookings) = (tx.log(), tx.calendars().bookings());
     let was_booked = all_bookings.of_event(uid).any(|resource| resource == room);
     let creator = tx.event(uid).ok().and_then(|copy| copy.creator);

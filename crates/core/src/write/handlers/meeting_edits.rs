@@ -3,6 +3,8 @@
 //! Calendars save "this and following" as a shorter series and a new event, in either order. The new event counts as the
 //! meeting only if both come from one editor within minutes. By itself, it may be a user's own duplicate.
 
+use fasti_calendar::ical;
+use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use serde_json::json;
 
@@ -10,15 +12,16 @@ use super::events;
 use crate::base::error::{CommandError, Condition, Object, Written};
 use crate::events::edit_note::EditNote;
 use crate::events::participant::PARTICIPANTS;
-use crate::events::personal::{Personal, use_defaults};
+use crate::events::personal::use_defaults;
 use crate::events::privacy::Privacy;
 use crate::events::schedule::Schedule;
-use crate::events::time_fields::RULES;
 use crate::model::EventView;
 use crate::model::command::Save;
 use crate::policy::meeting_edit::{Dropped, MeetingEdit, MeetingSeries};
 use crate::policy::{self, PolicyEvent, PolicyKind, TIMELINES, parts};
-use crate::state::calendars::recent::Half;
+use crate::state::calendars::copies;
+use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::recent::WINDOW;
 use crate::state::calendars::working_copy::{WorkingCopy, ignored_times};
 use crate::state::present::{Audience, present};
 use crate::state::rules::{effective, history, meetings};
@@ -26,18 +29,20 @@ use crate::write::interpret::Change;
 use crate::write::interpret::meeting::{MeetingInput, as_in_calendars, patched, without_additions};
 use crate::write::transaction::Transaction;
 
-/// How many of an editor's recent series are tried as the other half of a split.
-const HALVES_MAX: usize = 100;
+/// How many of the log's last entries are searched for the new series of a split.
+const ENTRIES_MAX: usize = 1000;
 
 /// What became of an edit.
 pub(super) struct Outcome {
     /// The UID of the edited series.
-    pub(super) uid: String,
+    uid: String,
     /// The UID of its policy.
     policy: String,
     edit: MeetingEdit,
     /// The publication, if the edit changed the terms.
     written: Option<Written>,
+    /// Whether the edit is both halves of a split.
+    is_joined: bool,
 }
 
 /// Like [`events::write`], for a request that may name a policy's meeting.
@@ -149,36 +154,48 @@ pub(super) fn edit(
     let mut outcome = Outcome::new(tx, uid, load(tx, uid)?.edit(before, after));
     outcome.publish(tx)?;
     let Some(cut) = outcome.edit.cut.filter(|_| may_be_half) else { return Ok(outcome) };
-    for other in tx.recent_uploads(&Half::Created, HALVES_MAX) {
-        let following = tx.event(&other).ok().filter(|copy| !copy.event.is_canceled());
-        if let Some(following) = following
-            && let Some(outcome) = join(tx, uid, cut, following.event.object())?
-        {
-            events::write(tx, &other, Change::Remove, &Condition::Always)?;
+    for following in created_with(tx, after) {
+        if let Some(outcome) = join(tx, uid, cut, following.event.object())? {
+            events::write(tx, &following.uid, Change::Remove, &Condition::Always)?;
             return Ok(outcome);
         }
     }
-    tx.note_upload(uid, Half::MeetingCut(cut));
     Ok(outcome)
 }
 
-/// Applies a new series as the continuation of a meeting that the actor has just shortened, if it is one.
+/// Applies a new event as the continuation of a meeting that the actor has just shortened, if it is one.
 pub(super) fn continue_with(
     tx: &mut Transaction<'_>,
     uid: &str,
     event: &Object,
 ) -> Result<Option<Outcome>, CommandError> {
-    if !event.contains_key(RULES) {
-        return Ok(None);
-    }
-    for (series, cut) in tx.recent_cuts(HALVES_MAX) {
-        if tx.event(uid).is_err()
-            && let Some(outcome) = join(tx, &series, cut, event)?
+    for note in copies::notes(tx.calendars().people().pages(), tx.editor(), parts::UID_PREFIX) {
+        if let Some(cut) = note.cut.and_then(|day| day.parse().ok())
+            && is_saved_near(tx, ical::modified(event), note.time)
+            && tx.event(uid).is_err()
+            && let Some(outcome) = join(tx, &note.uid, cut, event)?
         {
             return Ok(Some(outcome));
         }
     }
     Ok(None)
+}
+
+/// The live events that the actor created when it saved a shortened series, newest first.
+fn created_with(tx: &Transaction<'_>, shortened: &Object) -> Vec<WorkingCopy> {
+    let (log, graph, stamp) = (tx.log(), tx.log().graph(), ical::modified(shortened));
+    let created = (0..graph.len()).rev().take(ENTRIES_MAX).filter_map(|at| {
+        let is_near = is_saved_near(tx, stamp, graph.node(at).time) && tx.is_author_of(at);
+        let uid = is_near.then(|| edit_of(graph, at))??.uid;
+        (history::first_edit(log, tx.calendars(), &uid) == Some(at)).then(|| tx.event(&uid).ok())?
+    });
+    created.filter(|copy| !copy.event.is_canceled() && copy.event.policy().is_none()).collect()
+}
+
+/// Whether an event was saved within minutes of a time. Its time stamp counts too, because the node may have been down.
+fn is_saved_near(tx: &Transaction<'_>, stamp: Option<Timestamp>, time: i64) -> bool {
+    let mut saved = stamp.map(Timestamp::as_millisecond).into_iter().chain([tx.time()]);
+    saved.any(|saved| saved.abs_diff(time) <= WINDOW.unsigned_abs())
 }
 
 fn join(
@@ -205,8 +222,8 @@ fn join(
         .flatten();
     let Some(mut outcome) = edit.map(|edit| Outcome::new(tx, uid, edit)) else { return Ok(None) };
     outcome.publish(tx)?;
-    tx.forget_upload(uid);
-    Ok(Some(outcome))
+    tx.set_note(uid, None);
+    Ok(Some(Outcome { is_joined: true, ..outcome }))
 }
 
 fn load(tx: &Transaction<'_>, uid: &str) -> Result<MeetingSeries, CommandError> {
@@ -222,16 +239,27 @@ impl Outcome {
             edit = MeetingEdit::dropped(Dropped::Level);
         }
         let policy = effective::source(tx.calendars(), uid);
-        Self { uid: uid.to_owned(), policy, edit, written: None }
+        Self { uid: uid.to_owned(), policy, edit, written: None, is_joined: false }
     }
 
     /// The UID of the edited series, if its copy may now differ from it.
     pub(super) fn outdated_copy(&self) -> Option<&str> {
-        (self.written.is_some() || !self.edit.dropped.is_empty()).then_some(self.uid.as_str())
+        let is_outdated = self.is_joined || self.written.is_some() || !self.edit.dropped.is_empty();
+        is_outdated.then_some(self.uid.as_str())
     }
 
-    /// The note for the editor's calendar, unless that shows the edit as it was saved.
-    pub(super) fn note(&self, tx: &Transaction<'_>) -> Option<EditNote> {
+    /// Leaves a note for the editor's calendar, unless that shows the edit as it was saved. Returns the UID of its series.
+    pub(super) fn leave_note(&self, tx: &mut Transaction<'_>) -> String {
+        let note = self.note(tx);
+        let uid = note.as_ref().map_or(&self.uid, |note| &note.uid).clone();
+        // A save without effect keeps the last note, which the second half of a split needs.
+        if self.outdated_copy().is_some() {
+            tx.set_note(&uid, note.as_ref());
+        }
+        uid
+    }
+
+    fn note(&self, tx: &Transaction<'_>) -> Option<EditNote> {
         let applied = match (&self.written, &self.edit.amendment) {
             (Some(_), _) if self.edit.replaces_pending => Some(
                 "was submitted for approval in place of an earlier change, and takes effect if it is approved".to_owned(),
@@ -255,7 +283,11 @@ impl Outcome {
             (applied, None) => applied?,
         };
         let series = self.series(tx).into_iter().flatten().next()?;
-        Some(EditNote::new(&series.uid, series.event.object(), text, !self.edit.dropped.is_empty()))
+        let mut note = EditNote::new(&series.uid, series.event.object(), text, tx.time());
+        note.is_undone = !self.edit.dropped.is_empty();
+        note.cut = self.edit.cut.map(|day| day.to_string());
+        note.is_pending = self.written.as_ref().is_some_and(|written| written.pending);
+        Some(note)
     }
 
     fn publish(&mut self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
@@ -302,16 +334,13 @@ impl Outcome {
 
     /// An app has changed its own copy, and must fetch the true one.
     fn tell_app(&self, tx: &mut Transaction<'_>) {
-        let note = self.note(tx);
-        let uid = note.as_ref().map_or(&self.uid, |note| &note.uid).clone();
-        if let Some(user) = meetings::user(tx.log(), tx.actor()) {
-            let stored = tx.calendars().people().personal(&uid, &user);
-            if stored.note != note {
-                tx.set_personal(&uid, &Personal { note, ..stored });
+        let uid = self.leave_note(tx);
+        if let Some(outdated) = self.outdated_copy() {
+            // A note is read with the user's personal data, which may have no row yet.
+            if let Some(user) = meetings::user(tx.log(), tx.actor()) {
+                tx.set_personal(&uid, &tx.calendars().people().personal(&uid, &user));
             }
-        }
-        if let Some(uid) = self.outdated_copy() {
-            tx.list_again(uid);
+            tx.list_again(outdated);
         }
     }
 

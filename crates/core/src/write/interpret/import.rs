@@ -17,9 +17,7 @@ use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::ids::{EntryHash, Incarnation, LogId};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::meeting::Meeting;
-use crate::events::origin::{
-    INVITE, UNVERIFIED, is_external_meeting, is_invited_elsewhere, unverified_sources,
-};
+use crate::events::origin::{INVITE, UNVERIFIED, is_external_meeting, is_invited_elsewhere};
 use crate::events::parsed::Event;
 use crate::events::participant::Participant;
 use crate::events::place::{CALENDAR, says_when};
@@ -29,7 +27,7 @@ use crate::events::series_edit;
 use crate::events::series_move::Move;
 use crate::events::status::Status;
 use crate::events::timing;
-use crate::model::{CopyOwner, ImportEdit, Observation};
+use crate::model::{CopyOwner, ImportEdit, Observation, Scheduling};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::erasures::is_erased;
 use crate::replication::replica::{Branch, Replica};
@@ -48,7 +46,7 @@ pub(super) fn compare(
 ) -> Result<Resolved, CommandError> {
     let mut resolved = resolve(log, calendars, target, import, observed, branch_log)?;
     if let Resolved::Current(edits) | Resolved::Concurrent { edits, .. } = &mut resolved
-        && let Some(source) = &observed.unverified_source
+        && let Some(source) = observed.calendar.as_ref().filter(|_| observed.has_organizer)
         && import.owner == CopyOwner::Shared
         && edits.iter().any(|(path, leaf)| {
             !is_response(path)
@@ -84,8 +82,7 @@ fn resolve(
     let is_owner = import.owner == CopyOwner::Organizer || organizer::lost_all_participants(import);
     let has_returned = observed.became_organizer && current.event.policy().is_none();
     let overrules = import.owner == CopyOwner::Organizer
-        && observed.unverified_source.is_none()
-        && unverified_sources(current.event.object()).next().is_some();
+        && observed.outranks(&import.owner, current.event.object());
     if is_owner && (has_returned || overrules || is_external_meeting(current.event.object())) {
         let (current, copy) = (current.event.object(), import.event.as_ref());
         return organizer::replace_external(calendars, target, current, copy)
@@ -163,17 +160,21 @@ fn resolve(
     let combined = base.as_ref().and_then(|base| {
         series_edit::combine(base, target.fields(), &event::carried_over(base, &wanted))
     });
+    // A CalDAV server may keep responses when a meeting moves.
+    let keeps_responses = observed.scheduling != Scheduling::Service
+        && import.before.is_some()
+        && current.event.object().contains_key(INVITE);
     let Some(base) = base.filter(|_| combined.is_none()) else {
         let wanted = combined.unwrap_or(wanted);
         let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
-        if observed.keeps_responses {
+        if keeps_responses {
             follow_series(target.fields(), &mut edits);
             reset(target.fields(), &mut edits, None, false);
         }
         return Ok(Resolved::Current(edits));
     };
     let mut edits = event::carried_over(&base, &wanted);
-    if observed.keeps_responses {
+    if keeps_responses {
         follow_series(&base, &mut edits);
     }
     // Only the system's own version shows which occurrences it added.

@@ -1,7 +1,7 @@
 //! Frees the copies of policies that earlier releases wrote as busy time.
 
 use fasti_calendar::ical;
-use fasti_core::command::{CopyOutcome, Observation};
+use fasti_core::command::CopyOutcome;
 use fasti_core::query::Reader;
 
 use super::Importer;
@@ -30,10 +30,7 @@ impl Importer {
                 if receipt.is_held() || self.pending.contains_key(&receipt.href) {
                     continue;
                 }
-                let mut observed = Observation::default();
-                observed.needs_delivery = true;
-                let before = Some((copy.clone(), heads));
-                let outcome = self.import(&uid, Some(copy), before, receipt, observed).await;
+                let outcome = self.keep(&uid, (copy, heads), receipt, true).await;
                 if matches!(outcome, Ok(CopyOutcome::Deferred) | Err(Refusal::Temporary(_))) {
                     continue;
                 }

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::{CopyOutcome, Observation};
+use fasti_core::command::CopyOutcome;
 use fasti_core::outbox::all_agreed;
 use tokio::time::Instant;
 
-use super::{Importer, Removal};
+use super::Importer;
 use crate::error::{DeliveryError, ImportError};
 use crate::import::Refusal;
 use crate::mirror::guard::{self, Deletion};
@@ -46,20 +46,13 @@ impl Importer {
         active.retain(|href| !self.holding.contains(href));
         let must_wait = self.burst.continues(active, self.quiet(), Instant::now());
         for (href, KnownResource { uid, .. }) in gone {
-            let removal = if must_wait && self.burst.hrefs.contains(&href)
+            if must_wait && self.burst.hrefs.contains(&href)
                 || self.follow_survivor(&href, &uid).await?
             {
                 continue;
-            } else if called_off.contains(&href) {
-                Removal::Cancel(None)
-            } else if self.holding.contains(&href) {
-                Removal::Hold
-            } else {
-                Removal::Cancel(Some(Deletion { at, size: live }))
-            };
-            let outcome = self.remove(&href, &uid, removal).await;
-            // The core may also hold it. Without a hold, the next check drops it again.
-            self.held.insert(uid);
+            }
+            let deletion = (!called_off.contains(&href)).then_some(Deletion { at, size: live });
+            let outcome = self.remove(&href, &uid, deletion).await;
             self.settle(href, outcome)?;
         }
         self.is_waiting =
@@ -67,45 +60,35 @@ impl Importer {
         Ok(())
     }
 
-    /// Takes over that an event is there no more; false if that has to wait. A loss is nobody's wish, and cancels nothing.
+    /// Imports an item's disappearance. With a [`Deletion`], it counts toward the guard's limits and can be held.
     pub(super) async fn remove(
         &self,
         href: &str,
         uid: &str,
-        removal: Removal,
-    ) -> Result<bool, Refusal> {
+        deletion: Option<Deletion>,
+    ) -> Result<CopyOutcome, Refusal> {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
         // We wrote it a moment ago, and the core has yet to keep that.
-        let Some((receipt, heads)) = agreed else { return Ok(false) };
-        let before = self.last_version(&receipt).map_err(Refusal::Permanent)?;
+        let Some((receipt, heads)) = agreed else { return Ok(CopyOutcome::Deferred) };
+        let before = (self.last_version(&receipt).map_err(Refusal::Permanent)?, heads);
         let receipt = Receipt { href: href.to_owned(), ..receipt };
-        let (mut held, mut observed) =
-            (Receipt { etag: None, ..receipt.clone() }, Observation::default());
-        observed.is_confirmed = matches!(removal, Removal::Accept);
         let has_moved = self.mirror.has_moved(&receipt).await.map_err(Refusal::Temporary)?;
         let is_late_write = lock(&self.mirror.unconfirmed).of(uid).any(|write| write.is_deletion);
-        let (event, receipt) = match removal {
-            _ if has_moved => (None, receipt.moved()),
-            _ if is_late_write => {
-                observed.needs_delivery = true;
-                (Some(before.clone()), receipt.deleted())
+        let receipt = match () {
+            () if has_moved => receipt.moved(),
+            () if is_late_write => return self.keep(uid, before, receipt.deleted(), true).await,
+            () if receipt.is_canceled() => receipt.deleted(),
+            () if deletion.is_some() && self.holding.contains(href) => {
+                return self.hold(uid, receipt.href, None, false).await;
             }
-            _ if receipt.is_canceled() => (None, receipt.deleted()),
-            Removal::Hold => (Some(before.clone()), held.clone()),
-            Removal::Accept => (None, receipt.deleted()),
-            Removal::Cancel(deletion) => {
+            () => {
                 let mut receipt = receipt.deleted();
                 receipt.trail.deletion = deletion;
-                (None, receipt)
+                receipt
             }
         };
-        let last = Some((before.clone(), heads));
-        let mut outcome = self.import(uid, event, last.clone(), receipt, observed).await?;
-        if outcome == CopyOutcome::Held {
-            held.trail.is_held_alone = true;
-            outcome = self.import(uid, Some(before), last, held, Observation::default()).await?;
-        }
-        Ok(outcome != CopyOutcome::Deferred)
+        let observed = self.mirror.observe(&receipt, uid);
+        self.import(uid, None, Some(before), receipt, observed).await
     }
 
     pub(super) fn load_deletions(&mut self) -> Result<(), DeliveryError> {

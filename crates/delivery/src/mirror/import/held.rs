@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use fasti_core::command::{CopyOutcome, CopyOwner, Observation};
+use fasti_core::command::{CopyOutcome, CopyOwner};
+use fasti_core::outbox::{Direction, edit_notes};
 use fasti_core::query::Reader;
 
-use super::{Importer, Removal, uid_of};
+use super::{Importer, uid_of};
 use crate::error::{DeliveryError, ImportError};
 use crate::import::Refusal;
 use crate::mirror::guard;
@@ -13,7 +14,7 @@ use crate::mirror::identity::Claim;
 use crate::mirror::{Receipt, lock};
 use crate::remote::{Resource, is_same};
 
-/// Held events that the warning names.
+/// How many events a warning names.
 const EXAMPLES_MAX: usize = 5;
 
 impl Importer {
@@ -26,13 +27,14 @@ impl Importer {
         mirror.open(self.subscription.id).await?;
         let _turn = mirror.turn.write().await;
         self.load_known()?;
+        self.is_resolving = true;
         let mut failure = None;
         if let Some(accept) = accept {
             for uid in &self.held {
                 let outcome = if accept { self.accept(uid).await } else { self.reject(uid).await };
                 let error = match outcome {
-                    Ok(true) => continue,
-                    Ok(false) => ImportError::DeliveryInProgress.into(),
+                    Ok(CopyOutcome::Deferred) => ImportError::DeliveryInProgress.into(),
+                    Ok(_) => continue,
                     Err(Refusal::Permanent(error) | Refusal::Blocked(error)) => error,
                     Err(Refusal::Temporary(error)) => return Err(error),
                 };
@@ -47,36 +49,28 @@ impl Importer {
     }
 
     /// Ends the hold on a copy that Fasti does not write back. Other holds end with their delivery.
-    async fn reject(&self, uid: &str) -> Result<bool, Refusal> {
+    async fn reject(&self, uid: &str) -> Result<CopyOutcome, Refusal> {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
-        let Some((receipt, heads)) = agreed else { return Ok(true) };
+        let Some((receipt, heads)) = agreed else { return Ok(CopyOutcome::Decided) };
         let here = Reader::office(&*self.mirror.disk)
             .event(uid)
             .map_err(|error| Refusal::Temporary(error.into()))?;
-        let is_withheld = here.is_some_and(|here| match receipt.owner {
-            CopyOwner::Shared => self.mirror.outranks(&receipt, uid, &here.event),
-            _ => {
-                receipt.owner.invitee().is_some()
-                    && !self.mirror.may_write(&receipt.owner, &here.event)
-            }
-        });
-        if !is_withheld {
-            return Ok(true);
-        }
+        let is_withheld = receipt.owner != CopyOwner::Organizer
+            && here.is_some_and(|here| !self.mirror.may_write(&receipt, uid, &here.event));
         let event = self.last_version(&receipt).map_err(Refusal::Permanent)?;
-        let Some(receipt) = receipt.released() else { return Ok(true) };
-        let last = Some((event.clone(), heads));
-        let outcome = self.import(uid, Some(event), last, receipt, Observation::default()).await?;
-        Ok(outcome != CopyOutcome::Deferred)
+        match receipt.released().filter(|_| is_withheld) {
+            Some(receipt) => self.keep(uid, (event, heads), receipt, false).await,
+            None => Ok(CopyOutcome::Decided),
+        }
     }
 
     /// Imports the server's current state of a held event.
-    async fn accept(&self, uid: &str) -> Result<bool, Refusal> {
+    async fn accept(&self, uid: &str) -> Result<CopyOutcome, Refusal> {
         let agreed = self.mirror.agreed(self.subscription.id, uid).map_err(Refusal::Temporary)?;
-        let Some((Receipt { href, .. }, _)) = agreed else { return Ok(true) };
+        let Some((Receipt { href, .. }, _)) = agreed else { return Ok(CopyOutcome::Decided) };
         let fetched = self.mirror.remote.fetch(std::slice::from_ref(&href)).await;
         let fetched = fetched.map_err(Refusal::Temporary)?.pop();
-        let Some((_, found)) = fetched else { return Ok(false) };
+        let Some((_, found)) = fetched else { return Ok(CopyOutcome::Deferred) };
         if let Some(found) = found.map_err(Refusal::Permanent)? {
             let event = self.identified(&href, &found).map_err(Refusal::Permanent)?;
             if uid_of(&event) == uid {
@@ -85,7 +79,7 @@ impl Importer {
         }
         // Another event may have taken its href.
         let other = self.mirror.known().get(&href).filter(|known| known.uid != uid).cloned();
-        let removed = self.remove(&href, uid, Removal::Accept).await;
+        let removed = self.remove(&href, uid, None).await;
         self.mirror.known().extend(other.map(|known| (href, known)));
         removed
     }
@@ -120,19 +114,17 @@ impl Importer {
     pub(super) fn refusals(&mut self) -> Option<String> {
         let held = self.refresh_held();
         if !held.is_empty() {
-            let gone = held.iter().filter(|receipt| receipt.etag.is_none()).count();
-            let alone = held
-                .iter()
-                .filter(|receipt| receipt.etag.is_none() && receipt.trail.is_held_alone)
-                .count();
+            let (alone, rest): (Vec<_>, Vec<_>) =
+                held.iter().partition(|receipt| receipt.trail.is_held_alone);
+            let gone = rest.iter().filter(|receipt| receipt.etag.is_none()).count();
             let counts = [
-                (alone, "policies were deleted from the remote calendar"),
+                (alone.len(), "policies were deleted or canceled in the remote calendar"),
                 (
-                    gone - alone,
+                    gone,
                     "events were deleted from the remote calendar within a short time or by a restore",
                 ),
                 (
-                    held.len() - gone,
+                    rest.len() - gone,
                     "events were reverted to an older version in the remote calendar",
                 ),
             ];
@@ -156,12 +148,23 @@ impl Importer {
         let Some((href, (_, reason))) = self.refused.first_key_value() else {
             let unsent = lock(&self.mirror.unsent);
             let unsent = unsent.first_key_value().map(|(uid, reason)| format!("{uid} {reason}"));
-            return unsent.or_else(|| lock(&self.mirror.notes).warning());
+            return unsent.or_else(|| self.undone_edits());
         };
         let more = match self.refused.len() - 1 {
             0 => String::new(),
             more => format!(" (and {more} more)"),
         };
         Some(format!("cannot import {href}: {reason}{more}"))
+    }
+
+    /// Lists the edits that were undone in the last day.
+    fn undone_edits(&self) -> Option<String> {
+        let mut notes = edit_notes(&*self.mirror.disk, &self.subscription.name).ok()?;
+        notes.retain(|note| note.is_undone && guard::now() - note.time < guard::DAY_MS);
+        let lines = notes.iter().map(|note| format!("an edit of {} {}", note.uid, note.text));
+        let more = notes.len().checked_sub(EXAMPLES_MAX).filter(|more| *more > 0);
+        let lines = lines.take(EXAMPLES_MAX).chain(more.map(|more| format!("And {more} more")));
+        let is_written = self.mirror.options.direction == Direction::Both;
+        (is_written && !notes.is_empty()).then(|| Vec::from_iter(lines).join(". "))
     }
 }

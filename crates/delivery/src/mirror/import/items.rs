@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
+use fasti_core::command::CopyOutcome;
 use fasti_core::domain::Status;
 use fasti_core::outbox::Direction;
 use fasti_core::query::Reader;
@@ -59,16 +60,14 @@ impl Importer {
                             }
                             continue;
                         }
-                        (Some(_), None) if self.holding.contains(&href) => {
-                            self.held.insert(uid_of(&event).to_owned());
-                        }
+                        (Some(_), None) if self.holding.contains(&href) => {}
                         _ => {
                             self.holding.remove(&href);
                         }
                     }
                     read.entry(uid_of(&event).to_owned()).or_insert((href, found, event, claim));
                 }
-                Ok(_) => self.settle(href, Ok(true))?,
+                Ok(_) => self.settle(href, Ok(CopyOutcome::Decided))?,
                 Err(reason) => self.settle(href, Err(Refusal::Permanent(reason)))?,
             }
         }
@@ -156,19 +155,6 @@ impl Importer {
             }
         }
         Ok(Some((found, event, claim)))
-    }
-
-    /// A series that cannot be deleted now is tried again in the next poll.
-    pub(super) async fn delete_absorbed(&self) -> Result<(), DeliveryError> {
-        let hrefs = Vec::from_iter(lock(&self.mirror.absorbed).iter().cloned());
-        for href in hrefs {
-            let found = self.mirror.remote.fetch(std::slice::from_ref(&href)).await?.pop();
-            if !matches!(found, Some((_, Ok(None)))) {
-                self.delete_duplicate(&href).await?;
-            }
-            lock(&self.mirror.absorbed).remove(&href);
-        }
-        Ok(())
     }
 
     pub(super) async fn delete_duplicate(&self, href: &str) -> Result<(), DeliveryError> {

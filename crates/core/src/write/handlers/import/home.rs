@@ -1,113 +1,144 @@
 //! Finds where the event of a synced item belongs.
+//!
+//! The import that creates an event records its home. For an event that came from Fasti, from another office or from an
+//! earlier release, the author of its first edit tells.
 
 use super::table::Home;
-use crate::base::error::{CommandError, invalid};
+use crate::base::error::{CommandError, Object, invalid};
 use crate::base::ids::OfficeId;
 use crate::base::level::Level;
 use crate::base::person::SYSTEM_PREFIX;
+use crate::events::address;
 use crate::events::meeting::Meeting;
-use crate::events::origin::{CopyFacts, ORGANIZER_CONNECTED, is_invited_elsewhere};
-use crate::events::privacy::Privacy;
+use crate::events::origin::{ORGANIZER_CONNECTED, is_invited_elsewhere, unverified_sources};
+use crate::events::privacy::{BUSY, Privacy};
 use crate::events::status::Status;
-use crate::model::{CopyOwner, ImportEdit, Observation};
+use crate::model::{CopyOwner, ImportEdit, Observation, Provenance, Scheduling};
 use crate::policy::parts;
 use crate::replication::log::graph::Index;
+use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
-pub(super) fn of(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) -> Home {
-    let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
+/// The home, and whether the item may still be the original, whose changes another office imports.
+pub(super) fn of(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) -> (Home, bool) {
+    let uid = &edit.uid;
     if parts::is_part(uid) {
-        return if parts::is_meeting(uid) { Home::PolicyMeeting } else { Home::PolicyDate };
+        return (
+            if parts::is_meeting(uid) { Home::PolicyMeeting } else { Home::PolicyDate },
+            false,
+        );
     }
-    let Ok(current) = tx.event(uid) else { return Home::Here };
+    let Ok(current) = tx.event(uid) else { return (Home::Here, false) };
     if current.event.policy().is_some() {
         let is_approved = tx.policy(uid).basis == Basis::Approved;
-        return if is_approved { Home::ApprovedPolicy } else { Home::Policy };
+        return (if is_approved { Home::ApprovedPolicy } else { Home::Policy }, false);
     }
+    let event = current.event.object();
+    let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
+    let is_organizers = edit.owner == CopyOwner::Organizer
+        || organizer.is_some_and(|uri| Some(address::in_uri(uri)) == observed.address);
+    let is_original = is_original(tx, edit, observed, event, is_organizers);
     // Fasti writes another calendar's meeting without its participants.
     let mut versions = edit.event.iter().chain(edit.before.iter().map(|(before, _)| before));
-    if edit.owner == CopyOwner::Shared
-        && is_invited_elsewhere(current.event.object())
-        && !versions.any(|copy| copy.contains_key("participants"))
-    {
-        return Home::Organizer;
-    }
-    let facts = observed.copy.as_ref();
-    let facts = facts.filter(|facts| edit.owner == CopyOwner::Shared || facts.is_organizers);
-    let Some(facts) = facts else { return Home::Here };
-    let first = history::edits(log, calendars, uid).first().copied();
-    let source = source(tx, first, facts);
-    let is_users = matches!(source, Source::Fasti | Source::AnotherItem)
-        && !facts.is_organizers
-        && calendars.people().of(uid).author.is_some();
-    let here = if is_users { Home::User } else { Home::Here };
-    let by_source = match source {
-        Source::AnotherItem => Home::OtherCalendar,
-        Source::Unknown => Home::Uncertain,
-        Source::ThisItem | Source::Fasti => here,
-    };
-    // A copy that this office wrote restores the private details that it has lost.
-    if facts.writer.is_some() && other_writer(tx, facts).is_none() {
-        return here;
-    }
+    let is_uninvited = edit.owner == CopyOwner::Shared
+        && is_invited_elsewhere(event)
+        && !versions.any(|copy| copy.contains_key("participants"));
     // Another office's private event may have attendees that this office cannot see.
-    if current.event.privacy() != Privacy::Public && !calendars.private().contains(uid) {
-        return Home::Organizer;
-    }
+    let is_hidden =
+        Privacy::of(event) != Privacy::Public && !tx.calendars().private().contains(uid);
     let is_meeting = current.event.kind() == fasti_calendar::Kind::Event
-        && Meeting::of(current.event.object()).attendees().next().is_some();
-    if facts.is_organizers {
+        && Meeting::of(event).attendees().next().is_some();
+    let first = history::edits(tx.log(), tx.calendars(), uid).first().copied();
+    let home = match () {
+        () if is_uninvited => Home::Organizer,
+        () if is_original == Some(true) || is_hidden && has_details(tx, edit, observed) => {
+            Home::Here
+        }
+        () if is_hidden => Home::Organizer,
         // Inviting guests to another calendar's event does not transfer its ownership.
-        let began_as_meeting = first
-            .and_then(|at| edit_of(log.graph(), at))
-            .is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == "replyTo/imip"));
-        if began_as_meeting { here } else { by_source }
-    } else if is_meeting && current.event.object().contains_key(ORGANIZER_CONNECTED) {
-        Home::Organizer
-    } else if is_meeting && !is_inviter(tx, uid) {
+        () if is_organizers && first.is_some_and(|at| names_organizer(tx, at)) => Home::Here,
+        () if is_organizers || !is_meeting => beginning(tx, uid, first, observed),
+        () if event.contains_key(ORGANIZER_CONNECTED) => Home::Organizer,
+        () if is_inviter(tx, uid) => beginning(tx, uid, first, observed),
         // Older releases did not record whether the first calendar was the organizer's, so this one may be.
         // Its version counts as unverified.
-        let is_undecided = edit.before.is_none()
-            && facts.may_be_original
-            && first.is_some_and(|at| level_of(tx, at) < Level(3));
-        if is_undecided { here } else { Home::Organizer }
-    } else {
-        by_source
-    }
-}
-
-/// Where an event began, as seen from the item that is being imported.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Source {
-    ThisItem,
-    Fasti,
-    AnotherItem,
-    /// This item or one in another of this office's calendars.
-    Unknown,
-}
-
-/// Tells a copy from an original. The event's first edit decides for an item without a mark.
-fn source(tx: &Transaction<'_>, first: Option<Index>, facts: &CopyFacts) -> Source {
-    let unrecorded = match (facts.has_rival, facts.is_from_fasti) {
-        (true, true) => Source::AnotherItem,
-        (true, false) => Source::Unknown,
-        (false, true) => Source::Fasti,
-        (false, false) => Source::ThisItem,
+        () if edit.before.is_none()
+            && is_original.is_none()
+            && first.is_some_and(|at| level_of(tx, at) < Level(3)) =>
+        {
+            Home::Here
+        }
+        () => Home::Organizer,
     };
-    // A confidential event has no history, and only this office's calendars have it.
-    let Some(first) = first else { return unrecorded };
-    let log = tx.log();
-    match log.person_of(first) {
-        Some(name) if !name.starts_with(SYSTEM_PREFIX) => Source::Fasti,
-        Some(_) if !facts.is_from_fasti && is_own(tx, first) => Source::ThisItem,
-        None if level_of(tx, first) != Level::BASE => Source::Fasti,
-        // Fasti 0.1 recorded no author for an import.
-        None if log.origin_of(first) == log.origin() => unrecorded,
-        _ => Source::AnotherItem,
+    (if is_organizers && home == Home::User { Home::Here } else { home }, is_original.is_none())
+}
+
+/// `None` if neither the item nor this office's record tells.
+fn is_original(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+    observed: &Observation,
+    event: &Object,
+    is_organizers: bool,
+) -> Option<bool> {
+    let is_recorded = observed.provenance.is_some()
+        || recorded(tx, &edit.uid) == Some(RecordedHome::Calendar(edit.subscription));
+    let is_meeting = event.contains_key("participants");
+    match Privacy::of(event) {
+        // An invitee's role limits their edits.
+        _ if observed.calendar.is_none() || edit.owner.invitee().is_some() => Some(true),
+        _ if observed.provenance == Some(Provenance::Copy) => Some(false),
+        // Only a public event has a whole history.
+        privacy if is_organizers => (is_recorded || privacy != Privacy::Public).then_some(true),
+        _ if is_meeting && !is_invited_elsewhere(event) => Some(false),
+        // These services report the owner's role in a meeting.
+        _ if is_meeting && observed.scheduling == Scheduling::Service => Some(true),
+        _ if is_meeting && event.contains_key(ORGANIZER_CONNECTED) => None,
+        Privacy::Secret if !observed.has_rival => Some(true),
+        _ => (is_recorded || unverified_sources(event).eq(&observed.calendar)).then_some(true),
     }
+}
+
+/// Whether a newly found item has the details of a private event that this office lacks, and may supply them.
+fn has_details(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) -> bool {
+    let is_detailed = |item: &Object| {
+        !Status::has_cancellation(item)
+            && (Privacy::of(item) == Privacy::Public || item.get("title") != Some(&BUSY.into()))
+    };
+    edit.before.is_none()
+        && edit.event.as_ref().is_some_and(is_detailed)
+        && other_writer(tx, observed).is_none()
+}
+
+/// The home by where the event began.
+fn beginning(tx: &Transaction<'_>, uid: &str, first: Option<Index>, item: &Observation) -> Home {
+    let (log, is_copy) = (tx.log(), item.provenance == Some(Provenance::Copy));
+    let is_users = tx.calendars().people().of(uid).author.is_some();
+    let in_fasti = if is_users { Home::User } else { Home::Here };
+    match first.map(|at| (at, log.person_of(at))) {
+        _ if is_copy && recorded(tx, uid).is_some() => Home::OtherCalendar,
+        Some((_, Some(name))) if !name.starts_with(SYSTEM_PREFIX) => in_fasti,
+        Some((at, Some(_))) if !is_copy && tx.is_author_of(at) => Home::Here,
+        Some((_, Some(_))) => Home::OtherCalendar,
+        Some((at, None)) if level_of(tx, at) != Level::BASE => in_fasti,
+        Some((at, None)) if log.origin_of(at) != log.origin() => Home::OtherCalendar,
+        // A confidential event has no history, and Fasti 0.1 recorded no author for an import.
+        _ if !item.has_rival => in_fasti,
+        _ if is_copy => Home::OtherCalendar,
+        _ => Home::Uncertain,
+    }
+}
+
+pub(super) fn recorded(tx: &Transaction<'_>, uid: &str) -> Option<RecordedHome> {
+    copies::home(tx.calendars().people().pages(), uid)
+}
+
+fn names_organizer(tx: &Transaction<'_>, at: Index) -> bool {
+    edit_of(tx.log().graph(), at)
+        .is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == "replyTo/imip"))
 }
 
 fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
@@ -115,8 +146,8 @@ fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
 }
 
 /// The other member that marked a newly found item as its copy.
-fn other_writer(tx: &Transaction<'_>, facts: &CopyFacts) -> Option<OfficeId> {
-    let (log, writer) = (tx.log(), facts.writer.as_deref()?);
+fn other_writer(tx: &Transaction<'_>, observed: &Observation) -> Option<OfficeId> {
+    let (log, writer) = (tx.log(), observed.writer.as_deref()?);
     let office = log.roster().offices().find(|office| office.to_string().starts_with(writer))?;
     (log.roster().has_member(office) && !log.is_own_key(office)).then_some(*office)
 }
@@ -128,7 +159,7 @@ pub(super) fn check_arrived(
     edit: &ImportEdit,
     observed: &Observation,
 ) -> Result<(), CommandError> {
-    if let Some(office) = observed.copy.as_ref().and_then(|facts| other_writer(tx, facts))
+    if let Some(office) = other_writer(tx, observed)
         && edit.event.as_ref().is_some_and(|copy| !Status::has_cancellation(copy))
         && !parts::is_part(&edit.uid)
         && tx.event(&edit.uid).is_err()
@@ -150,15 +181,10 @@ pub(super) fn is_inviter(tx: &Transaction<'_>, uid: &str) -> bool {
             history::last_writer(log, calendars, uid, |path| path.ends_with("/sendTo/imip"))
         })
         .or_else(|| history::edits(log, calendars, uid).first().copied())
-        .is_some_and(|at| is_own(tx, at))
+        .is_some_and(|at| tx.is_author_of(at))
 }
 
 /// Whether the event's first edit came from the system that is being imported.
 pub(super) fn began_here(tx: &Transaction<'_>, uid: &str) -> bool {
-    history::edits(tx.log(), tx.calendars(), uid).first().is_some_and(|at| is_own(tx, *at))
-}
-
-fn is_own(tx: &Transaction<'_>, at: Index) -> bool {
-    let log = tx.log();
-    log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == tx.actor().name()
+    history::edits(tx.log(), tx.calendars(), uid).first().is_some_and(|at| tx.is_author_of(*at))
 }

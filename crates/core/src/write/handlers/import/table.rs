@@ -41,9 +41,9 @@ pub(super) enum Kind {
     Details,
     /// Marks a public event private.
     Concealment,
-    /// Deletes occurrences, ends a series earlier, or marks the event canceled.
+    /// Deletes occurrences, or ends a series earlier.
     Cancellation,
-    /// Deletes the item.
+    /// Deletes the item, or marks it canceled.
     Deletion,
 }
 

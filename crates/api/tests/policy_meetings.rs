@@ -1,0 +1,43 @@
+//! Edits of a policy's meeting through the event routes.
+
+use fasti_api::testing::TestNode;
+use serde_json::json;
+
+use crate::common;
+use crate::timeline::{get, send};
+
+#[test]
+fn a_patch_moves_a_meeting_from_level_3_on() {
+    let node = TestNode::start();
+    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
+    let meeting = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO"});
+    let payload = json!({"policy_id": "A", "start_date": "2090-03-20", "end_date": "2090-04-02", "fasti:meeting": meeting});
+    send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    let meetings = || {
+        let range = "from=2090-03-20&to=2090-04-03&zone=America/Denver";
+        let agenda =
+            get(&node, &format!("/v1/events?expand=true&version=effective&{range}")).json();
+        let mut all = agenda["occurrences"].as_array().unwrap().clone();
+        all.retain(|occurrence| !occurrence["recurrence_id"].is_null());
+        all
+    };
+    let starts = || {
+        Vec::from_iter(meetings().iter().map(|one| one["start"].as_str().unwrap()[..13].to_owned()))
+    };
+    let request = format!("PATCH /v1/events/{}", meetings()[0]["uid"].as_str().unwrap());
+    let moved =
+        json!({"recurrenceOverrides": {"2090-03-27T09:00:00": {"start": "2090-03-28T14:00:00"}}});
+
+    let refused = common::json(&node, &request, &moved.to_string());
+    assert!(refused.status == 403 && refused.text.contains("level 3"), "{}", refused.text);
+    assert_eq!(starts(), ["2090-03-20T09", "2090-03-27T09"]);
+
+    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
+    send(&node, &request, &moved);
+    assert_eq!(starts(), ["2090-03-20T09", "2090-03-28T14"]);
+    let policy = get(&node, "/v1/policies/A").text;
+    assert!(policy.contains(r#""2090-03-27":"2090-03-28T14:00""#), "{policy}");
+
+    let refused = common::json(&node, &request, r#"{"title": "Mine"}"#);
+    assert!(refused.status == 403 && refused.text.contains("only the time"), "{}", refused.text);
+}

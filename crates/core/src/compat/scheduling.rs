@@ -1,0 +1,80 @@
+//! The iCalendar lines and the tag that CalDAV scheduling uses (RFC 6638), and the members in which an [`ImportEdit`]
+//! carries a connector's facts.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{from_value, json};
+
+pub use crate::events::scheduling::*;
+use crate::model::{ImportCopy, ImportEdit, Observation, Provenance, Scheduling};
+
+/// Passes [`CopyFacts`] in an import's earlier version, or else in its only one. It is never stored.
+pub const ONLY_A_COPY: &str = "fasti:onlyACopy";
+/// Passes [`Observation::needs_delivery`] in the same way.
+pub const REDELIVER: &str = "fasti:redeliver";
+/// Says in the same way that the server may keep responses when a meeting moves.
+pub const KEEPS_RESPONSES: &str = "fasti:keepsResponses";
+/// Passes [`Observation::unwritten_since`] in the same way.
+pub const UNWRITTEN_SINCE: &str = "fasti:unwrittenSince";
+/// Passes a whole [`Observation`] in the same way.
+const OBSERVED: &str = "fasti:observed";
+
+/// A connector's knowledge of an item that is not known to be its event's original. [`Observation`] replaces it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CopyFacts {
+    /// Whether Fasti is known to have created the item.
+    pub is_from_fasti: bool,
+    /// Ignored: the core derives it.
+    pub may_be_original: bool,
+    /// Whether another of this office's calendars may have the original.
+    pub has_rival: bool,
+    /// Ignored: the core derives it.
+    pub is_organizers: bool,
+    /// The start of the ID of the office that marked the item as a copy.
+    pub writer: Option<String>,
+}
+
+impl From<ImportCopy> for ImportEdit {
+    fn from(ImportCopy { mut edit, observed }: ImportCopy) -> Self {
+        if let Some(first) = edit.before.as_mut().map(|(before, _)| before).or(edit.event.as_mut())
+        {
+            first.insert(OBSERVED.into(), json!(observed));
+        }
+        edit
+    }
+}
+
+impl From<ImportEdit> for ImportCopy {
+    fn from(mut edit: ImportEdit) -> Self {
+        let mut marks = serde_json::Map::new();
+        for version in edit.event.iter_mut().chain(edit.before.iter_mut().map(|(before, _)| before))
+        {
+            let all =
+                [ONLY_A_COPY, UNVERIFIED, REDELIVER, KEEPS_RESPONSES, UNWRITTEN_SINCE, OBSERVED];
+            marks = (all.into_iter().filter_map(|name| version.shift_remove_entry(name))).collect();
+        }
+        let mark = |name: &str| marks.get(name).cloned().unwrap_or_default();
+        let facts: Option<CopyFacts> = from_value(mark(ONLY_A_COPY)).ok();
+        let source = unverified_sources(&marks).next().cloned();
+        let observed = from_value(mark(OBSERVED)).unwrap_or_else(|_| Observation {
+            has_organizer: source.is_some(),
+            calendar: source.or_else(|| facts.as_ref().map(|_| String::new())),
+            scheduling: match marks.contains_key(KEEPS_RESPONSES) {
+                true => Scheduling::Server,
+                false => Scheduling::Service,
+            },
+            provenance: facts.as_ref().map_or(Some(Provenance::Original), |facts| {
+                facts.is_from_fasti.then_some(Provenance::Copy)
+            }),
+            has_rival: facts.as_ref().is_some_and(|facts| facts.has_rival),
+            writer: facts.and_then(|facts| facts.writer),
+            needs_delivery: marks.contains_key(REDELIVER),
+            unwritten_since: from_value(mark(UNWRITTEN_SINCE)).unwrap_or_default(),
+            became_organizer: edit.before.as_ref().is_some_and(|(before, _)| {
+                super::domain::is_external_meeting(before) && !before.contains_key("replyTo")
+            }),
+            ..Observation::default()
+        });
+        Self { edit, observed }
+    }
+}

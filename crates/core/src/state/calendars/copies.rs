@@ -1,0 +1,98 @@
+//! What this node remembers of edits in calendars: each imported event's home, and the notes for editors.
+//!
+//! ```text
+//! Table::Meta   "home/" tag of the UID (12)       ->  RecordedHome
+//!               "note/" tag of the editor (12) UID  ->  EditNote
+//! ```
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::actor::Actor;
+use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, read, scan};
+use crate::base::person::Tag;
+use crate::events::edit_note::EditNote;
+use crate::model::systems::SubscriptionId;
+
+const NOTES: &[u8] = b"note/";
+/// Beyond this, an editor's oldest note is dropped.
+const NOTES_MAX: usize = 1000;
+
+/// Where an item's first import put its event.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub(crate) enum RecordedHome {
+    /// This calendar's item created it.
+    Calendar(SubscriptionId),
+    /// The item became part of a policy's meeting, and has no event.
+    Meeting,
+}
+
+/// The notes on a synced calendar's edits.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn edit_notes(disk: &dyn Disk, subscription: &str) -> Result<Vec<EditNote>, DiskError> {
+    let mut notes = Vec::new();
+    scan(disk, Table::Meta, &note_key(editor_of(subscription), ""), &[], |_, row| {
+        notes.push(decoded(Table::Meta, row)?);
+        Ok(true)
+    })?;
+    Ok(notes)
+}
+
+/// The editor of a synced calendar's notes.
+pub(crate) fn editor_of(subscription: &str) -> Tag {
+    Tag::of(Actor::system(subscription).name().unwrap_or_default())
+}
+
+pub(crate) fn home(pages: &Pages, uid: &str) -> Option<RecordedHome> {
+    pages.read_as(Table::Meta, &home_key(uid))
+}
+
+pub(crate) fn set_home(pages: &mut Pages, uid: &str, home: RecordedHome) {
+    pages.put_as(Table::Meta, &home_key(uid), &home);
+}
+
+pub(crate) fn note(pages: &Pages, editor: Tag, uid: &str) -> Option<EditNote> {
+    pages.read_as(Table::Meta, &note_key(editor, uid))
+}
+
+pub(super) fn read_note(
+    disk: &dyn Disk,
+    editor: Tag,
+    uid: &str,
+) -> Result<Option<EditNote>, DiskError> {
+    read(disk, Table::Meta, &note_key(editor, uid))
+}
+
+/// An editor's notes on the events whose UIDs have a prefix.
+pub(crate) fn notes(pages: &Pages, editor: Tag, prefix: &str) -> Vec<EditNote> {
+    pages.collect(Table::Meta, &note_key(editor, prefix), |_, row| postcard::from_bytes(row).ok())
+}
+
+pub(crate) fn set_note(pages: &mut Pages, editor: Tag, uid: &str, new: Option<&EditNote>) {
+    if note(pages, editor, uid).is_some() {
+        pages.remove(Table::Meta, &note_key(editor, uid));
+    }
+    let Some(new) = new else { return };
+    let all = notes(pages, editor, "");
+    if let Some(oldest) = all.iter().min_by_key(|old| old.time).filter(|_| all.len() >= NOTES_MAX) {
+        pages.remove(Table::Meta, &note_key(editor, &oldest.uid));
+    }
+    pages.put_as(Table::Meta, &note_key(editor, uid), new);
+}
+
+/// All editors' notes on edits that await approval.
+pub(crate) fn pending_notes(pages: &Pages) -> Vec<(Tag, EditNote)> {
+    pages.collect(Table::Meta, NOTES, |key, row| {
+        let note = postcard::from_bytes(row).ok().filter(|note: &EditNote| note.is_pending)?;
+        Some((Tag(*key.first_chunk()?), note))
+    })
+}
+
+fn home_key(uid: &str) -> Vec<u8> {
+    [b"home/", &Tag::of(uid).0[..]].concat()
+}
+
+fn note_key(editor: Tag, uid: &str) -> Vec<u8> {
+    [NOTES, &editor.0, uid.as_bytes()].concat()
+}

@@ -1,0 +1,113 @@
+//! What a synced calendar's item may do, by its event's home.
+#![allow(clippy::unwrap_used)]
+
+use fasti_calendar::ical;
+use fasti_core::command::{
+    CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation, Provenance,
+    Scheduling,
+};
+use fasti_core::outbox::{Filter, SubscriptionId, agreed, edit_notes};
+use serde_json::{Value, json};
+
+use crate::common::systems::confirm_all;
+use crate::effective::offices::{Offices, UID};
+
+const ANN: &str = "caldavs://ann.example";
+const BOB: &str = "caldavs://bob.example";
+
+fn observation(provenance: Option<Provenance>) -> Observation {
+    let mut observed = Observation::default();
+    (observed.calendar, observed.provenance) = (Some("calendar".into()), provenance);
+    observed.scheduling = Scheduling::Server;
+    observed
+}
+
+fn import(
+    offices: &mut Offices,
+    (subscription, uid): (SubscriptionId, &str),
+    [before, event]: [Option<&Object>; 2],
+    observed: Observation,
+) -> CopyOutcome {
+    let office = offices.all[1];
+    confirm_all(&mut offices.world, office);
+    let last = agreed(&*offices.world.offices[&office].disk.0, subscription, uid).unwrap();
+    let heads = last.map(|last| last.heads).unwrap_or_default();
+    let owner = if observed.invited.is_empty() { CopyOwner::Shared } else { CopyOwner::Organizer };
+    let (event, before) = (event.cloned(), before.map(|before| (before.clone(), heads)));
+    let (uid, receipt) = (uid.to_owned(), vec![1]);
+    let edit = ImportEdit { subscription, uid, event, before, calendar: None, receipt, owner };
+    let outcome = offices.world.ask(office, ImportCopy { edit, observed }).unwrap();
+    offices.world.settle();
+    outcome
+}
+
+fn stored(offices: &Offices, uid: &str) -> Value {
+    offices.reader(2).event(uid).unwrap().unwrap().event.into()
+}
+
+fn copy_of(offices: &Offices, uid: &str) -> Object {
+    let mut event = offices.reader(1).item_of(uid).unwrap().unwrap().event;
+    event.retain(|name, _| !name.starts_with("fasti:"));
+    ical::as_read(&event)
+}
+
+#[test]
+fn the_recorded_home_outlasts_the_events_history() {
+    let mut offices = Offices::new();
+    let [ann, bob] = [ANN, BOB].map(|url| offices.subscribe(1, url, "{}", Filter::default()));
+    let lunch =
+        json!({"@type": "Event", "uid": "e", "title": "Lunch", "start": "2030-01-02T12:00:00"});
+    let lunch = lunch.as_object();
+    import(&mut offices, (ann, "e"), [None, lunch], observation(None));
+    offices.world.ask(offices.all[0], Erase { uids: ["e".into()].into(), keep: true }).unwrap();
+    offices.world.settle();
+
+    import(&mut offices, (bob, "e"), [lunch, None], observation(Some(Provenance::Copy)));
+    assert_eq!(stored(&offices, "e")["status"], Value::Null);
+    offices.world.restart(offices.all[1]);
+    offices.world.settle();
+    let notes = edit_notes(&*offices.world.offices[&offices.all[1]].disk.0, BOB).unwrap();
+    assert!(notes[0].text.contains("this is a copy"), "{notes:?}");
+
+    // The calendar gets the event's new history before its user deletes the item.
+    import(&mut offices, (ann, "e"), [None, lunch], observation(None));
+    import(&mut offices, (ann, "e"), [lunch, None], observation(None));
+    assert_eq!(stored(&offices, "e")["status"], "cancelled");
+}
+
+#[test]
+fn canceling_a_policys_copy_is_held_like_deleting_it() {
+    for is_deleted in [false, true] {
+        let mut offices = Offices::new();
+        let item = (offices.subscribe(1, ANN, "{}", Filter::default()), UID);
+        let (copy, mut observed) = (copy_of(&offices, UID), observation(Some(Provenance::Copy)));
+        import(&mut offices, item, [None, Some(&copy)], observed.clone());
+        let mut canceled = copy.clone();
+        canceled.insert("status".into(), json!("cancelled"));
+        let versions = [Some(&copy), Some(&canceled).filter(|_| !is_deleted)];
+        assert_eq!(import(&mut offices, item, versions, observed.clone()), CopyOutcome::Held);
+        assert_eq!(stored(&offices, UID)["status"], "confirmed");
+        observed.is_confirmed = true;
+        import(&mut offices, item, versions, observed);
+        assert_eq!(stored(&offices, UID)["status"], "cancelled");
+    }
+}
+
+/// RFC 8984, section 4.4.6: a server does not mail a participant whose `scheduleAgent` is `client`.
+#[test]
+fn only_the_guests_that_the_server_invited_are_left_to_it() {
+    let mut offices = Offices::new();
+    let item = (offices.subscribe(1, ANN, "{}", Filter::default()), "m");
+    let guest = |name: &str| json!({"sendTo": {"imip": format!("mailto:{name}@example.org")}, "roles": {"attendee": true}});
+    let meeting = json!({
+        "title": "Budget", "start": "2030-01-02T12:00:00", "replyTo": {"imip": "mailto:ann@example.org"},
+        "participants": {"bob": guest("bob"), "cy": guest("cy")},
+    });
+    offices.world.put(offices.all[1], "m", meeting);
+    let (copy, mut observed) = (copy_of(&offices, "m"), observation(Some(Provenance::Copy)));
+    observed.invited.insert("bob@example.org".into());
+    import(&mut offices, item, [Some(&copy); 2], observed);
+    let guests = &stored(&offices, "m")["participants"];
+    let agents = ["bob", "cy"].map(|id| guests[id]["scheduleAgent"].as_str());
+    assert_eq!(agents, [Some("client"), None]);
+}

@@ -1,0 +1,44 @@
+//! Collects the facts about an item that the core needs to decide what the item may do.
+
+use fasti_core::command::{Observation, Provenance};
+use fasti_core::outbox::{self, SubscriptionId};
+
+use super::{Mirror, Receipt};
+use crate::error::DeliveryError;
+use crate::remote::{event_in, hashed};
+
+impl Mirror {
+    /// The facts about the calendar.
+    pub(super) fn observe_calendar(&self) -> Observation {
+        let mut observed = Observation::default();
+        observed.address = self.remote.address().map(str::to_owned);
+        observed.scheduling = self.remote.scheduling();
+        observed
+    }
+
+    pub(super) fn observe(&self, receipt: &Receipt, uid: &str) -> Observation {
+        let mut observed = self.observe_calendar();
+        // The UID keeps the hash from linking one owner's private meetings.
+        observed.calendar = Some(hashed(&format!("{} {uid}", receipt.calendar)));
+        observed.provenance = receipt.origin;
+        // The first check spares most events the parsing.
+        observed.has_organizer = receipt.text.contains("ORGANIZER")
+            && event_in(&receipt.text).is_ok_and(|event| event.contains_key("replyTo"));
+        observed
+    }
+
+    /// See [`Observation::has_rival`].
+    pub(super) fn has_rival(&self, id: SubscriptionId, uid: &str) -> Result<bool, DeliveryError> {
+        for other in outbox::subscriptions(&*self.disk)? {
+            if other.id != id
+                && let Some(agreed) = outbox::agreed(&*self.disk, other.id, uid)?
+                && let Some(receipt) = Receipt::decode(&agreed.receipt)
+                && (receipt.etag.is_some() || receipt.is_held())
+                && receipt.origin != Some(Provenance::Copy)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
