@@ -20,7 +20,7 @@ use crate::Client;
 use crate::doctor::{self, Check, Facts};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
-use crate::state::AppState;
+use crate::state::{AppState, ServerState};
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Diagnosis {
@@ -105,6 +105,8 @@ async fn unmatched_names(
     subscriptions: &[SubscriptionView],
     rules: &[KeptView],
 ) -> Result<Vec<String>, Problem> {
+    // A name can match another user's private calendar or event.
+    let app = &AppState::of_node(ServerState::clone(app));
     let (names, mut found) = (FilterNames::load(app).await?, Vec::new());
     for SubscriptionView { name, filter, .. } in subscriptions {
         let values = names.unmatched(filter).into_iter();

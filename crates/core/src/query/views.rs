@@ -34,7 +34,9 @@ use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::working_copy::utc;
 use crate::state::present::{Access, Audience, Presented, present};
+use crate::state::retention::Kept;
 use crate::state::rules::effective;
+use crate::state::rules::names::HoldNames;
 use crate::state::rules::{history, meetings, permissions};
 
 /// Most events on one page.
@@ -274,7 +276,7 @@ pub(crate) fn status(
         merging: calendars.merge_queue().count(),
         missing: log.erasures().missing().len() as u64,
         unverified: calendars.projection().unverified(),
-        kept,
+        kept: visible_rules(log, calendars, actor, kept),
         four_eyes: calendars.approvals().take_four_eyes(log.graph()),
         private_visibility: calendars.people().visibility(),
         level: levels::view(log, gossip),
@@ -290,6 +292,23 @@ pub(crate) fn status(
         systems: systems::systems(log, gossip),
         deliveries,
     }
+}
+
+/// Only operators see the rules for drafts, for other users' private data, and for names that this office does not know.
+fn visible_rules(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    mut rules: Vec<KeptView>,
+) -> Vec<KeptView> {
+    if !rules.is_empty() && !actor.has_role(PersonRole::Operator) {
+        let names = HoldNames::new(log, calendars);
+        rules.retain(|KeptView { calendar, event, .. }| {
+            let name = calendar.clone().map(Kept::Calendar).or(event.clone().map(Kept::Event));
+            name.is_some_and(|name| names.is_visible(actor, &name))
+        });
+    }
+    rules
 }
 
 pub(crate) fn unused_tickets(log: &Replica, now: i64) -> Vec<UnusedTicket> {

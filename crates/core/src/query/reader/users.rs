@@ -15,7 +15,7 @@ use crate::events::place::CALENDAR_UIDS;
 use crate::events::policy_terms::Policy;
 use crate::model::{EventText, EventView, Version};
 use crate::policy::{POLICIES, parts};
-use crate::state::calendars::dated::is_draft;
+use crate::state::calendars::dated::{is_draft, is_erased_draft};
 use crate::state::calendars::people::{
     EventPeople, is_private_per_user, read_account, read_people, read_personal,
 };
@@ -241,7 +241,8 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn hides_tag(&self, event: Tag) -> Result<bool, DiskError> {
-        if self.hides_draft(event)? {
+        let hides_drafts = self.viewer.is_some_and(|viewer| viewer.hides_drafts);
+        if hides_drafts && (is_draft(self.disk, event)? || is_erased_draft(self.disk, event)?) {
             return Ok(true);
         }
         let Some(viewer) = self.viewer.filter(|viewer| viewer.hides_private) else {

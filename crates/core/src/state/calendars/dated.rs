@@ -4,6 +4,7 @@
 //! "policies/day"                       the day and the zone of the last check
 //! "policies/valid/" | UID              the days for which the stored effective version holds
 //! "policies/draft/" | tag              no value
+//! "policies/gone/" | tag               whether only editors ever saw its last version
 //! "policies/edits/" | tag | entry u32  a Notable
 //! ```
 
@@ -13,7 +14,7 @@ use std::ops::Range;
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Disk, DiskError, Pages, Table};
+use crate::base::disk::{Disk, DiskError, Pages, Table, read};
 use crate::base::person::Tag;
 use crate::policy::{self, marks};
 use crate::replication::log::graph::Index;
@@ -22,6 +23,7 @@ use crate::replication::statement::EventEdit;
 const DAY: &[u8] = b"policies/day";
 const VALID: &[u8] = b"policies/valid/";
 pub(super) const DRAFT: &[u8] = b"policies/draft/";
+const GONE: &[u8] = b"policies/gone/";
 const EDITS: &[u8] = b"policies/edits/";
 
 /// Sorts like the day.
@@ -128,6 +130,23 @@ impl DatedIndex {
 /// Whether an event is a draft, as of the last step.
 pub(crate) fn is_draft(disk: &dyn Disk, event: Tag) -> Result<bool, DiskError> {
     Ok(disk.get(Table::Meta, &draft_key(event))?.is_some())
+}
+
+/// Whether a policy was erased while it was a draft, or before this node showed it.
+pub(crate) fn is_erased_draft(disk: &dyn Disk, event: Tag) -> Result<bool, DiskError> {
+    Ok(read(disk, Table::Meta, &[GONE, &event.0].concat())?.unwrap_or(false))
+}
+
+/// Records whether a policy is a draft. `None` says that it does not exist, and `existed` whether it did before.
+pub(super) fn set_draft(pages: &mut Pages, event: Tag, is_draft: Option<bool>, existed: bool) {
+    let (draft, gone) = (draft_key(event), [GONE, &event.0].concat());
+    if is_draft.is_some() {
+        update(pages, &gone, None);
+    } else if pages.read(Table::Meta, &gone).is_none() {
+        let is_hidden = !existed || pages.read(Table::Meta, &draft).is_some();
+        pages.put_as(Table::Meta, &gone, &is_hidden);
+    }
+    update(pages, &draft, (is_draft == Some(true)).then(Vec::new));
 }
 
 pub(super) fn draft_key(event: Tag) -> Vec<u8> {

@@ -305,11 +305,11 @@ impl Projection {
         rsvps: Vec<Rsvp>,
     ) {
         let exists = versions.is_some();
-        if policy::candidate_id(uid).is_some() {
-            let is_draft = versions.as_ref().is_some_and(|(_, effective)| effective.is_draft);
-            dated::update(&mut self.pages, &draft_key(Tag::of(uid)), is_draft.then(Vec::new));
-        }
+        let is_draft = versions.as_ref().map(|(_, effective)| effective.is_draft);
         let existed = rows::show(&mut self.pages, uid, number, versions, rsvps);
+        if policy::candidate_id(uid).is_some() {
+            dated::set_draft(&mut self.pages, Tag::of(uid), is_draft, existed);
+        }
         if is_calendar(uid) || exists == existed {
             return;
         }

@@ -5,7 +5,6 @@
 //! hold, and its name may be the ID of another office's private calendar.
 
 use super::names::HoldNames;
-use crate::base::actor::Actor;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::retention::{Hold, Kept, Rules};
@@ -20,11 +19,11 @@ pub(crate) struct Alias {
 
 /// The aliases among stored rules. Releasing a copy ends its alias.
 pub(crate) fn find(log: &Replica, calendars: &CalendarState, stored: &Rules) -> Vec<Alias> {
-    let (mut aliases, node) = (Vec::new(), Actor::NODE);
+    let mut aliases = Vec::new();
     if stored.holds.is_empty() {
         return aliases;
     }
-    let names = HoldNames::new(log, calendars, &node);
+    let names = HoldNames::new(log, calendars);
     for (name, hold) in &stored.holds {
         for id in names.resolve(name).into_iter().filter(|id| id != name) {
             let is_copied = calendars.retention().has_repeated(log.graph(), &id, hold);

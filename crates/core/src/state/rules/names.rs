@@ -128,31 +128,48 @@ pub fn office_choices<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> 
     format!("the offices are {}{more}", listed.join(", "))
 }
 
-/// Resolves the names in legal holds, as one actor sees them.
+/// The calendars that an actor can see.
+pub(crate) fn calendars(log: &Replica, state: &CalendarState, actor: &Actor) -> CalendarNames {
+    let visible = state.projection().calendar_ids().into_iter().filter_map(|id| {
+        let uid = format!("{CALENDAR_UIDS}{id}");
+        meetings::check_visible(log, state, actor, &uid).ok()?;
+        let about = state.projection().working_copy(&uid);
+        let about = about.map(|copy| copy.event.into_object()).unwrap_or_default();
+        let exists = about.get(REMOVED) != Some(&Value::Bool(true))
+            || !state.projection().events_in(&id, 1).is_empty();
+        exists.then_some((id, about))
+    });
+    CalendarNames::new(visible.collect())
+}
+
+/// Resolves the names in legal holds. A name means the same to every operator, so this sees all private data.
 pub(crate) struct HoldNames<'a> {
     log: &'a Replica,
     state: &'a CalendarState,
-    actor: &'a Actor,
-    pub(crate) calendars: CalendarNames,
+    calendars: CalendarNames,
 }
 
 impl<'a> HoldNames<'a> {
-    pub(crate) fn new(log: &'a Replica, state: &'a CalendarState, actor: &'a Actor) -> Self {
-        let visible = state.projection().calendar_ids().into_iter().filter_map(|id| {
-            let uid = format!("{CALENDAR_UIDS}{id}");
-            meetings::check_visible(log, state, actor, &uid).ok()?;
-            let about = state.projection().working_copy(&uid);
-            let about = about.map(|copy| copy.event.into_object()).unwrap_or_default();
-            let exists = about.get(REMOVED) != Some(&Value::Bool(true))
-                || !state.projection().events_in(&id, 1).is_empty();
-            exists.then_some((id, about))
-        });
-        Self { log, state, actor, calendars: CalendarNames::new(visible.collect()) }
+    pub(crate) fn new(log: &'a Replica, state: &'a CalendarState) -> Self {
+        Self { log, state, calendars: calendars(log, state, &Actor::NODE) }
+    }
+
+    /// Whether a name matches something, and the actor can see all that it matches.
+    pub(crate) fn is_visible(&self, actor: &Actor, name: &Kept) -> bool {
+        let Self { log, state, .. } = *self;
+        let is_visible = |id: &Kept| match id {
+            Kept::Calendar(id) => {
+                meetings::check_visible(log, state, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
+            }
+            Kept::Event(uid) => meetings::access(log, state, actor, uid) != Access::None,
+        };
+        let matched = self.resolve(name);
+        !matched.is_empty() && matched.iter().all(is_visible)
     }
 
     /// Every calendar or event that a name may mean, because holding too much loses nothing.
     pub(crate) fn resolve(&self, name: &Kept) -> Vec<Kept> {
-        let Self { log, state, actor, .. } = *self;
+        let Self { log, state, .. } = *self;
         match name {
             Kept::Calendar(name) => self
                 .calendars
@@ -165,10 +182,7 @@ impl<'a> HoldNames<'a> {
                     .filter(|uid| policies::id_of(log, state, uid).is_some());
                 // A meeting or a deadline lasts as long as its policy.
                 let uids = policy.into_iter().chain([effective::source(state, name)]);
-                uids.filter(|uid| state.projection().row(uid).is_some())
-                    .filter(|uid| meetings::access(log, state, actor, uid) != Access::None)
-                    .map(Kept::Event)
-                    .collect()
+                uids.filter(|uid| state.projection().row(uid).is_some()).map(Kept::Event).collect()
             }
         }
     }

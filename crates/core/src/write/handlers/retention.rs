@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::error::{CommandError, invalid};
+use crate::base::person::PersonRole;
 use crate::events::place::CALENDAR_UIDS;
 use crate::model::{KeepEdit, ReleaseHold};
 use crate::replication::statement::Role;
 use crate::state::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX, Rule, SEPARATOR, reasons};
 use crate::state::rules::hold_aliases::{self, Alias};
-use crate::state::rules::names::HoldNames;
+use crate::state::rules::names::{HoldNames, calendars};
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
 
@@ -51,6 +52,7 @@ pub(super) fn resolve(
     only: Option<&String>,
 ) -> Result<Resolution, CommandError> {
     check_admin(tx.log(), "set retention periods")?;
+    tx.actor().require(PersonRole::Operator, "set retention periods")?;
     let KeepEdit { what: name, months, hold } = edit;
     if !(Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() })
         .is_sound()
@@ -61,7 +63,7 @@ pub(super) fn resolve(
         );
         return Err(invalid("", problem));
     }
-    let names = HoldNames::new(tx.log(), tx.calendars(), tx.actor());
+    let names = HoldNames::new(tx.log(), tx.calendars());
     let (mut matched, before) = (names.resolve(&name), stored(tx, &name));
     matched.retain(|id| hold.is_some() || *id == name);
     let is_id = matched.contains(&name);
@@ -122,7 +124,8 @@ pub(super) fn resolve(
         matched.is_empty() && hold.is_some_and(|hold| hold.is_some() || before.hold.is_none());
     let misses_period =
         !is_id && months.is_some_and(|months| months.is_some() || before.months.is_none());
-    let choices = names.calendars.choices();
+    // A mistyped name must not list other users' private calendars.
+    let choices = calendars(tx.log(), tx.calendars(), tx.actor()).choices();
     let warning = match name {
         Kept::Calendar(name) if misses_hold => {
             Some(format!("no calendar at this office is named {name:?}; {choices}"))
