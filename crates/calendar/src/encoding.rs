@@ -23,8 +23,34 @@ pub fn with_line_feeds(text: &str) -> Cow<'_, str> {
 }
 
 /// Keeps tabs and line breaks, and replaces the other control characters, which could steer a terminal.
+///
+/// It also replaces direction overrides, and drops embeddings and isolates, which ordinary pasted text can have. Right-to-left
+/// letters, direction marks and joiners stay, so such text remains readable.
+///
+/// ```
+/// use fasti_calendar::encoding::printable;
+///
+/// assert_eq!(printable("rules\u{202e}fdp.exe"), "rules\u{fffd}fdp.exe");
+/// assert_eq!(printable("\u{2067}שלום\u{2069}\u{200f}!"), "שלום\u{200f}!");
+/// ```
 pub fn printable(text: &str) -> String {
-    with_line_feeds(text).replace(|c: char| c.is_control() && !matches!(c, '\n' | '\t'), "\u{fffd}")
+    let shown = |c: char| match c {
+        '\n' | '\t' => Some(c),
+        '\u{2028}' | '\u{2029}' => Some('\n'),
+        _ if c.is_control() || is_direction_override(c) => Some('\u{fffd}'),
+        _ => Some(c).filter(|c| !is_direction_control(*c)),
+    };
+    with_line_feeds(text).chars().filter_map(shown).collect()
+}
+
+/// Whether a character forces a direction on the letters that follow it, so that `fdp.exe` can read as `exe.pdf`.
+pub fn is_direction_override(c: char) -> bool {
+    matches!(c, '\u{202d}' | '\u{202e}')
+}
+
+/// Whether a character begins or ends an override, an embedding or an isolate (Unicode Standard Annex #9, section 2).
+pub fn is_direction_control(c: char) -> bool {
+    matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Why a file cannot be decoded.

@@ -150,13 +150,13 @@ pub(crate) async fn download(
         )
     };
     let hash: DocumentHash = hash.parse().map_err(|_| unknown())?;
-    name.iter().try_for_each(|name| Document::check_name("name", name))?;
+    let name = name.as_deref().map(Document::file_name).transpose()?;
     let (inventory, is_editor) =
         (app.handle.inventory()?, app.handle.viewer.role() >= PersonRole::Editor);
     let opening = app.handle.read(move |reader| {
         let (files, reference) = (inventory.files(), status::visible_reference(reader, hash)?);
         let stored_name = match reference {
-            Some(reference) => reference.document.name,
+            Some(reference) => Document::file_name(&reference.document.name)?,
             None if is_editor && files.is_upload(hash) => hash.to_string(),
             None => return Err(unknown()),
         };

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use fasti_calendar::encoding::{is_direction_control, is_direction_override};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -27,7 +28,7 @@ pub(crate) const EXPECTED: &str =
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "PolicyDocument")]
 pub struct Document {
-    /// The file name: 1 to 255 bytes, without slashes or control characters.
+    /// The file name: 1 to 255 bytes, without slashes, control characters or direction overrides.
     pub name: String,
     /// The SHA-256 of the content.
     pub sha256: DocumentHash,
@@ -41,17 +42,22 @@ impl Document {
     /// # Errors
     /// [`CommandError::Invalid`]
     pub fn check_name(path: &str, name: &str) -> Result<(), CommandError> {
-        let is_forbidden = |letter: char| letter.is_control() || matches!(letter, '/' | '\\');
-        if name.len() > NAME_BYTES_MAX
-            || matches!(name.trim(), "" | "." | "..")
-            || name.contains(is_forbidden)
-        {
+        if !is_plain_name(name) || name.contains(is_direction_override) {
             let problem = format!(
-                "expected a file name of 1 to {NAME_BYTES_MAX} bytes, without slashes or control characters"
+                "expected a file name of 1 to {NAME_BYTES_MAX} bytes, without slashes, control characters or direction overrides"
             );
             return Err(invalid(path, problem));
         }
         Ok(())
+    }
+
+    /// The name under which to save a document. A stored name can still have characters that disguise its extension.
+    ///
+    /// # Errors
+    /// [`CommandError::Invalid`] if it is not a plain file name.
+    pub fn file_name(name: &str) -> Result<String, CommandError> {
+        let name = name.replace(is_direction_control, "_");
+        Self::check_name("name", &name).map(|()| name)
     }
 
     /// The well-formed documents that a publication names, in any period.
@@ -79,7 +85,13 @@ impl fmt::Display for Document {
 pub(crate) fn listed(list: &Value) -> impl Iterator<Item = Document> {
     let items = list.as_array().into_iter().flatten().take(DOCUMENTS_MAX);
     let documents = items.filter_map(|item| Document::deserialize(item).ok());
-    documents.filter(|document| Document::check_name("", &document.name).is_ok())
+    documents.filter(|document| is_plain_name(&document.name))
+}
+
+fn is_plain_name(name: &str) -> bool {
+    name.len() <= NAME_BYTES_MAX
+        && !matches!(name.trim(), "" | "." | "..")
+        && !name.contains(|letter: char| letter.is_control() || matches!(letter, '/' | '\\'))
 }
 
 /// The documents of all of a policy's periods.

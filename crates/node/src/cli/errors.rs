@@ -6,7 +6,7 @@ use clap::error::ErrorKind;
 use serde_json::{Value, json};
 
 use crate::cli::client::Refused;
-use crate::cli::print::{BOLD_RED, clean};
+use crate::cli::print::{BOLD_RED, clean_lines, escaped};
 
 /// Says it, and gives the status to end with.
 pub(crate) fn tell(error: &anyhow::Error, as_json: bool) -> ExitCode {
@@ -15,10 +15,10 @@ pub(crate) fn tell(error: &anyhow::Error, as_json: bool) -> ExitCode {
         // Help and versions are no errors.
         Some(usage) if !as_json || !usage.use_stderr() => usage.exit(),
         Some(usage) => eprintln!("{}", json!({ "error": without_decoration(usage), "causes": [] })),
-        None if as_json => eprintln!("{}", object(error)),
+        None if as_json => eprintln!("{}", escaped(&object(error).to_string())),
         None => {
             // The message, its causes, and what to do: all of it on one or few lines.
-            let text = clean(&format!("{error:#}"));
+            let text = clean_lines(&format!("{error:#}"));
             anstream::eprintln!("{BOLD_RED}error:{BOLD_RED:#} {text}");
         }
     }

@@ -1,9 +1,11 @@
 //! How facts look to people: tables, cards, colours. Colours are dropped at the edge (see [`out`])
 //! where the output is no terminal or `NO_COLOR` is set.
 
+use std::borrow::Cow;
 use std::io::{self, Write as _};
 
 use anstyle::{AnsiColor, Style};
+use fasti_calendar::encoding::{is_direction_control, printable};
 use fasti_core::command::Written;
 use fasti_core::policy::Effects;
 use jiff::Timestamp;
@@ -33,21 +35,33 @@ pub(crate) fn cell(text: impl AsRef<str>) -> Cell {
 }
 
 pub(crate) fn styled(text: impl AsRef<str>, style: Style) -> Cell {
-    Cell { text: clean(text.as_ref()).replace(['\n', '\t'], " "), style }
+    Cell { text: clean(text.as_ref()), style }
 }
 
 /// A text for a [`card`], which keeps its tabs and line breaks.
 pub(crate) fn paragraphs(text: &str) -> Cell {
-    Cell { text: clean(text), style: PLAIN }
+    Cell { text: clean_lines(text), style: PLAIN }
 }
 
 /// Prints without colour where nobody sees it, and ends quietly where nobody reads on (`| head`).
 pub(crate) fn out(text: &str) -> io::Result<()> {
     let mut out = anstream::stdout().lock();
-    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+    match out.write_all(escaped(text).as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         done => done,
     }
+}
+
+/// Writes direction controls as JSON escapes, which programs decode to the same text and terminals do not obey.
+pub(crate) fn escaped(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_direction_control) {
+        return text.into();
+    }
+    let escape = |c: char| match is_direction_control(c) {
+        true => format!("\\u{:04x}", u32::from(c)),
+        false => c.to_string(),
+    };
+    text.chars().map(escape).collect()
 }
 
 /// Columns under their names.
@@ -157,9 +171,14 @@ pub(crate) fn effect_list(list: &Effects) -> String {
     out
 }
 
-/// Without control characters: titles come from other offices, and must not steer the terminal.
+/// One line without control characters: titles come from other offices, and must not steer the terminal or forge lines.
 pub(crate) fn clean(text: &str) -> String {
-    fasti_calendar::encoding::printable(text)
+    printable(text).replace(['\n', '\t'], " ")
+}
+
+/// Like [`clean`], for a text that is meant to have several lines.
+pub(crate) fn clean_lines(text: &str) -> String {
+    printable(text)
 }
 
 /// A time (milliseconds since 1970) in UTC.
@@ -193,6 +212,19 @@ mod tests {
         ];
         let text = anstream::adapter::strip_str(&table(["NAME", "STATE", "N"], rows)).to_string();
         assert_eq!(text, "NAME     STATE  N\nZürich   ok     1\nA\u{fffd}[2J B\n");
+    }
+
+    #[test]
+    fn titles_cannot_reverse_or_forge_lines_and_right_to_left_text_stays() {
+        assert_eq!(clean("a\u{202e}b\r\nc\u{2028}d\u{2067}e"), "a\u{fffd}b c de");
+        for text in ["ישיבת צוות\u{200f} 2", "می\u{200c}خواهم", "اِجْتِمَاع"]
+        {
+            assert_eq!((&*clean(text), &*escaped(text)), (text, text));
+        }
+        let value = json!({ "title": "\\\u{202e}b\u{2066}" });
+        let printed = escaped(&pretty(&value)).into_owned();
+        assert!(printed.is_ascii(), "{printed}");
+        assert_eq!(serde_json::from_str::<Value>(&printed).unwrap(), value);
     }
 
     #[test]

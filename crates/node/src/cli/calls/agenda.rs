@@ -145,7 +145,7 @@ fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
     let event = &it["event"];
     let uid = it["uid"].as_str().unwrap_or_default();
     let when = when(it, day);
-    let text = |name: &str| clean(event[name].as_str().unwrap_or_default()).replace('\n', " ");
+    let text = |name: &str| clean(event[name].as_str().unwrap_or_default());
     let mut notes = Vec::new();
     match event["status"].as_str() {
         Some("cancelled") => notes.push(("cancelled", RED)),

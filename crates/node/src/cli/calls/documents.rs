@@ -202,8 +202,8 @@ fn upload(client: &Client, file: &Path) -> anyhow::Result<Document> {
 
 fn download(client: &Client, document: &Document, output: Option<PathBuf>) -> anyhow::Result<()> {
     // Another office chose the name.
-    Document::check_name("name", &document.name)?;
-    let path = output.unwrap_or_else(|| document.name.trim_start_matches('.').into());
+    let name = Document::file_name(&document.name)?;
+    let path = output.unwrap_or_else(|| name.trim_start_matches('.').into());
     ensure!(!path.exists(), "{} exists; choose another file with --output", path.display());
     let mut content = client
         .stream(&format!("/v1/documents/{}", document.sha256))?

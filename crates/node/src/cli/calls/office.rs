@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::args::ReplaceKeyArgs;
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{ago, cell, clean, plain, pretty, table};
+use crate::cli::print::{ago, cell, clean, clean_lines, plain, pretty, table};
 
 pub(super) fn all(client: &Client) -> anyhow::Result<Vec<OfficeView>> {
     read(&client.get("/v1/offices")?["offices"])
@@ -81,7 +81,7 @@ pub(super) fn replace_key(
     Ok(if json {
         pretty(&office)
     } else {
-        clean(&format!("{name} now has the key {key}; restart its node\n"))
+        format!("{} now has the key {key}; restart its node\n", clean(&name))
     })
 }
 
@@ -124,7 +124,7 @@ pub(super) fn preview_removal(
         ),
     ] {
         writeln!(out, "  {heading}:{}", if lines.is_empty() { " none" } else { "" })?;
-        lines.iter().try_for_each(|line| writeln!(out, "    {}", line.replace('\n', " ")))?;
+        lines.iter().try_for_each(|line| writeln!(out, "    {}", clean(line)))?;
     }
     writeln!(
         out,
@@ -137,5 +137,5 @@ pub(super) fn preview_removal(
         );
     }
     out.push_str("If only its key was stolen or lost, use `fasti member replace-key`, which keeps all of these.\n");
-    Ok(clean(&out))
+    Ok(clean_lines(&out))
 }

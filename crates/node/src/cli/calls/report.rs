@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::office;
 use crate::cli::client::{Client, parameters, read};
-use crate::cli::print::{BOLD, clean, pretty, signer, time, warnings};
+use crate::cli::print::{BOLD, clean, clean_lines, pretty, signer, time, warnings};
 
 pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::Result<String> {
     if let Some(person) = &args.person {
@@ -74,7 +74,7 @@ fn about(
         let office = office.map_or_else(|| it.office.to_string(), |member| member.name.clone());
         let by = signer(&office, Some(it.person.as_str()).filter(|it| !it.is_empty()));
         out.push_str(&format!("{BOLD}{}  {}{BOLD:#}\n", time(it.time), clean(&by)));
-        out.push_str(&clean(&pretty(&it.said)));
+        out.push_str(&clean_lines(&pretty(&it.said)));
         out.push('\n');
     }
     if more {

@@ -249,7 +249,7 @@ fn checked(answer: &Value, json: bool) -> anyhow::Result<String> {
     if answer["passed"] == true {
         return Ok(out);
     }
-    anstream::print!("{out}");
+    crate::cli::print::out(&out)?;
     Err(anyhow!("some checks failed"))
 }
 

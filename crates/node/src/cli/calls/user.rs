@@ -81,7 +81,13 @@ fn account(client: &Client, call: AccountCall) -> Output {
                 let body = json!({ "addresses": addresses, "reuse_addresses": reuse_addresses });
                 user = client.ask("PATCH", &path(&name), None, Some(&body))?.0;
             }
-            Ok((clean(&texts(&user["calendar_addresses"]).join("\n")) + "\n", user))
+            Ok((
+                texts(&user["calendar_addresses"])
+                    .iter()
+                    .map(|address| clean(address) + "\n")
+                    .collect(),
+                user,
+            ))
         }
         AccountCall::Responsible { name, remove } => {
             let result =

@@ -9,7 +9,7 @@ use super::erase::Options;
 use crate::cli::ask;
 use crate::cli::calls::plan::{describe, section};
 use crate::cli::client::{Client, read};
-use crate::cli::print::{DRY_RUN, clean, effects, pretty};
+use crate::cli::print::{self, DRY_RUN, clean, effects, pretty};
 
 const PATH: &str = "/v1/erasures/people";
 
@@ -59,14 +59,14 @@ pub(super) fn call(
         summary(&outcome, "erased") + &effects(&answer)?
     };
     if !outcome.plan.plan.kept.is_empty() {
-        anstream::print!("{text}");
+        print::out(&text)?;
         bail!("the erasure is incomplete: some events still name the person");
     }
     Ok(text)
 }
 
 fn summary(outcome: &Outcome, verb: &str) -> String {
-    let mut text = format!("Searched for: {}\n", outcome.names.join(", "));
+    let mut text = format!("Searched for: {}\n", clean(&outcome.names.join(", ")));
     let UserErasurePlan { plan, destroyed, edited, .. } = &outcome.plan;
     let mut rest = plan.clone();
     if destroyed.count > 0 {
@@ -81,16 +81,16 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
         );
     }
     if let Some(user) = &outcome.matched {
-        text.insert_str(0, &format!("Matched: {user}\n"));
+        text.insert_str(0, &format!("Matched: {}\n", clean(user)));
     }
-    text.extend(outcome.warnings.iter().map(|warning| format!("Note: {warning}\n")));
+    text.extend(outcome.warnings.iter().map(|warning| format!("Note: {}\n", clean(warning))));
     if outcome.other_records > 0 {
         text.push_str(&format!(
             "Other records that remain, such as bookings: {}\n",
             outcome.other_records
         ));
     }
-    let offices = outcome.other_offices.join(", ");
+    let offices = clean(&outcome.other_offices.join(", "));
     text.push_str(&match (&outcome.not_requested, &outcome.request) {
         _ if offices.is_empty() => String::new(),
         (Some(reason), _) => format!("Private events at {offices} are not covered: {reason}\n"),
@@ -99,6 +99,5 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
         }
         (None, None) => format!("Offices that will also search their private events: {offices}\n"),
     });
-    clean(&text)
-        + "Copies can remain in backups, audit logs, user accounts, sent mail and calendar sync state.\n"
+    text + "Copies can remain in backups, audit logs, user accounts, sent mail and calendar sync state.\n"
 }

@@ -28,8 +28,11 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         ExportFormat::Automerge => automerge::document(&events, &conflicts::all(client)?)?,
     };
     let Some(file) = &args.output else {
-        if args.format == ExportFormat::Automerge && std::io::stdout().is_terminal() {
-            bail!("an Automerge document is binary; choose a file with --output FILE");
+        if std::io::stdout().is_terminal() {
+            if args.format == ExportFormat::Automerge {
+                bail!("an Automerge document is binary; choose a file with --output FILE");
+            }
+            return Ok(print::clean_lines(&String::from_utf8_lossy(&bytes)));
         }
         std::io::stdout().write_all(&bytes)?;
         return Ok(String::new());
