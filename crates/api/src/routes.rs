@@ -27,7 +27,7 @@ use crate::v1::{
     report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo,
     users,
 };
-use crate::v1::{compare, credentials, hand_over, tickets};
+use crate::v1::{compare, credentials, hand_over, plans, tickets};
 use crate::{caldav, demo, openapi, page};
 
 /// The OpenAPI 3.1 description that every node serves at `/v1/openapi.json`.
@@ -219,6 +219,9 @@ fn routes() -> Vec<Route> {
         READER   get    "/v1/erasures/people"              erasures::{people, PEOPLE};
         OPERATOR post   "/v1/erasures/people"              person_erasures::{add, ADD};
         OPERATOR put    "/v1/retention"                    retention::{edit, EDIT};
+        OPERATOR post   "/v1/retention/plan"               plans::{retention, RETENTION};
+        OPERATOR post   "/v1/erasures/plan"                plans::{erasure, ERASURE};
+        OPERATOR post   "/v1/erasures/people/plan"         plans::{person, PERSON};
         OPERATOR get    "/v1/records"                      records::{read, READ};
         OPERATOR get    "/v1/backup"                       backup::{stream, STREAM};
         OPERATOR post   "/v1/restore/skip-catch-up"        backup::{skip_catch_up, SKIP_CATCH_UP};

@@ -34,6 +34,7 @@ pub(crate) mod passwords;
 pub(crate) mod peer_addresses;
 pub(crate) mod people;
 pub(crate) mod person_erasures;
+pub(crate) mod plans;
 pub(crate) mod policies;
 pub(crate) mod policy_spans;
 pub(crate) mod privacy;

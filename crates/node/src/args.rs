@@ -276,6 +276,7 @@ pub enum Call {
     /// period is kept forever.
     ///
     ///   fasti retention                          (shows periods and holds)
+    ///   fasti retention default 7y --dry-run --csv > plan.csv
     ///   fasti retention default 7y
     ///   fasti retention default --hold "audit of 2024"
     ///   fasti retention --event UID --hold "case 12"
@@ -471,9 +472,12 @@ pub struct KeepArgs {
     /// Release all legal holds on the calendar or event
     #[arg(long)]
     pub release: bool,
-    /// Show what would be held or erased, and change nothing
+    /// List every event that would be erased or kept, and change nothing
     #[arg(long)]
     pub dry_run: bool,
+    /// With --dry-run: print every event in the plan as CSV
+    #[arg(long, requires = "dry_run")]
+    pub csv: bool,
     /// Skip the confirmation prompt
     #[arg(long, short)]
     pub yes: bool,

@@ -72,7 +72,7 @@ impl Client {
     }
 
     /// An error in the first piece is returned. A later one aborts the response, so that it cannot pass as complete.
-    async fn stream<S: Send + 'static, P>(
+    pub(crate) async fn stream<S: Send + 'static, P>(
         &self,
         state: S,
         piece: impl Fn(Self, S) -> P + Send + 'static,

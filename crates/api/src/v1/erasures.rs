@@ -33,10 +33,10 @@ const DESCRIBED_AT_ONCE: usize = 16;
 pub(crate) struct EraseEventsBody {
     /// The UIDs of 1 to 256 events.
     #[schemars(with = "Vec<String>", length(min = 1))]
-    events: BTreeSet<String>,
+    pub(super) events: BTreeSet<String>,
     /// Erase only the history and the approvals, and keep the current state.
     #[serde(default)]
-    keep_present: bool,
+    pub(super) keep_present: bool,
     /// Return the plan and change nothing.
     #[serde(default)]
     dry_run: bool,
@@ -125,7 +125,7 @@ pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every offic
         "Requires an admin's node. Each office hides the events when it receives the erasure, and external systems get \
          cancellations. The data is destroyed once every writing office has acknowledged it. Later edits are not affected.",
     )
-    .outcomes(&[(200, "The plan of a dry run."), (202, "The events are hidden at this node.")]).errors(&[404]);
+    .outcomes(&[(200, "A dry run's summary. `POST /v1/erasures/plan` lists every event."), (202, "The events are hidden at this node.")]).errors(&[404]);
 
 pub(crate) async fn add(
     app: AppState,

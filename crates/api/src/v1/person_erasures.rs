@@ -34,11 +34,11 @@ use crate::v1::subject::{self, Match};
 pub(crate) struct ErasePersonBody {
     /// A full name, an email address or a user's ID. Erasing an account at another office requires an address.
     #[schemars(length(min = 2))]
-    person: String,
+    pub(super) person: String,
     /// The UIDs of events that may lose their approvals. Other events with approvals are kept.
     #[serde(default)]
     #[schemars(with = "Vec<String>")]
-    void_approvals: BTreeSet<String>,
+    pub(super) void_approvals: BTreeSet<String>,
     /// Return the plan and change nothing.
     #[serde(default)]
     dry_run: bool,
@@ -88,7 +88,7 @@ pub(crate) const ADD: Doc = Doc::new("erasePerson", "Erase a person at every off
         "Requires an admin's node. Removes the person from participants and preserved iCalendar lines, erases the history of \
          those events, and asks every office to do the same in its private events. A user's own private appointments are destroyed at their office. Repeating the request is safe.",
     )
-    .outcomes(&[(200, "The plan of a dry run."), (202, "The result at this office.")]).errors(&[422]);
+    .outcomes(&[(200, "A dry run's summary. `POST /v1/erasures/people/plan` lists every event."), (202, "The result at this office.")]).errors(&[422]);
 
 pub(crate) async fn add(
     app: AppState,
@@ -114,7 +114,6 @@ async fn erase(
     request: ErasePersonBody,
 ) -> Result<(Extension<Did>, EraseResponse), Problem> {
     let ErasePersonBody { person, void_approvals, dry_run } = request;
-    check_person(&person)?;
     // An erasure takes several transactions. `key` is recorded before the first, which rejects its
     // reuse in time, and `done` with the last, so that a retry finishes an interrupted erasure.
     let key = header.salted_key(&json!([person, void_approvals])).filter(|_| !dry_run);
@@ -127,17 +126,10 @@ async fn erase(
         }
         None => false,
     };
-    let Match { subject, user, mut account_addresses, remote_users, mut warnings } =
-        subject::find(&app, &person).await?;
-    if remote_users.len() > 1 && !replayed {
-        return Err(Problem::unprocessable(format!(
-            "person: {person:?} can mean several users at other offices; erase by address instead, such as {}",
-            remote_users.join(" or ")
-        )));
-    }
-    let account = subject.account.clone();
-    let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
-    let PersonMatches { names, uids, other_records } = search.await?;
+    let (found, PersonMatches { names, uids, other_records }) =
+        search(&app, &person, replayed).await?;
+    let Match { subject, user, mut account_addresses, mut warnings, .. } = found;
+    let account = subject.account;
     warnings.extend(unsearched_names(&app, &names).await?);
     warnings.extend(subscription_warnings(&app).await?);
     let batch = |uids: &[String]| EraseUser {
@@ -251,6 +243,25 @@ async fn erase(
         }
     }
     Ok((audit::did(format!("{action}{listed}")), EraseResponse::Started(Accepted(Json(outcome)))))
+}
+
+/// Identifies the person and finds their events. The retry of a finished erasure accepts an ambiguous name.
+pub(super) async fn search(
+    app: &AppState,
+    person: &str,
+    is_retry: bool,
+) -> Result<(Match, PersonMatches), Problem> {
+    check_person(person)?;
+    let found = subject::find(app, person).await?;
+    if found.remote_users.len() > 1 && !is_retry {
+        return Err(Problem::unprocessable(format!(
+            "person: {person:?} can mean several users at other offices; erase by address instead, such as {}",
+            found.remote_users.join(" or ")
+        )));
+    }
+    let subject = found.subject.clone();
+    let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&subject)?));
+    Ok((found, search.await?))
 }
 
 /// Warns of the person's other display names, which may also be a namesake's.

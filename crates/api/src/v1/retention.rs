@@ -37,6 +37,26 @@ pub(crate) struct KeepBody {
     dry_run: bool,
 }
 
+impl KeepBody {
+    /// The request for the first part of the change's plan.
+    pub(super) fn preview(self) -> Result<PreviewRetention, Problem> {
+        let what = match (self.calendar, self.event) {
+            (Some(id), None) => Kept::Calendar(id),
+            (None, Some(uid)) => Kept::Event(uid),
+            _ => {
+                return Err(invalid("calendar", "expected a calendar, or an event"));
+            }
+        };
+        let only = self.release;
+        if only.is_some() && (self.months.is_some() || self.hold.is_some()) {
+            return Err(invalid("release", "cannot be combined with months or hold"));
+        }
+        let hold = if only.is_some() { Some(None) } else { self.hold };
+        let edit = KeepEdit { what, months: self.months, hold };
+        Ok(PreviewRetention { edit, only, after: String::new() })
+    }
+}
+
 responses! {
     pub(crate) enum KeepResponse {
         Plan(Json<RetentionPreview>),
@@ -46,27 +66,16 @@ responses! {
 
 pub(crate) const EDIT: Doc = Doc::new("keep", "Set a retention period or a legal hold")
     .details("Requires an admin's node. Expired events are erased at every office. The status lists the current rules in `kept`.")
-    .outcomes(&[(200, "The plan of a dry run."), (204, "The change is applied.")]).errors(&[404, 422]);
+    .outcomes(&[(200, "A dry run's summary. `POST /v1/retention/plan` lists every event."), (204, "The change is applied.")]).errors(&[404, 422]);
 
 pub(crate) async fn edit(
     app: AppState,
     JsonBody(asked): JsonBody<KeepBody>,
 ) -> Result<(Extension<Did>, KeepResponse), Problem> {
-    let what = match (asked.calendar, asked.event) {
-        (Some(id), None) => Kept::Calendar(id),
-        (None, Some(uid)) => Kept::Event(uid),
-        _ => {
-            return Err(invalid("calendar", "expected a calendar, or an event"));
-        }
-    };
-    let only = asked.release;
-    if only.is_some() && (asked.months.is_some() || asked.hold.is_some()) {
-        return Err(invalid("release", "cannot be combined with months or hold"));
-    }
-    let hold = if only.is_some() { Some(None) } else { asked.hold };
-    let edit = KeepEdit { what, months: asked.months, hold };
-    let preview = |after| PreviewRetention { edit: edit.clone(), only: only.clone(), after };
-    if asked.dry_run {
+    let dry_run = asked.dry_run;
+    let request = asked.preview()?;
+    let preview = |after| PreviewRetention { after, ..request.clone() };
+    if dry_run {
         let (mut plan, mut cursor) = (RetentionPreview::default(), Some(String::new()));
         while let Some(after) = cursor {
             let (page, next) = app.handle.ask(preview(after)).await?;
@@ -79,6 +88,7 @@ pub(crate) async fn edit(
     }
     let (RetentionPreview { matched, released, warnings, .. }, _) =
         app.handle.ask(preview(String::new())).await?;
+    let PreviewRetention { edit, only, .. } = request;
     let done = audit::did(format!("{}, matching {matched:?}", describe(&edit, &released)));
     match only {
         Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,

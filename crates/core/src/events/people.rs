@@ -7,6 +7,9 @@ use super::event::{self, Flat};
 use super::names::Names;
 use crate::base::error::{CommandError, Object};
 
+/// Precedes a resource's ID where a search for a person lists it among events.
+pub(crate) const RESOURCE_UIDS: &str = "fasti:resource/";
+
 /// Properties with fixed vocabularies. `Europe/Sofia` does not mention Sofia.
 const VOCABULARY: [&str; 9] = [
     "@type",

@@ -73,6 +73,7 @@ pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
 };
+pub use crate::model::{ErasureAction, PlannedEvent};
 pub use crate::model::{Links, OfficeLinks};
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;

@@ -9,6 +9,8 @@ use super::SignatureView;
 
 /// The maximum number of examples in an [`EventSample`].
 const EXAMPLES_MAX: usize = 20;
+/// The length to which an example's title is cut.
+const TITLE_CHARS_MAX: usize = 80;
 
 /// The events that an operation affects, and those that it spares.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -18,9 +20,47 @@ pub struct ErasurePlan {
     /// The UID of every such event that has a proposal, an approval or a sign-off, which is erased too.
     pub approvals: Vec<String>,
     /// Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-    /// `expires_soon`, `approved`, `text` or `unavailable`.
+    /// `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
     #[schemars(with = "BTreeMap<String, EventSample>")]
     pub kept: BTreeMap<KeepReason, EventSample>,
+    /// Every event in the plan for one batch, by UID. Merging plans drops them, so that a summary stays small.
+    #[serde(skip)]
+    pub events: Vec<PlannedEvent>,
+}
+
+/// One event in a plan.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct PlannedEvent {
+    /// The event's UID.
+    pub uid: String,
+    /// The title, as the caller sees it. Empty for another user's confidential event.
+    pub title: String,
+    /// The day on which it starts or is due, in its own time zone. For a series, that of the first occurrence.
+    #[schemars(extend("format" = "date"))]
+    pub date: Option<String>,
+    /// The calendar's ID. Null for a calendar's own properties, a resource, or an event that cannot be read.
+    pub calendar: Option<String>,
+    /// What happens to it.
+    pub action: ErasureAction,
+    /// Why it is kept, as in a plan's `kept`. With `erase_person`, it is `text` if the event still names the person.
+    #[schemars(with = "Option<String>")]
+    pub reason: Option<KeepReason>,
+}
+
+/// What a plan does to an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum ErasureAction {
+    /// The event is destroyed with its history.
+    Erase,
+    /// The event remains, without its history.
+    EraseHistory,
+    /// The event remains, without the person and its history.
+    ErasePerson,
+    /// Nothing is erased.
+    Keep,
 }
 
 /// The effect of erasing a person. `destroyed` and `edited` divide the events in `erased`.
@@ -97,6 +137,8 @@ pub enum KeepReason {
     Text,
     /// It exists only in entries that this node cannot rewrite.
     Unavailable,
+    /// It is a resource whose name mentions the person.
+    Resource,
 }
 
 /// The progress of removing a person from every office's private events.
@@ -113,6 +155,19 @@ pub struct PersonErasureView {
 }
 
 impl ErasurePlan {
+    /// Counts an event. One that is first kept and then edited is listed once, with the reason.
+    pub(crate) fn add(&mut self, mut event: PlannedEvent) {
+        let sample = match event.reason {
+            Some(reason) => self.kept.entry(reason).or_default(),
+            None => &mut self.erased,
+        };
+        sample.add(&event);
+        if let Some(kept) = self.events.pop_if(|last| last.uid == event.uid) {
+            event.reason = kept.reason;
+        }
+        self.events.push(event);
+    }
+
     /// Adds the plan for another batch of events.
     pub fn merge(&mut self, other: Self) {
         self.erased.merge(other.erased);
@@ -158,8 +213,9 @@ impl RetentionPreview {
 }
 
 impl EventSample {
-    pub(crate) fn add(&mut self, uid: &str, title: String) {
-        self.merge(Self { count: 1, examples: BTreeMap::from([(uid.to_owned(), title)]) });
+    pub(crate) fn add(&mut self, PlannedEvent { uid, title, .. }: &PlannedEvent) {
+        let title = title.chars().take(TITLE_CHARS_MAX).collect();
+        self.merge(Self { count: 1, examples: BTreeMap::from([(uid.clone(), title)]) });
     }
 
     fn merge(&mut self, other: Self) {

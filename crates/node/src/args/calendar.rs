@@ -307,9 +307,12 @@ pub enum EventCall {
         /// With --person: also erase this event's history, which voids its approvals and sign-offs (repeatable)
         #[arg(long, value_name = "UID", requires = "person")]
         void_approvals: Vec<String>,
-        /// Show what would be erased, and change nothing
+        /// List every event that would be erased or kept, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// With --dry-run: print every event in the plan as CSV
+        #[arg(long, requires = "dry_run")]
+        csv: bool,
         /// Skip the confirmation prompt
         #[arg(long, short)]
         yes: bool,

@@ -184,6 +184,19 @@ impl Client {
         self.run_long(request.body(body.to_string())?)
     }
 
+    /// Like [`Self::scan`], for a POST whose response is not JSON and can have any length.
+    pub(crate) fn scan_stream(
+        &self,
+        path: &str,
+        body: &Value,
+    ) -> anyhow::Result<impl io::Read + use<>> {
+        let request = self.request("POST", path).header("content-type", "application/json");
+        match self.send_long(request.body(body.to_string())?)? {
+            response if response.status().is_success() => Ok(response.into_body().into_reader()),
+            response => Err(self.failure(response)),
+        }
+    }
+
     /// Posts a file's content.
     pub(crate) fn upload(&self, path: &str, content: Vec<u8>) -> anyhow::Result<Value> {
         let request = self.request("POST", path).header("content-type", "application/octet-stream");
@@ -191,11 +204,12 @@ impl Client {
     }
 
     fn run_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Value> {
-        let request = self.agent.configure_request(request);
-        match self.agent.run(request.timeout_global(Some(SEARCH_TIMEOUT)).build()) {
-            Ok(response) => self.answer(response).map(|(answer, _)| answer),
-            Err(error) => Err(self.silence(error)),
-        }
+        self.answer(self.send_long(request)?).map(|(answer, _)| answer)
+    }
+
+    fn send_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Response<Body>> {
+        let request = self.agent.configure_request(request).timeout_global(Some(SEARCH_TIMEOUT));
+        self.agent.run(request.build()).map_err(|error| self.silence(error))
     }
 
     pub(crate) fn post(&self, path: &str, body: &Value) -> anyhow::Result<Value> {

@@ -10,9 +10,10 @@ use super::compliance::{
 };
 use super::schedule;
 use super::wording::{
-    Section, clean, content, day, evidence_key, pending, rejections, reported, sections, signer,
-    state, utc,
+    Section, content, day, evidence_key, pending, rejections, reported, sections, signer, state,
+    utc,
 };
+use crate::http::csv;
 
 const EVIDENCE_COLUMNS: usize = 15;
 
@@ -96,8 +97,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
             let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
             let cells = cells.chain(duties.get(&office[1]).unwrap_or(&no_duties));
             let cells = cells.chain(&keys).chain(&caveats).chain([&effects]);
-            out.push_str(&cells.map(|cell| quoted(cell)).collect::<Vec<_>>().join(","));
-            out.push_str("\r\n");
+            out.push_str(&csv::row(cells));
         };
         // The holders' rows also carry the evidence for the version in force.
         let current = policy.versions.iter().enumerate().find(|(_, version)| version.current);
@@ -186,27 +186,4 @@ fn evidence(section: Section<'_>, position: usize, office: &OfficeEvidence) -> E
     ];
     let keys = [version.by.office.to_string(), received_key, confirmed_key, signed_off_key];
     (cells, keys, section.effects_at(position).join(" | "))
-}
-
-/// A cell of CSV. One that a spreadsheet would take for a formula is made a text: names and titles come from
-/// other offices.
-fn quoted(cell: &str) -> String {
-    let cell = clean(cell);
-    let cell = if cell.starts_with(['=', '+', '-', '@']) { format!("'{cell}") } else { cell };
-    match cell.contains([',', '"', '\n', '\r']) {
-        true => format!("\"{}\"", cell.replace('"', "\"\"")),
-        false => cell,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cells_are_quoted_and_formulas_become_text() {
-        assert_eq!(quoted("=HYPERLINK(\"x\")"), "\"'=HYPERLINK(\"\"x\"\")\"");
-        assert_eq!(quoted("a,b\"c"), "\"a,b\"\"c\"");
-        assert_eq!(quoted("plain"), "plain");
-    }
 }

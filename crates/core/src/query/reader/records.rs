@@ -2,6 +2,7 @@
 //! by law, so other people's names are blacked out.
 
 mod index;
+mod quotes;
 mod word_filter;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,20 +12,21 @@ use serde_json::{Value, json};
 
 use self::index::Identifiers;
 pub use self::index::RecordsIndex;
+use self::quotes::{Mentions, Quoted};
 use self::word_filter::Words;
 use super::Reader;
 use crate::base::account::Account;
 use crate::base::actor::is_user_name;
 use crate::base::disk::{DiskError, Table, read};
-use crate::base::ids::OfficeId;
+use crate::base::ids::{EntryHash, OfficeId};
 use crate::base::person::{Tag, User};
 use crate::events::names::{Names, compose, normalize, tokens};
-use crate::events::people::Search;
+use crate::events::people::{RESOURCE_UIDS, Search};
 use crate::events::place::is_calendar;
 use crate::events::{address, event};
 use crate::model::RecordView;
 use crate::model::lists::Page;
-use crate::replication::bodies::resource::Reservation;
+use crate::replication::bodies::resource::{Define, Describe, Description, Reservation};
 use crate::replication::log::Entries;
 use crate::replication::log::entry::Link;
 use crate::replication::statement::{Statement, is_erasable};
@@ -44,7 +46,8 @@ const BLACK: &str = "█████";
 pub struct PersonMatches {
     /// The given name or address, and the addresses of participants with exactly that name.
     pub names: BTreeSet<String>,
-    /// The events, including this office's private ones, and the calendars whose text names the person.
+    /// The events, including this office's private ones, the calendars whose text names the person, and the resources
+    /// that had their name, as `fasti:resource/ID`.
     pub uids: BTreeSet<String>,
     /// The number of records that erasing events does not remove, such as bookings and invitations.
     pub other_records: u64,
@@ -74,8 +77,15 @@ impl Subject {
         Self { names: [person.to_owned()].into(), ..Self::default() }
     }
 
-    fn search_terms(&self, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
+    fn search_terms(
+        &self,
+        index: &RecordsIndex,
+        people: &BTreeSet<&Identifiers>,
+    ) -> BTreeSet<String> {
         let found = self.names.iter().flat_map(|name| aliases(name, people));
+        // Calendar apps book a person by inviting this address.
+        let bookable = index.bookable(&Names::new(&self.names));
+        let found = found.chain(bookable.iter().map(|(_, name)| address::of_resource(name, None)));
         let all = found.chain(self.addresses.iter().map(|address| normalize(address)));
         all.filter(|term| !self.excludes(term)).collect()
     }
@@ -109,7 +119,7 @@ impl Reader<'_> {
     ) -> Result<Page<RecordView, usize>, DiskError> {
         index.update(Reader::office(self.disk))?;
         let people = index.people();
-        let mut own = subject.search_terms(&people);
+        let mut own = subject.search_terms(index, &people);
         // A report by address also covers the names used with that address.
         let addresses = subject
             .addresses
@@ -129,11 +139,13 @@ impl Reader<'_> {
             Names::new(people.iter().copied().flatten().filter(|name| !visible.contains(*name)));
         let names = Names::new(&own);
         let (mut records, mut more, mut matches) = (Vec::new(), false, 0);
+        let mut quoted = Quoted::default();
         self.each_record(index, subject, &own, time, |mut record, _| {
             matches += usize::from(time.contains(&record.time));
             if matches > skip && time.contains(&record.time) {
                 more = records.len() >= limit.min(RECORDS_MAX);
                 if !more {
+                    quoted.omit_repeats(&mut record.said);
                     black_out(&mut record.said, &others, &names);
                     record.event = record.said["event"].as_str().map(str::to_owned);
                     if !record.person.is_empty()
@@ -225,12 +237,14 @@ impl Reader<'_> {
     pub fn find_person(&self, subject: &Subject) -> Result<PersonMatches, DiskError> {
         let mut index = RecordsIndex::default();
         index.update(*self)?;
-        let names = subject.search_terms(&index.people());
+        let names = subject.search_terms(&index, &index.people());
         let (mut uids, mut other_records) = (BTreeSet::new(), 0);
         let person = Names::new(&names);
         let search = Search::new(&person, &Value::Null);
         self.each_record(&index, subject, &names, &(i64::MIN..=i64::MAX), |record, can_erase| {
             let fields = &record.said["set"];
+            let resource = record.said["resource"].as_str().filter(|_| record.event.is_none());
+            uids.extend(resource.map(|id| format!("{RESOURCE_UIDS}{id}")));
             let is_named =
                 || ["title", "description"].iter().any(|key| search.mentions(&fields[*key]));
             match record.event.filter(|uid| can_erase && (!is_calendar(uid) || is_named())) {
@@ -253,28 +267,31 @@ impl Reader<'_> {
         mut each: impl FnMut(RecordView, bool) -> bool,
     ) -> Result<(), DiskError> {
         let names = Names::new(person);
-        let mentions = |content: &Value| Search::new(&names, content).mentions(content);
+        let mut mentions = Mentions::new(&names);
+        let booked = BTreeSet::from_iter(index.bookable(&names).iter().map(|(id, _)| id.clone()));
         let authors = subject.account.iter().flat_map(|account| &account.authors);
         let mut authors: Vec<String> = authors.map(|author| normalize(author)).collect();
         let remote = index.authors().iter().filter(|(office, name)| subject.wrote(office, name));
         authors.extend(remote.map(|(_, name)| normalize(name)));
         let words: Vec<Words> =
-            person.iter().chain(&authors).map(|name| Words::of_name(name)).collect();
+            person.iter().chain(&authors).chain(&booked).map(|name| Words::of_name(name)).collect();
         let first_words: Vec<&str> =
             person.iter().filter_map(|name| name.get(tokens(name).first()?.clone())).collect();
         let mut entries = Entries::new(self.disk);
         for at in index.entries(&words, time) {
-            let entry = entries.row(at)?.entry;
-            let (link, office) = (&entry.link, entry.log.author);
+            let row = entries.row(at)?;
+            let (link, office) = (&row.entry.link, row.entry.log.author);
             let Ok(body) = &link.body else { continue };
             let is_author = names.contains(&body.person) || subject.wrote(&office, &body.person);
             let text = String::from_utf8_lossy(&body.statement).to_lowercase();
             let has_word = |text: &str| first_words.iter().any(|word| text.contains(word));
-            if !is_author && !has_word(&text) && !has_word(&compose(&text)) {
+            // A booking has its resource's ID in binary, and no name.
+            if !is_author && booked.is_empty() && !has_word(&text) && !has_word(&compose(&text)) {
                 continue;
             }
-            let said = said(link);
-            if said.is_null() || !(is_author || mentions(&said)) {
+            let mut said = said(row.hash, link);
+            let is_booked = said["resource"].as_str().is_some_and(|id| booked.contains(id));
+            if said.is_null() || !(is_author || is_booked || mentions.is_in(&mut said)) {
                 continue;
             }
             let (event, person) =
@@ -295,9 +312,9 @@ impl Reader<'_> {
         let uids: BTreeSet<&str> =
             index.private_uids(&words).chain(owned.iter().map(String::as_str)).collect();
         for uid in uids {
-            if let Some(record) = self.private_record(uid)?
+            if let Some(mut record) = self.private_record(uid)?
                 && (owned.contains(uid)
-                    || mentions(&record.said)
+                    || mentions.is_in(&mut record.said)
                         && !read_people(self.disk, Tag::of(uid))?.is_predecessors(&user))
                 && !each(record, true)
             {
@@ -340,11 +357,12 @@ impl Reader<'_> {
 }
 
 /// What was said, for people; null if this version can't read it.
-fn said(link: &Link) -> Value {
-    Statement::of(link).map_or(Value::Null, |it| words(&it))
+fn said(entry: EntryHash, link: &Link) -> Value {
+    Statement::of(link).map_or(Value::Null, |statement| words(entry, &statement))
 }
 
-fn words(statement: &Statement) -> Value {
+fn words(entry: EntryHash, statement: &Statement) -> Value {
+    let resource = |id: Value, Description { name, kind, .. }: &Description| json!({ "about": "resources", "resource": id, "name": name, "kind": kind });
     match statement {
         Statement::Edit(edit) => {
             let set = edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
@@ -372,7 +390,13 @@ fn words(statement: &Statement) -> Value {
         Statement::Receipt(_) => json!({ "about": "receipts" }),
         Statement::Reservation(Reservation::Book(it)) => {
             let times = it.claims.iter().map(|it| json!({ "start": it.start, "end": it.end }));
-            json!({ "event": it.uid, "booked": times.collect::<Vec<_>>() })
+            json!({ "event": it.uid, "resource": it.resource, "booked": times.collect::<Vec<_>>() })
+        }
+        Statement::Reservation(Reservation::Define(Define { description, .. })) => {
+            resource(json!(entry), description)
+        }
+        Statement::Reservation(Reservation::Describe(Describe { resource: id, description })) => {
+            resource(json!(id), description)
         }
         Statement::Reservation(_) => json!({ "about": "resources" }),
         Statement::Invite(it) => json!({ "about": "members", "invited": it.name }),

@@ -10,7 +10,7 @@ use serde_json::Value;
 pub(super) use self::scan::PrivateScan;
 pub(crate) use self::scan::repeat_completed;
 use super::erase::append_erasure;
-use super::plan::{add_erased, add_kept, title};
+use super::plan::{add_erased, add_kept, planned};
 use super::rewrite::Rewrite;
 use crate::base::account::Account;
 use crate::base::actor::{Actor, is_user_name};
@@ -20,10 +20,11 @@ use crate::events::address;
 use crate::events::event::{self, Flat};
 use crate::events::meeting::Meeting;
 use crate::events::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
-use crate::events::people::Search;
+use crate::events::people::{RESOURCE_UIDS, Search};
 use crate::events::place::is_calendar;
 use crate::model::command::{ErasePerson, PERSON_EVENTS_AT_ONCE};
-use crate::model::{KeepReason, PersonErasureView, UserErasurePlan};
+use crate::model::{ErasureAction, KeepReason, PersonErasureView, PlannedEvent, UserErasurePlan};
+use crate::policy::marks;
 use crate::query::views;
 use crate::replication::replica::erasures::is_erased;
 use crate::replication::statement::Statement;
@@ -44,6 +45,7 @@ pub(crate) fn erase(
     if request.uids.len() > PERSON_EVENTS_AT_ONCE {
         return Err(invalid("events", format!("expected at most {PERSON_EVENTS_AT_ONCE} events")));
     }
+    tx.refresh_bookings();
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
     let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
     let UserErasurePlan { plan, destroyed, edited, warnings, private: examined } = &mut result;
@@ -51,6 +53,14 @@ pub(crate) fn erase(
     let user = account.map(|account| user_of(tx, account));
     let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
     for uid in &request.uids {
+        if let Some(title) = resource_name(tx, uid) {
+            if Search::new(&names, &Value::Null).is_in(&title) {
+                let (reason, kept) =
+                    (Some(KeepReason::Resource), planned(tx, uid, ErasureAction::Keep));
+                plan.add(PlannedEvent { title, reason, ..kept });
+            }
+            continue;
+        }
         let (whole, merged) =
             (calendars.local_fields(graph, uid), calendars.shared_fields(graph, uid));
         let search = Search::new(&names, &json(&whole));
@@ -61,8 +71,9 @@ pub(crate) fn erase(
             if holds::check_erasure(log, calendars, &rules, uid).is_err() {
                 add_kept(plan, tx, uid, hold_reason(tx, &rules, uid));
             } else {
-                add_erased(plan, tx, uid);
-                destroyed.add(uid, title(tx, uid));
+                let event = planned(tx, uid, ErasureAction::Erase);
+                destroyed.add(&event);
+                add_erased(plan, tx, event);
                 appointments.insert(label(tx, uid, &search));
                 secret.extend(calendars.private().is_secret(uid).then_some(uid));
                 erased.extend((!merged.is_empty()).then(|| uid.clone()));
@@ -86,6 +97,8 @@ pub(crate) fn erase(
         let is_still_named = versions.iter().any(|fields| search.mentions(&json(fields)));
         let rewrites = in_log && (versions != rewrite.versions || !is_still_named);
         let edits_private = calendars.private().contains(uid) && new_whole != whole;
+        // A removed amendment is history: nobody can edit it, and the rewrite drops it.
+        let remaining = json(&marks::visible(new_whole.clone()));
         let obstacle = if !rewrites && !edits_private {
             user.as_ref()
                 .is_some_and(|user| is_held_for(tx, &rules, uid, user))
@@ -99,7 +112,7 @@ pub(crate) fn erase(
             && !request.void_approvals.contains(uid)
         {
             Some(KeepReason::Approved)
-        } else if search.would_lose(&json(&new_whole)) {
+        } else if search.would_lose(&remaining) {
             Some(KeepReason::Text)
         } else {
             None
@@ -108,12 +121,13 @@ pub(crate) fn erase(
             add_kept(plan, tx, uid, reason);
             continue;
         }
-        if search.is_in(uid) || is_still_named || search.mentions(&json(&new_whole)) {
+        if search.is_in(uid) || is_still_named || search.mentions(&remaining) {
             add_kept(plan, tx, uid, KeepReason::Text);
         }
         if rewrites || edits_private {
-            add_erased(plan, tx, uid);
-            edited.add(uid, title(tx, uid));
+            let event = planned(tx, uid, ErasureAction::ErasePerson);
+            edited.add(&event);
+            add_erased(plan, tx, event);
             labels.insert(label(tx, uid, &search));
         }
         if edits_private {
@@ -217,6 +231,12 @@ fn prepare(tx: &Transaction<'_>, names: &BTreeSet<String>) -> Result<(Names, Act
     let is_self = actor.name().is_some_and(|name| names.contains(name))
         || meetings::user(tx.log(), actor).is_some_and(|user| names.contains(user.address()));
     Ok((names, if is_self { actor.anonymous() } else { actor.clone() }))
+}
+
+/// The current name of the resource that stands behind a UID from a search.
+fn resource_name(tx: &Transaction<'_>, uid: &str) -> Option<String> {
+    let id = uid.strip_prefix(RESOURCE_UIDS)?.parse().ok()?;
+    Some(tx.calendars().bookings().register(&id)?.description().name.clone())
 }
 
 /// The reason to give when a hold stops an erasure. Only a private event's own office knows whether its calendar is held.

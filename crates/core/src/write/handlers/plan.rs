@@ -2,19 +2,21 @@
 
 use super::retention::{self, Resolution};
 use crate::base::error::CommandError;
+use crate::base::person::PersonRole;
+use crate::events::place::is_calendar;
 use crate::model::command::{KeepEdit, PlanErasure};
-use crate::model::{ErasurePlan, KeepReason, RetentionPreview};
+use crate::model::{ErasureAction, ErasurePlan, KeepReason, PlannedEvent, RetentionPreview};
 use crate::policy::parts;
 use crate::query::views;
-use crate::state::present::Access;
 use crate::state::retention::{Kept, Rules};
 use crate::state::rules::expiry::{Expiry, assess};
-use crate::state::rules::{hold_aliases, holds, meetings, permissions, policies};
+use crate::state::rules::{hold_aliases, holds, permissions, policies};
 use crate::write::transaction::Transaction;
 
 /// Events per page. Other requests run between pages.
 const PAGE: usize = 128;
-const TITLE_CHARS_MAX: usize = 80;
+/// Bounds a page of a plan. Ordinary titles are far shorter.
+const TITLE_CHARS_MAX: usize = 1000;
 
 pub(crate) fn retention(
     tx: &Transaction<'_>,
@@ -39,17 +41,11 @@ pub(crate) fn retention(
         changed.apply(statement.clone());
     }
     changed.holds.retain(|what, _| changes_hold && (*what == name || matched.contains(what)));
-    let is_counted = |uid: &str| match meetings::access(log, calendars, tx.actor(), uid) {
-        Access::Full => !parts::is_part(uid),
-        // The count must not reveal another user's private calendar.
-        Access::Busy => !matched.is_empty(),
-        Access::None => false,
-    };
     let mut uids = calendars.projection().events_after(after, PAGE);
     let ids = matched.iter().map(|(Kept::Calendar(id) | Kept::Event(id))| id.clone());
     let (mut plan, mut held) = (ErasurePlan::default(), 0);
     for uid in &uids {
-        if !holds::on_event(log, calendars, &changed, uid).is_empty() && is_counted(uid) {
+        if !holds::on_event(log, calendars, &changed, uid).is_empty() && !parts::is_part(uid) {
             held += 1;
         }
         match assess(log, calendars, &rules, uid, clock) {
@@ -58,7 +54,7 @@ pub(crate) fn retention(
             Expiry::At { second, .. } if second > clock => {
                 add_kept(&mut plan, tx, uid, KeepReason::ExpiresSoon);
             }
-            Expiry::At { .. } => add_erased(&mut plan, tx, uid),
+            Expiry::At { .. } => add_erased(&mut plan, tx, planned(tx, uid, ErasureAction::Erase)),
             // A new rule makes the office decide again.
             Expiry::Requested => add_kept(&mut plan, tx, uid, KeepReason::Private),
         }
@@ -73,17 +69,20 @@ pub(crate) fn erasure(
     tx: &Transaction<'_>,
     request: &PlanErasure,
 ) -> Result<ErasurePlan, CommandError> {
+    tx.actor().require(PersonRole::Operator, "erase events")?;
     permissions::check_erasure(tx.log(), tx.calendars(), &request.uids)?;
     let mut plan = ErasurePlan::default();
-    request.uids.iter().for_each(|uid| add_erased(&mut plan, tx, uid));
+    for uid in &request.uids {
+        add_erased(&mut plan, tx, planned(tx, uid, ErasureAction::Erase));
+    }
     Ok(plan)
 }
 
-pub(super) fn add_erased(plan: &mut ErasurePlan, tx: &Transaction<'_>, uid: &str) {
-    plan.erased.add(uid, title(tx, uid));
-    if policies::has_signatures(tx.log(), tx.calendars(), uid) {
-        plan.approvals.push(uid.to_owned());
+pub(super) fn add_erased(plan: &mut ErasurePlan, tx: &Transaction<'_>, event: PlannedEvent) {
+    if policies::has_signatures(tx.log(), tx.calendars(), &event.uid) {
+        plan.approvals.push(event.uid.clone());
     }
+    plan.add(event);
 }
 
 pub(super) fn add_kept(
@@ -92,9 +91,23 @@ pub(super) fn add_kept(
     uid: &str,
     reason: KeepReason,
 ) {
-    plan.kept.entry(reason).or_default().add(uid, title(tx, uid));
+    plan.add(PlannedEvent { reason: Some(reason), ..planned(tx, uid, ErasureAction::Keep) });
 }
 
-pub(super) fn title(tx: &Transaction<'_>, uid: &str) -> String {
-    views::title(tx.log(), tx.calendars(), tx.actor(), uid).chars().take(TITLE_CHARS_MAX).collect()
+/// Every operator gets the date and the calendar, which decide retention. The title may be private to another user.
+pub(super) fn planned(tx: &Transaction<'_>, uid: &str, action: ErasureAction) -> PlannedEvent {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    let event = calendars.event(log, uid).map(|copy| copy.event).filter(|_| !is_calendar(uid));
+    let span = event.as_ref().and_then(|event| event.schedule().local_span());
+    PlannedEvent {
+        uid: uid.to_owned(),
+        title: views::title(log, calendars, tx.actor(), uid)
+            .chars()
+            .take(TITLE_CHARS_MAX)
+            .collect(),
+        date: span.map(|(start, _)| start.date().to_string()),
+        calendar: event.map(|event| event.calendar().to_owned()),
+        action,
+        reason: None,
+    }
 }

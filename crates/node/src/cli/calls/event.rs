@@ -87,17 +87,19 @@ pub(crate) fn call(
         }
         EventCall::History { uid } => history::history(&client()?, &uid, json),
         EventCall::Restore(args) => history::restore(&client()?, &args, json),
-        EventCall::Erase { person: Some(person), void_approvals, yes, dry_run, .. } => {
+        EventCall::Erase { person: Some(person), void_approvals, yes, dry_run, csv, .. } => {
             erase_person::call(
                 &client()?,
                 &person,
                 &void_approvals,
-                erase::Options { yes, dry_run, json },
+                erase::Options { yes, dry_run, csv, json },
             )
         }
-        EventCall::Erase { uids, past, yes, dry_run, .. } => match uids.is_empty() {
+        EventCall::Erase { uids, past, yes, dry_run, csv, .. } => match uids.is_empty() && !csv {
             true => erase::list(&client()?, json),
-            false => erase::erase(&client()?, &uids, past, erase::Options { yes, dry_run, json }),
+            false => {
+                erase::erase(&client()?, &uids, past, erase::Options { yes, dry_run, csv, json })
+            }
         },
         EventCall::Import(args) => super::import::events(client, &args, json),
         EventCall::Check(args) => check::check(&client()?, &args, json),

@@ -1,4 +1,4 @@
-//! `fasti keep`
+//! `fasti retention`
 
 use anyhow::bail;
 use fasti_core::command::{KeptView, RetentionPreview, StatusView};
@@ -7,16 +7,18 @@ use serde_json::json;
 use crate::args::{KeepArgs, Term};
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
-use crate::cli::calls::plan::describe;
+use crate::cli::calls::plan::{self, describe};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
     Cell, DRY_RUN, YELLOW, cell, clean, pretty, styled, table, time, warnings,
 };
 
+const PATH: &str = "/v1/retention";
+
 pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Result<String> {
-    let KeepArgs { calendar, term, event, hold, release_hold, release, dry_run, yes } = args;
+    let KeepArgs { calendar, term, event, hold, release_hold, release, dry_run, csv, yes } = args;
     if calendar.is_none() && event.is_none() {
-        if release_hold.is_some() {
+        if release_hold.is_some() || csv {
             bail!("specify a calendar or --event UID");
         }
         return list(client, as_json);
@@ -41,8 +43,11 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     if asked.as_object().is_some_and(|it| it.len() == 1) {
         bail!("specify a period such as 7y or forever, or use --hold REASON or --release");
     }
+    if csv {
+        return plan::csv(client, PATH, &asked);
+    }
     let may_erase = release || matches!(term, Some(Term(Some(_)))) && hold.is_none();
-    let apply = || client.ask("PUT", "/v1/retention", None, Some(&asked));
+    let apply = || client.ask("PUT", PATH, None, Some(&asked));
     // Counting takes a while in a large calendar, and protection must not wait for it.
     let applies_first = hold.is_some() && !dry_run;
     if applies_first {
@@ -50,9 +55,12 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     }
     let mut preview = asked.clone();
     preview["dry_run"] = json!(true);
-    let answer = client.scan("PUT", "/v1/retention", &preview)?;
+    let mut answer = client.scan("PUT", PATH, &preview)?;
     warnings(&answer);
-    let plan: RetentionPreview = read(&answer)?;
+    let mut plan: RetentionPreview = read(&answer)?;
+    if dry_run {
+        plan.plan.events = plan::complete(client, PATH, &asked, &mut answer)?;
+    }
     let mut text =
         if hold.is_some() || release { coverage(kind, &plan, release) } else { String::new() };
     // The erasure plan lists the events of other holds, which would seem to confirm this one.

@@ -1,34 +1,75 @@
 //! Prints the effect of a retention change or an erasure.
 
-use fasti_core::command::{ErasurePlan, EventSample, KeepReason};
+use std::io;
+
+use anyhow::Context as _;
+use fasti_core::command::{ErasureAction, ErasurePlan, EventSample, KeepReason, PlannedEvent};
+use serde_json::{Value, json};
 
 use crate::cli::calls::member::counted;
+use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::clean;
 
-/// `heading` introduces the erased events.
+/// Reads every event in the plan of the write with this path and body, and adds them to its dry run's `answer`.
+pub(crate) fn complete(
+    client: &Client,
+    path: &str,
+    body: &Value,
+    answer: &mut Value,
+) -> anyhow::Result<Vec<PlannedEvent>> {
+    let (mut events, mut next) = (Vec::<PlannedEvent>::new(), Some(String::new()));
+    while let Some(after) = next {
+        let query = parameters(&[("after", Some(&after))]);
+        let page = client.scan("POST", &format!("{path}/plan?format=json{query}"), body)?;
+        events.append(&mut read(&page["events"])?);
+        next = read(&page["next"])?;
+    }
+    events.sort_by(|a, b| a.date.cmp(&b.date));
+    answer["events"] = json!(events);
+    Ok(events)
+}
+
+/// Prints the plan of the write with this path and body as CSV, as it arrives.
+pub(crate) fn csv(client: &Client, path: &str, body: &Value) -> anyhow::Result<String> {
+    let mut table = client.scan_stream(&format!("{path}/plan?format=csv"), body)?;
+    io::copy(&mut table, &mut io::stdout().lock()).context("the plan is incomplete")?;
+    Ok(String::new())
+}
+
+/// `heading` introduces the erased events. Without the plan's `events`, this lists its examples.
 pub(crate) fn describe(plan: &ErasurePlan, heading: &str) -> String {
-    let mut text = section(heading, &plan.erased);
+    let erased = plan.events.iter().filter(|event| event.action != ErasureAction::Keep);
+    let mut text = section(heading, &plan.erased, erased);
     if !plan.approvals.is_empty() {
         text.push_str(&format!(
             "This voids the approvals, proposals and sign-offs of: {}\n",
-            plan.approvals.join(", ")
+            clean(&plan.approvals.join(", "))
         ));
     }
     for (reason, sample) in &plan.kept {
-        text.push_str(&section(kept_heading(*reason), sample));
+        let kept = plan.events.iter().filter(|event| event.reason == Some(*reason));
+        text.push_str(&section(kept_heading(*reason), sample, kept));
     }
-    clean(&text)
+    text
 }
 
-pub(crate) fn section(heading: &str, sample: &EventSample) -> String {
+pub(crate) fn section<'a>(
+    heading: &str,
+    sample: &EventSample,
+    events: impl Iterator<Item = &'a PlannedEvent>,
+) -> String {
+    let line = |PlannedEvent { uid, title, date, calendar, .. }: &PlannedEvent| {
+        let [date, calendar] = [date, calendar].map(|text| text.as_deref().unwrap_or("-"));
+        format!("{date:10}  {calendar}  {uid}  \"{title}\"")
+    };
+    let mut lines = Vec::from_iter(events.map(line));
+    if lines.is_empty() {
+        lines.extend(sample.examples.iter().map(|(uid, title)| format!("{uid}  \"{title}\"")));
+        let more = sample.count.saturating_sub(sample.examples.len() as u64);
+        lines.extend((more > 0).then(|| format!("and {more} more (--dry-run lists all)")));
+    }
     let mut text = format!("{heading}: {}\n", counted(sample.count, "event", "events"));
-    for (uid, title) in &sample.examples {
-        text.push_str(&format!("  {uid}  {title:?}\n"));
-    }
-    let more = sample.count.saturating_sub(sample.examples.len() as u64);
-    if more > 0 {
-        text.push_str(&format!("  and {more} more\n"));
-    }
+    text.extend(lines.iter().map(|line| format!("  {}\n", clean(line))));
     text
 }
 
@@ -48,5 +89,8 @@ fn kept_heading(reason: KeepReason) -> &'static str {
         }
         KeepReason::Text => "Still named in text or UID (edit or erase the event, then repeat)",
         KeepReason::Unavailable => "Still named in entries that this node cannot rewrite",
+        KeepReason::Resource => {
+            "Still the name of a resource (rename it with fasti resource edit, then repeat)"
+        }
     }
 }

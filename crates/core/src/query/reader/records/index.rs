@@ -5,11 +5,12 @@ use std::ops::{Range, RangeInclusive};
 
 use serde_json::Value;
 
+use super::quotes::Quoted;
 use super::said;
 use super::word_filter::{WordFilter, Words};
 use crate::base::disk::DiskError;
 use crate::base::ids::OfficeId;
-use crate::events::names::normalize;
+use crate::events::names::{Names, normalize};
 use crate::events::people::{identifiers, participants};
 use crate::query::reader::Reader;
 use crate::replication::log::{self, Entries};
@@ -27,6 +28,8 @@ pub struct RecordsIndex {
     groups: Vec<Group>,
     people_in_log: BTreeSet<Identifiers>,
     authors: BTreeSet<(OfficeId, String)>,
+    /// The ID and each current or former name of the resources that are people.
+    bookable: BTreeSet<(String, String)>,
     private: BTreeMap<String, PrivateEvent>,
 }
 
@@ -92,6 +95,11 @@ impl RecordsIndex {
         &self.authors
     }
 
+    /// The ID and the name of each bookable person who has or had one of these names.
+    pub(super) fn bookable(&self, names: &Names) -> Vec<&(String, String)> {
+        self.bookable.iter().filter(|(_, name)| names.contains(name)).collect()
+    }
+
     /// In order, the entries that may be from this time, and by or about one of these names.
     pub(super) fn entries<'a>(
         &'a self,
@@ -122,17 +130,26 @@ impl RecordsIndex {
         for start in (first..count).step_by(GROUP as usize) {
             let entries = start..count.min(start.saturating_add(GROUP));
             let (mut words, mut earliest, mut latest) = (Words::default(), i64::MAX, i64::MIN);
+            let mut quoted = Quoted::default();
             for at in entries.clone() {
-                let entry = log.row(at)?.entry;
-                let (office, link) = (entry.log.author, entry.link);
+                let row = log.row(at)?;
+                let (office, link) = (row.entry.log.author, row.entry.link);
                 let Ok(body) = &link.body else { continue };
-                let (user, content) = (normalize(&body.person), said(&link));
+                let (user, mut content) = (normalize(&body.person), said(row.hash, &link));
+                quoted.omit_repeats(&mut content);
                 (earliest, latest) = (earliest.min(link.time), latest.max(link.time));
                 self.authors.insert((office, body.person.to_string()));
                 words.add_text(&user);
                 words.add_value(&content);
                 self.people_in_log.insert(vec![user]);
                 self.people_in_log.extend(people_in(&content));
+                if content["kind"] == "person"
+                    && let [Some(id), Some(name)] =
+                        ["resource", "name"].map(|key| content[key].as_str())
+                {
+                    self.people_in_log.insert(vec![normalize(name)]);
+                    self.bookable.insert((id.to_owned(), name.to_owned()));
+                }
             }
             self.groups.push(Group { entries, earliest, latest, words: WordFilter::new(words) });
         }

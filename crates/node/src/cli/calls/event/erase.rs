@@ -1,19 +1,20 @@
 //! `fasti event erase`
 
-use fasti_core::command::{ErasureState, ErasureView, PersonErasureView};
+use fasti_core::command::{ErasurePlan, ErasureState, ErasureView, PersonErasureView};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
 
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
-use crate::cli::calls::plan::describe;
+use crate::cli::calls::plan::{self, describe};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{
     DRY_RUN, GREEN, PLAIN, YELLOW, ago, cell, clean, effects, pretty, signer, styled, table,
     warnings,
 };
 
+const PATH: &str = "/v1/erasures";
 const COMPACTING: &str = "deleted; the text stays on this disk until compaction";
 
 #[derive(Deserialize)]
@@ -30,6 +31,7 @@ struct Listed<T> {
 pub(super) struct Options {
     pub(super) yes: bool,
     pub(super) dry_run: bool,
+    pub(super) csv: bool,
     pub(super) json: bool,
 }
 
@@ -37,17 +39,23 @@ pub(super) fn erase(
     client: &Client,
     uids: &[String],
     past: bool,
-    Options { yes, dry_run, json }: Options,
+    Options { yes, dry_run, csv, json }: Options,
 ) -> anyhow::Result<String> {
+    let body = json!({ "events": uids, "keep_present": past });
+    if csv {
+        return plan::csv(client, PATH, &body);
+    }
     if dry_run || !yes {
-        let answer = client.post(
-            "/v1/erasures",
-            &json!({ "events": uids, "keep_present": past, "dry_run": true }),
-        )?;
+        let mut answer =
+            client.post(PATH, &json!({ "events": uids, "keep_present": past, "dry_run": true }))?;
         if !json {
             warnings(&answer);
         }
-        let plan = describe(&read(&answer)?, if past { "History to erase" } else { "To erase" })
+        let mut plan: ErasurePlan = read(&answer)?;
+        if dry_run {
+            plan.events = plan::complete(client, PATH, &body, &mut answer)?;
+        }
+        let plan = describe(&plan, if past { "History to erase" } else { "To erase" })
             + &effects(&answer)?;
         if dry_run {
             return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });
@@ -61,7 +69,7 @@ pub(super) fn erase(
             "{plan}This destroys {what}, permanently and at every office. Earlier backups still contain it.\nErase {events}?"
         ))?;
     }
-    let answer = client.post("/v1/erasures", &json!({ "events": uids, "keep_present": past }))?;
+    let answer = client.post(PATH, &body)?;
     if json {
         return Ok(pretty(&answer));
     }
@@ -80,7 +88,7 @@ pub(super) fn erase(
 }
 
 pub(super) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
-    let answer = client.get("/v1/erasures")?;
+    let answer = client.get(PATH)?;
     if json {
         return Ok(pretty(&answer));
     }

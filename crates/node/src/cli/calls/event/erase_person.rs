@@ -1,13 +1,13 @@
 //! `fasti event erase --person`
 
 use anyhow::bail;
-use fasti_core::command::{KeepReason, PersonErasureView, UserErasurePlan};
+use fasti_core::command::{ErasureAction, KeepReason, PersonErasureView, UserErasurePlan};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::erase::Options;
 use crate::cli::ask;
-use crate::cli::calls::plan::{describe, section};
+use crate::cli::calls::plan::{self, describe, section};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{self, DRY_RUN, clean, effects, pretty};
 
@@ -32,16 +32,18 @@ pub(super) fn call(
     void_approvals: &[String],
     options: Options,
 ) -> anyhow::Result<String> {
-    let send = |dry_run: bool| {
-        client.scan(
-            "POST",
-            PATH,
-            &json!({ "person": person, "void_approvals": void_approvals, "dry_run": dry_run }),
-        )
-    };
+    let body = |dry_run: bool| json!({ "person": person, "void_approvals": void_approvals, "dry_run": dry_run });
+    let send = |dry_run: bool| client.scan("POST", PATH, &body(dry_run));
+    if options.csv {
+        return plan::csv(client, PATH, &body(true));
+    }
     if options.dry_run || !options.yes {
-        let answer = send(true)?;
-        let text = summary(&read(&answer)?, "to erase") + &effects(&answer)?;
+        let mut answer = send(true)?;
+        let mut outcome: Outcome = read(&answer)?;
+        if options.dry_run {
+            outcome.plan.plan.events = plan::complete(client, PATH, &body(true), &mut answer)?;
+        }
+        let text = summary(&outcome, "to erase") + &effects(&answer)?;
         if options.dry_run {
             return Ok(if options.json { pretty(&answer) } else { text + DRY_RUN });
         }
@@ -70,7 +72,13 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
     let UserErasurePlan { plan, destroyed, edited, .. } = &outcome.plan;
     let mut rest = plan.clone();
     if destroyed.count > 0 {
-        text.push_str(&section(&format!("Private appointments {verb} entirely"), destroyed));
+        let events = plan.events.iter().filter(|event| event.action == ErasureAction::Erase);
+        text.push_str(&section(
+            &format!("Private appointments {verb} entirely"),
+            destroyed,
+            events,
+        ));
+        rest.events.retain(|event| event.action != ErasureAction::Erase);
         rest.erased = edited.clone();
     }
     text.push_str(&describe(&rest, &format!("Person and history {verb}")));

@@ -1,0 +1,72 @@
+//! Each proposal and decision quotes the whole policy, so its quoted amendments grow with the square of their number.
+//! A search reads each distinct amendment once, and a page of records shows it once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+
+use serde_json::Value;
+
+use crate::base::error::Object;
+use crate::events::names::Names;
+use crate::events::people::{Search, participants};
+use crate::events::policy_terms::Policy;
+use crate::policy::fields::AMENDMENTS;
+
+/// The amendments that earlier records have quoted.
+#[derive(Default)]
+pub(super) struct Quoted(BTreeSet<u64>);
+
+impl Quoted {
+    /// Replaces the amendments that were quoted earlier with a list of their days.
+    pub(super) fn omit_repeats(&mut self, record: &mut Value) {
+        let (event, mut repeated) = (hash(&record["event"]), Vec::new());
+        let Some(amendments) = amendments(record) else { return };
+        amendments.retain(|day, terms| {
+            let is_new = self.0.insert(hash(&(event, day, &*terms)));
+            repeated.extend((!is_new).then(|| day.clone()));
+            is_new
+        });
+        if !repeated.is_empty() {
+            record["repeated_amendments"] = repeated.into();
+        }
+    }
+}
+
+/// Decides whether records mention a person, and remembers the result for each amendment.
+pub(super) struct Mentions<'a> {
+    person: &'a Names,
+    known: BTreeMap<u64, bool>,
+}
+
+impl<'a> Mentions<'a> {
+    pub(super) fn new(person: &'a Names) -> Self {
+        Self { person, known: BTreeMap::new() }
+    }
+
+    /// Leaves the record unchanged.
+    pub(super) fn is_in(&mut self, record: &mut Value) -> bool {
+        // The participants decide which names in a text are the person's.
+        let (search, context) = (Search::new(self.person, record), hash(&participants(record)));
+        let quoted = amendments(record).map(std::mem::take).unwrap_or_default();
+        let in_amendment = |terms: &Value| {
+            *self.known.entry(hash(&(context, terms))).or_insert_with(|| search.mentions(terms))
+        };
+        let is_found = search.mentions(record) || quoted.values().any(in_amendment);
+        if let Some(amendments) = amendments(record) {
+            *amendments = quoted;
+        }
+        is_found
+    }
+}
+
+fn amendments(record: &mut Value) -> Option<&mut Object> {
+    let is_quote = |key: &str| ["proposed", "approved", "rejected"].contains(&key);
+    let (_, content) = record.as_object_mut()?.iter_mut().find(|(key, _)| is_quote(key))?;
+    content.get_mut(Policy::FIELD)?.get_mut(AMENDMENTS.member)?.as_object_mut()
+}
+
+fn hash(value: &impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
