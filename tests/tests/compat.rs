@@ -169,7 +169,7 @@ fn assert_keeps(current: &Interface, fixture: &Path, changes: &[(&str, &str)]) {
 
 #[test]
 fn routes_fields_commands_flags_keys_and_metrics_still_exist() {
-    let current = Interface::of(&fasti());
+    let current = Interface::of(&fasti()).with_old_names(&fasti());
     let changes = [
         ("PUT /v1/four-eyes", "PUT /v1/six-eyes"),
         ("to_decide:integer", "to_decide:string"),

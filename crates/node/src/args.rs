@@ -237,7 +237,7 @@ pub enum Call {
     ///
     ///   fasti subscription add CRM https://crm.example.org/fasti --kind webhook
     ///   fasti subscription deliveries CRM         (unconfirmed deliveries and their errors)
-    #[command(verbatim_doc_comment, visible_alias = "subscription")]
+    #[command(verbatim_doc_comment, name = "subscription", visible_alias = "system")]
     System {
         /// What to do with systems.
         #[command(subcommand)]
@@ -280,7 +280,7 @@ pub enum Call {
     ///   fasti retention default 7y
     ///   fasti retention default --hold "audit of 2024"
     ///   fasti retention --event UID --hold "case 12"
-    #[command(verbatim_doc_comment, visible_alias = "retention")]
+    #[command(verbatim_doc_comment, name = "retention", visible_alias = "keep")]
     Keep(KeepArgs),
     /// Show this node's audit log
     ///
@@ -452,7 +452,7 @@ fn level_parser() -> clap::builder::RangedI64ValueParser<u16> {
     clap::value_parser!(u16).range(i64::from(Level::BASE.0)..=i64::from(Level::NEWEST.0))
 }
 
-/// `fasti keep`
+/// `fasti retention`
 #[derive(Debug, Args)]
 pub struct KeepArgs {
     /// The calendar ID, such as default or policies; a hold also accepts its title
@@ -757,16 +757,16 @@ mod tests {
     }
 
     #[test]
-    fn aliases_parse_like_the_original_commands() {
-        for (alias, original) in [
+    fn old_names_parse_like_the_current_ones() {
+        for (current, old) in [
             ("retention default 7y --dry-run", "keep default 7y --dry-run"),
             ("subscription pause CRM", "system pause CRM"),
         ] {
-            let [alias, original] = [alias, original].map(|line| parse(line).unwrap());
-            assert_eq!(format!("{alias:?}"), format!("{original:?}"));
+            let [current, old] = [current, old].map(|line| parse(line).unwrap());
+            assert_eq!(format!("{current:?}"), format!("{old:?}"));
         }
         let help = parse("--help").unwrap_err().to_string();
-        assert!(help.contains("[alias: retention]") && help.contains("[alias: subscription]"));
+        assert!(help.contains("[alias: keep]") && help.contains("[alias: system]"));
     }
 
     #[test]

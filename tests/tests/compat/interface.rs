@@ -42,6 +42,19 @@ impl Interface {
         interface
     }
 
+    /// Adds the commands that have a new name, as the binary answers to their old one.
+    pub(super) fn with_old_names(mut self, fasti: &Fasti) -> Self {
+        let empty = tempfile::tempdir().unwrap();
+        for (old, new) in [("keep", "retention"), ("system", "subscription")] {
+            self.command(fasti, empty.path(), &[old]);
+            assert_eq!(self.0[&format!("fasti {old}")], self.0[&format!("fasti {new}")]);
+            // Earlier releases list the new name as the alias.
+            assert!(self.0["fasti"].contains(&format!("{new}|{old}")));
+            self.add("fasti", &format!("{old}|{new}"));
+        }
+        self
+    }
+
     /// The classes, attributes and arguments of the Python client in a source tree.
     pub(super) fn of_python_client(source: &Path) -> Self {
         let output = Command::new("python3")

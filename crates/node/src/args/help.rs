@@ -28,14 +28,14 @@ const HEADINGS: [(&str, &[&str]); 3] = [
             "report",
         ],
     ),
-    ("Users and integrations", &["login", "user", "token", "audit", "feed", "system"]),
+    ("Users and integrations", &["login", "user", "token", "audit", "feed", "subscription"]),
     (
         "Network and node",
         &[
             "init",
             "join",
             "member",
-            "keep",
+            "retention",
             "key",
             "run",
             "doctor",
@@ -72,7 +72,7 @@ pub fn command() -> Command {
             for alias in subcommand.get_visible_aliases() {
                 let _ = write!(about, " [alias: {alias}]");
             }
-            let _ = writeln!(calls, "  {bold}{call:<11}{bold:#}  {about}");
+            let _ = writeln!(calls, "  {bold}{call:<12}{bold:#}  {about}");
         }
     }
     command.help_template(format!(

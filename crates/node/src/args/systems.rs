@@ -46,7 +46,7 @@ pub struct FilterArgs {
     pub direction: Option<String>,
 }
 
-/// `fasti system add`
+/// `fasti subscription add`
 #[derive(Debug, Args)]
 pub struct SystemArgs {
     /// The subscription's name
@@ -75,7 +75,7 @@ pub struct SystemArgs {
     pub dry_run: bool,
 }
 
-/// `fasti system`
+/// `fasti subscription`
 #[derive(Debug, Subcommand)]
 #[expect(clippy::large_enum_variant, reason = "boxing a field would break the public API")]
 pub enum SystemCall {
@@ -188,7 +188,7 @@ pub enum SystemCall {
     },
 }
 
-/// `fasti system deliveries`
+/// `fasti subscription deliveries`
 #[derive(Debug, Args)]
 pub struct DeliveriesArgs {
     /// Filter by subscription name or ID
@@ -224,7 +224,7 @@ pub enum Status {
     Behind,
 }
 
-/// `fasti system replay`
+/// `fasti subscription replay`
 #[derive(Debug, Args)]
 pub struct ReplayArgs {
     /// The subscription's name or ID
