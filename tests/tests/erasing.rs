@@ -133,7 +133,10 @@ fn dry_runs_change_nothing_and_the_audit_log_lists_what_was_erased() {
         ["event", "erase", "--person=Kim Lee"],
     ] {
         let plan = says(&core, &[&command[..], &["--dry-run"]].concat());
-        assert!(plan.contains("1 event\n  old-talk  \"Knee surgery\""), "{plan}");
+        assert!(
+            plan.contains("1 event\n  2010-04-01  default  old-talk  \"Knee surgery\""),
+            "{plan}"
+        );
         // Without a terminal, the command stops at its question.
         let unconfirmed = fasti().says(&core, &command).unwrap();
         assert!(unconfirmed.err.contains("add --yes"));

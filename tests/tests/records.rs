@@ -154,3 +154,80 @@ fn erasures_name_the_subscriptions_that_keep_data() {
         assert!(said.status == 0 && names_both(&said.err), "{said:?}");
     }
 }
+
+#[test]
+fn a_plan_lists_what_is_then_destroyed_and_titles_stay_text() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let (core, api) = (cluster.nodes[0].dir(), cluster.nodes[0].api());
+    for number in 0..25 {
+        let event = json!({ "title": format!("=Case\u{202e}\n{number} שלום"), "start": "2010-04-01T09:00:00" });
+        api.send("PUT", &format!("/v1/events/e{number}"), &event).unwrap();
+    }
+    let plan = |flags: &[&str]| {
+        says(core, &[&["retention", "default", "7y", "--dry-run"], flags].concat())
+    };
+    let (text, csv, json) = (plan(&[]), plan(&["--csv"]), plan(&["--json"]));
+    for number in 0..25 {
+        let line = format!("  2010-04-01  default  e{number}  \"=Case\u{fffd} {number} שלום\"\n");
+        let row =
+            format!("e{number},\"'=Case\u{fffd}\n{number} שלום\",2010-04-01,default,erase,\r\n");
+        assert!(text.contains(&line) && csv.contains(&row), "{text}{csv}");
+    }
+    let events = serde_json::from_str::<Value>(&json).unwrap()["events"].take();
+    assert_eq!(
+        (events.as_array().unwrap().len(), &events[0]["title"]),
+        (25, &json!("=Case\u{202e}\n0 שלום"))
+    );
+    assert!(
+        says(core, &["event", "erase", "e1", "--past", "--dry-run", "--csv"])
+            .contains("erase_history")
+    );
+    for output in
+        [json, says(core, &["event", "list"]), says(core, &["event", "show", "e1", "--json"])]
+    {
+        assert!(!output.contains('\u{202e}') && output.contains("שלום"), "{output}");
+    }
+    says(core, &["retention", "default", "7y", "--yes"]);
+    wait_for("the expiry", || Ok(api.get("/v1/status")?["events"] == 0)).unwrap();
+}
+
+#[test]
+fn expiry_last_use_and_revoked_tokens_outlast_a_restart() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let node = &mut cluster.nodes[0];
+    let dir = node.dir().to_owned();
+    let status = |node: &Node, authorization: &str| {
+        let agent: ureq::Agent =
+            ureq::Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
+        let url = fasti_node::NodeFile::read(node.dir()).unwrap().http + "/v1/events";
+        agent.get(url).header("authorization", authorization).call().unwrap().status().as_u16()
+    };
+    let password = says(&dir, &["user", "add", "ann", "--expires", "2190-06-30"]);
+    let ann = format!(
+        "Basic {}",
+        data_encoding::BASE64.encode(format!("ann:{}", password.trim()).as_bytes())
+    );
+    let [kept, leaked] = ["kept", "leaked"].map(|name| {
+        format!("Bearer {}", says(&dir, &["token", "add", name, "--scope", "publisher"]).trim())
+    });
+    says(&dir, &["token", "remove", "leaked"]);
+    assert_eq!([status(node, &ann), status(node, &kept)], [200; 2]);
+    let lists = || {
+        [&["user", "list"][..], &["user", "credentials", "ann"], &["token", "list"]]
+            .map(|args| says(&dir, args))
+    };
+    let before = lists();
+    let year = Timestamp::now().strftime(" %Y-").to_string();
+    assert!(
+        before.iter().all(|list| list.contains("LAST USED") && list.matches(&year).count() == 2),
+        "{before:?}"
+    );
+    assert!(before[0].contains("2190-0"), "{before:?}");
+
+    node.stop().unwrap();
+    node.start().unwrap();
+    assert_eq!(lists(), before);
+    assert_eq!(status(node, &leaked), 401);
+    assert!(says(&dir, &["audit", "--person", "token:leaked"]).contains("publisher:leaked"));
+    assert_eq!(says(&dir, &["user", "expire", "ann", "--never"]), "ann never expires\n");
+}

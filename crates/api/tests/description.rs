@@ -356,6 +356,9 @@ fn callers(tour: &mut Tour) {
     tour.get("/v1/records?person=Kim&from=2024-01-01");
     tour.ask("PUT /v1/retention", json!({ "calendar": "default", "months": 1, "dry_run": true }));
     tour.ask("POST /v1/erasures", json!({ "events": ["erased"], "dry_run": true }));
+    tour.ask("POST /v1/retention/plan", json!({ "calendar": "default", "months": 1 }));
+    tour.ask("POST /v1/erasures/plan", json!({ "events": ["erased"] }));
+    tour.ask("POST /v1/erasures/people/plan", json!({ "person": "Kim" }));
     let plan =
         tour.ask("POST /v1/erasures/people", json!({ "person": "Kim", "dry_run": true })).json();
     assert!(plan["not_requested"].as_str().unwrap().contains("feature level 2"), "{plan}");

@@ -171,3 +171,27 @@ fn ordinary_events_keep_their_attachments_in_the_agenda() {
     let agenda = send(&node, request, &[("prefer", "omit-attachments")], "").json();
     assert_eq!(agenda["events"][0]["event"]["links"], links);
 }
+
+#[test]
+fn a_direction_override_is_refused_in_a_name_and_never_reaches_a_file_name() {
+    let node = at_level_3();
+    upload(&node, "rules%E2%80%AEfdp.exe", "abc").assert_problem(422, "invalid", "direction");
+    let mut document = upload(&node, "%D7%97%D7%95%D7%A7.pdf", "abc").json();
+    assert_eq!(document["name"], "חוק.pdf");
+    assert_eq!(publish(&node, "A", json!({ "fasti:documents": [document] })).status, 201);
+    document["name"] = json!("rules\u{202e}fdp.exe");
+    publish(&node, "B", json!({ "fasti:documents": [document] })).assert_problem(
+        422,
+        "invalid",
+        "direction",
+    );
+    for (query, name) in
+        [("", "%D7%97%D7%95%D7%A7.pdf"), ("?name=rules%E2%80%AEfdp.exe", "rules_fdp.exe")]
+    {
+        let saved = json(&node, &format!("GET /v1/documents/{ABC}{query}"), "");
+        assert_eq!(
+            saved.header("content-disposition"),
+            format!("attachment; filename*=UTF-8''{name}")
+        );
+    }
+}

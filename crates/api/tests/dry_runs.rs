@@ -8,7 +8,7 @@ use crate::common::{agent, json, send};
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// The places in which the manual offers a flag.
-const SUPPORTED: [(&str, &str, &str); 25] = [
+const SUPPORTED: [(&str, &str, &str); 28] = [
     ("/v1/publish", "query", "dry_run"),
     ("/v1/events", "query", "dry_run"),
     ("/v1/events/{uid}", "query", "dry_run"),
@@ -34,6 +34,10 @@ const SUPPORTED: [(&str, &str, &str); 25] = [
     ("/v1/erasures", "body", "dry_run"),
     ("/v1/erasures/people", "body", "dry_run"),
     ("/v1/retention", "body", "dry_run"),
+    // These take their write's body, and never write.
+    ("/v1/erasures/plan", "body", "dry_run"),
+    ("/v1/erasures/people/plan", "body", "dry_run"),
+    ("/v1/retention/plan", "body", "dry_run"),
 ];
 
 /// Skips the schema check of `send`, which is too slow for hundreds of requests.

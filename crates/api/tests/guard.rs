@@ -90,7 +90,7 @@ fn a_person_edits_and_no_more_unless_told_otherwise() {
     assert_eq!(users["users"][0]["name"], "ann");
     assert!(users["users"][0]["added"].is_i64());
     let fields = Vec::from_iter(users["users"][0].as_object().unwrap().keys().cloned());
-    let expected = "id name author authors addresses calendar_addresses ambiguous disabled responsible removed role added passwords signed_on";
+    let expected = "id name author authors addresses calendar_addresses ambiguous disabled expires last_used responsible removed role added passwords signed_on";
     assert_eq!(fields.join(" "), expected);
 }
 

@@ -110,7 +110,7 @@ fn releasing_a_misnamed_hold_keeps_the_ids_own_hold() {
 }
 
 #[test]
-fn a_title_does_not_reveal_another_users_private_calendar() {
+fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() {
     let (mut world, [admin, _, boston]) = network();
     let by = |name: &str, command: Command| Command::By {
         person: Person { name: name.into(), role: PersonRole::Operator },
@@ -119,22 +119,24 @@ fn a_title_does_not_reveal_another_users_private_calendar() {
     let visibility = fasti_core::command::PrivateVisibility::User;
     world.ask(admin, fasti_core::command::SetPrivateVisibility { visibility }).unwrap();
     world.ask(admin, by("dana", calendar("zebra", "Doctors", "private").into())).unwrap();
-    let plan = |world: &mut World, user| {
+    let plan = |world: &mut World, user, title| {
         let request = PreviewRetention {
-            edit: hold("Doctors", Some("case 5")),
+            edit: hold(title, Some("case 5")),
             only: None,
             after: String::new(),
         };
         PreviewRetention::from_reply(world.ask(admin, by(user, request.into()))).unwrap().0
     };
-    assert_eq!(plan(&mut world, "dana").matched, ["zebra"]);
-    let others = plan(&mut world, "omar");
-    assert!(others.matched.is_empty() && !others.warnings[0].contains("zebra"), "{others:?}");
+    for operator in ["dana", "omar"] {
+        assert_eq!(plan(&mut world, operator, "Doctors").matched, ["zebra"]);
+    }
+    let mistyped = plan(&mut world, "omar", "Doctor");
+    assert!(mistyped.matched.is_empty() && !mistyped.warnings[0].contains("zebra"), "{mistyped:?}");
+    world.ask(admin, calendar("clinic", "Doctors", "public")).unwrap();
+    assert_eq!(plan(&mut world, "dana", "Doctors").matched, ["clinic"]);
     world.ask(admin, by("omar", hold("Doctors", Some("case 5")).into())).unwrap();
     pass_days(&mut world, 2);
     assert!(!stores(&world, boston, "zebra"));
-    world.ask(admin, calendar("clinic", "Doctors", "public")).unwrap();
-    assert_eq!(plan(&mut world, "dana").matched, ["clinic"]);
 }
 
 #[test]

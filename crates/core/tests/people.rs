@@ -5,16 +5,17 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::ical;
 use fasti_core::command::{
-    Account, Erase, KeepReason, Person, PersonErasures, PersonRole, Policy, PolicyState, Put,
-    RequestPersonErasure, SetAccounts,
+    Account, Erase, FourEyes, KeepReason, Person, PersonErasures, PersonRole, Policy, PolicyState,
+    Put, RequestPersonErasure, SetAccounts,
 };
 use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
+use fasti_core::policy::PolicyEvent;
 use fasti_core::{Command, OfficeId, Reader};
 use serde_json::{Value, json};
 
 use crate::common::World;
 use crate::common::records::{
-    approve, erase_person, heal, hold, isolate, network, old, set, stores,
+    activate, approve, erase_person, heal, hold, isolate, network, old, set, stores,
 };
 use crate::common::systems::{confirm_all, sent};
 
@@ -369,4 +370,49 @@ fn a_name_is_redacted_and_erased_in_every_unicode_form() {
     world.put(at, "a", event);
     let report = report(&world, at, "Sam");
     assert!(report.contains("Sam meets") && !report.contains("Neil"), "{report}");
+}
+
+/// A policy with approved amendments of 2 kB each. All of them name Kim Lee.
+fn with_approved_amendments(count: usize) -> (World, OfficeId) {
+    let (mut world, at) = World::new();
+    activate(&mut world, at);
+    world.ask(at, FourEyes { on: false }).unwrap();
+    world.publish(at, "P", "2030-01-01");
+    for number in 0..count {
+        let text = format!("{}Rule {number} is by Kim Lee.", "Some words. ".repeat(170));
+        let payload = json!({ "policy_id": "P", "fasti:from": format!("{}-01-01", 2031 + number), "rule": text });
+        let update = PolicyEvent::from_json(json!({ "type": "policy_update", "payload": payload }));
+        world.ask(at, update.unwrap()).unwrap();
+        approve(&mut world, at, "P");
+    }
+    (world, at)
+}
+
+#[test]
+fn a_report_has_every_approval_but_quotes_each_amendment_once() {
+    let (world, at) = with_approved_amendments(12);
+    let report = report(&world, at, "Kim Lee");
+    assert_eq!(report.matches("\"approved\":").count(), 12);
+    for number in 0..12 {
+        // In its edit, and in its first approval.
+        assert_eq!(report.matches(&format!("Rule {number} is by")).count(), 2, "{number}");
+    }
+    assert!(report.contains(r#""repeated_amendments":["2031-01-01","2032-01-01"]"#));
+}
+
+#[test]
+#[ignore = "a benchmark"]
+#[expect(clippy::disallowed_methods, reason = "a benchmark reads the clock")]
+fn measure_time_of_a_report_with_4_and_40_amendments() {
+    let [few, many] = [4, 40].map(|count| {
+        let (world, at) = with_approved_amendments(count);
+        let time = |_| {
+            let start = std::time::Instant::now();
+            report(&world, at, "Kim Lee");
+            start.elapsed()
+        };
+        (0..5).map(time).min().unwrap()
+    });
+    println!("4 amendments: {few:?}; 40 amendments: {many:?}");
+    assert!(many < few * 25, "searching each quote again takes about 50 times as long");
 }

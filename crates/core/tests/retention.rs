@@ -263,9 +263,11 @@ fn the_plan_predicts_the_expiry_and_the_audit_log_lists_it() {
     }
     world.publish(admin, "YSP", "2010-04-01");
     let (mut plan, mut cursor) = (ErasurePlan::default(), Some(String::new()));
+    let mut listed = Vec::new();
     while let Some(after) = cursor {
         let (page, next) =
             world.ask(admin, PlanRetention { edit: period("policies", 12), after }).unwrap();
+        listed.extend(page.events.clone());
         plan.merge(page);
         cursor = next;
     }
@@ -274,7 +276,10 @@ fn the_plan_predicts_the_expiry_and_the_audit_log_lists_it() {
     world.settle();
     assert_eq!(world.status(admin).events, 151);
     set(&mut world, admin, period("policies", 12));
-    assert_eq!(world.status(admin).events, 1);
+    assert_eq!((world.status(admin).events, listed.len()), (1, 151));
+    for event in listed {
+        assert_eq!(world.event(admin, &event.uid).is_some(), event.reason.is_some(), "{event:?}");
+    }
     assert_eq!(world.offices[&admin].audits.concat().matches("\"old-").count(), 150);
     assert!(!stores(&world, admin, "zebra"));
 }

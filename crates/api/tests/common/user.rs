@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use super::{Got, send};
 
 pub(crate) struct User<'a> {
-    node: &'a TestNode,
-    authorization: String,
+    pub(crate) node: &'a TestNode,
+    pub(crate) authorization: String,
 }
 
 impl<'a> User<'a> {
@@ -42,6 +42,11 @@ impl<'a> User<'a> {
         let got = self.send(request, body);
         assert!(got.status < 300, "{request}: {}", got.text);
         if got.status == 204 { Value::Null } else { got.json() }
+    }
+
+    #[track_caller]
+    pub(crate) fn get(&self, path: &str) -> Value {
+        self.ok(&format!("GET {path}"), Value::Null)
     }
 
     pub(crate) fn publish(&self, id: &str, mut payload: Value) {

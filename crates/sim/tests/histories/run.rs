@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::calendar_server::CalendarServer;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
-use super::oracles::erasure::{TermsInForce, Texts};
+use super::oracles::erasure::{Plan, TermsInForce, Texts};
 use super::oracles::outcomes::SentTimes;
 use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
 use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, User, policy_uid};
@@ -283,11 +283,10 @@ impl Run {
             let policy = self.world.find(admin, &format!("/v1/policies/{uid}"));
             remaining += &json!([policy["approved"], policy["adopted"]]).to_string();
         }
-        let response = self.write(
-            admin,
-            "POST /v1/erasures",
-            &json!({ "events": [uid], "keep_present": only_history }),
-        );
+        let body = json!({ "events": [uid], "keep_present": only_history });
+        let plan = Plan::read(&mut self.world, "/v1/erasures", &body);
+        let response = self.write(admin, "POST /v1/erasures", &body);
+        plan.check(&mut self.world, &mut self.findings);
         if !response.is_success() {
             return;
         }
@@ -309,7 +308,9 @@ impl Run {
         let voided =
             Vec::from_iter(POLICIES.map(policy_uid).into_iter().filter(|_| void_approvals));
         let body = json!({ "person": GUEST, "void_approvals": voided });
+        let plan = Plan::read(&mut self.world, "/v1/erasures/people", &body);
         let response = self.write(Office::Core.operator(), "POST /v1/erasures/people", &body);
+        plan.check(&mut self.world, &mut self.findings);
         let is_complete = response.json["plan"]["kept"].as_object().is_some_and(Fields::is_empty);
         // Other offices report their private events separately.
         let has_private = self.texts.has_private();

@@ -1,4 +1,4 @@
-//! Erasure puts no terms in force. Erased text appears nowhere, and private text only at its own office.
+//! Erasure destroys what its plan lists, and puts no terms in force. Erased text appears nowhere, and private text only at its own office.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::{Fault, Findings, Rule};
 use crate::histories::step::{Actor, GUEST, Office, POLICIES, User, policy_uid};
 use crate::histories::views::{self, Periods, plain};
-use crate::histories::world::World;
+use crate::histories::world::{World, items, text};
 
 /// The terms that bind each office: the days, and the payload on the first of each period.
 pub(crate) struct TermsInForce(BTreeMap<(&'static str, Office, Date), Value>);
@@ -48,6 +48,66 @@ impl TermsInForce {
             );
         }
     }
+}
+
+/// An erasure's plan, and the histories before the erasure.
+pub(crate) struct Plan {
+    listed: Value,
+    histories: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Plan {
+    /// `path` and `body` are those of the erasure.
+    pub(crate) fn read(world: &mut World, path: &str, body: &Value) -> Self {
+        let listed = world.send(Office::Core.operator(), &format!("POST {path}/plan"), body).json;
+        Self { listed, histories: histories(world) }
+    }
+
+    /// Needs the state right after the erasure, before calendars and other offices react to it.
+    pub(crate) fn check(&self, world: &mut World, findings: &mut Findings) {
+        let (after, mut lost, mut listed) = (histories(world), BTreeSet::new(), BTreeSet::new());
+        for (uid, before) in &self.histories {
+            match after.get(uid) {
+                None => lost.insert((&**uid, "everything")),
+                Some(after) => after.is_disjoint(before) && lost.insert((&**uid, "history")),
+            };
+        }
+        for event in items(&self.listed["events"]) {
+            let uid = text(&event["uid"]);
+            match text(&event["action"]) {
+                action if action == "keep" || !self.histories.contains_key(uid) => false,
+                "erase" => listed.insert((uid, "everything")),
+                _ => listed.insert((uid, "history")),
+            };
+        }
+        let fault = Fault(Rule::PlansAreExact, "an erasure");
+        findings.compare_sets(
+            fault,
+            "The plan's losses, compared with the real ones",
+            &lost,
+            &listed,
+        );
+    }
+}
+
+/// The entries in each public event's history at the admin's office. A policy's meeting and deadlines have none.
+fn histories(world: &mut World) -> BTreeMap<String, BTreeSet<String>> {
+    let (admin, mut all) = (Office::Core.operator(), BTreeMap::new());
+    for view in items(&world.get(admin, "/v1/events?limit=1000")["events"]) {
+        let uid = text(&view["uid"]);
+        let path = format!("/v1/events/{}/history", fasti_api::path_segment(uid));
+        let history = world.find(admin, &path);
+        let entries = BTreeSet::from_iter(
+            items(&history["edits"]).iter().map(|edit| text(&edit["entry"]).to_owned()),
+        );
+        // A person can be erased from private details without any loss of history.
+        if !entries.is_empty()
+            && view["event"]["privacy"].as_str().is_none_or(|privacy| privacy == "public")
+        {
+            all.insert(uid.to_owned(), entries);
+        }
+    }
+    all
 }
 
 /// Follows the markers in users' text, and the guest's name.
