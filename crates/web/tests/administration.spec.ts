@@ -44,6 +44,7 @@ test('mail is set up, and reaches a user at the address from Settings', async ()
   await core.go('users');
   await field('Username').fill('Dana');
   await field('Email').fill('old@example.org');
+  await field('Role').selectOption('Editor');
   await core.button('Add user').click();
   await core.dismiss('Dana was added');
   await core.button('Edit: Dana').click();

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@playwright/test';
 import { look } from './look';
-import { Office, dayFromToday, nodes } from './office';
+import { Office, dayFromToday, event, nodes } from './office';
 
 let core: Office;
 
@@ -97,4 +97,36 @@ test('a duty signs its own request, and views tell current terms from future one
   await page.keyboard.press('Escape');
   await core.button('Correct').click();
   await expect(page.getByText('25 MiB')).toBeVisible();
+});
+
+test('an author gets a discarded draft back, and staff manage only their own events', async () => {
+  const ann = await core.user('Ann Lee');
+  const data = { type: 'policy_start', payload: { policy_id: 'LAYOFFS', title: 'Layoffs', start_date: dayFromToday(30), 'fasti:review': 'draft' } };
+  await ann.page.evaluate((body) => fetch('/v1/publish', { method: 'POST', body, headers: { 'content-type': 'application/json', 'x-requested-with': 'fasti' } }), JSON.stringify(data));
+  await core.post('/v1/publish', { type: 'policy_cancel', payload: { policy_id: 'LAYOFFS' } });
+  await ann.go('today');
+  const duty = ann.page.getByRole('article', { name: 'Layoffs' });
+  await expect(duty).toContainText('discarded your draft');
+  await duty.getByRole('button', { name: 'Undo' }).click();
+  await expect(duty).toBeHidden();
+  expect((await core.get('/v1/policies/LAYOFFS')).content.status).toBeUndefined();
+  await ann.close();
+
+  await core.go('users');
+  await expect(core.page.getByLabel('Role')).toHaveValue('staff');
+  await core.post('/v1/events', event('Budget', 1, '09:00'));
+  const sam = await core.user('Sam', 'staff');
+  await sam.calendar('Day', dayFromToday(1));
+  await sam.button('Everyone').click();
+  await sam.add('Huddle 2pm');
+  await sam.event('Budget').click();
+  await expect(sam.panel.getByRole('heading')).toHaveText('Budget');
+  await expect(sam.panel.getByRole('button', { name: /^(Edit|Delete)$/ })).toHaveCount(0);
+  await sam.page.keyboard.press('Escape');
+  await sam.event('Huddle').click();
+  await sam.enter('Title', 'Stand-up');
+  await expect.poll(async () => (await core.get('/v1/search?words=Stand-up')).events).toHaveLength(1);
+  await sam.go('policies/MEALS');
+  await expect(sam.page.getByRole('button', { name: /^(Amend|Correct|Retract sign-off)/ })).toHaveCount(0);
+  await sam.close();
 });

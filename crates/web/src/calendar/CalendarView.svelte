@@ -141,7 +141,7 @@
 
   let asked = $state.raw<{ title: string; canSplit: boolean; choose: (scope: Scope | null) => void } | null>(null);
   function begin(span: Span) {
-    if (!login.mayEdit) return;
+    if (!login.mayBook) return;
     go(date);
     drafts.begin(span);
   }
@@ -218,13 +218,13 @@
     </div>
     {#if isPhone.current}
       <select aria-label={t.calendar.view} bind:value={() => view, choose}>{#each VIEWS as name (name)}<option value={name}>{t.calendar[name]}</option>{/each}</select>
-      {#if login.mayEdit && !inert}<button type="button" class="primary floating" aria-label={t.event.new} onclick={() => (isAdding = true)}><Icon name="plus" /></button>{/if}
+      {#if login.mayBook && !inert}<button type="button" class="primary floating" aria-label={t.event.new} onclick={() => (isAdding = true)}><Icon name="plus" /></button>{/if}
     {:else}
       <div class="group" role="group" aria-label={t.menu.views}>
         {#each VIEWS as it (it)}<button type="button" aria-pressed={it === view} onclick={() => choose(it)}>{t.calendar[it]}</button>{/each}
       </div>
       <button type="button" class="plain" aria-label={t.report.print} title={t.report.print} onclick={() => print()}><Icon name="print" /></button>
-      {#if login.mayEdit}<QuickAdd day={date} show={(day) => go(near(day))} begin={beginNext} />{/if}
+      {#if login.mayBook}<QuickAdd day={date} show={(day) => go(near(day))} begin={beginNext} />{/if}
     {/if}
   </header>
   <!-- Orca looks for buttons anew only when something around the focus comes or goes. -->

@@ -94,7 +94,7 @@
   {#each attachmentsOf(event) as { id, href, title } (id)}
     <div><Icon name="policy" /><p><a {href} target="_blank" rel="external noopener noreferrer">{title}</a></p></div>
   {/each}
-  {#if login.mayEdit && !edit.isDeleted}
+  {#if login.mayBook && !edit.isDeleted}
     <div class="centered"><Icon name="bell" /><p><label for={id}>{t.meeting.reminder}</label> <ReminderSelect {id} minutes={form.reminder} choose={setReminder} /></p></div>
   {/if}
   {@render line('lock', form.privacy === 'public' ? '' : form.privacy === 'private' ? t.event.busy : t.event.secret)}

@@ -93,7 +93,7 @@
   {#if edit.isDeleted}
     <p class="note">
       {t.event.isDeleted}
-      {#if login.mayEdit && !isRevoked}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
+      {#if login.mayBook && !edit.occurrence.isLocked && !isRevoked}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
     </p>
   {/if}
   {#if waiting}<p class="note">{t.event.bookingWaits(waiting.resource_name, waiting.waits_for!.name)}</p>{/if}

@@ -132,7 +132,7 @@
     begin(event, entry, { start: entry.start, end: entry.end, isWholeDays: false }, isEnd);
   }
   function beginNew(event: PointerEvent, day: string) {
-    if (!login.mayEdit || event.target !== event.currentTarget) return;
+    if (!login.mayBook || event.target !== event.currentTarget) return;
     const y = event.clientY - (event.currentTarget as HTMLElement).getBoundingClientRect().top;
     const start = wall(day) + Math.floor(y / (HOUR / 2)) * 30 * MINUTE;
     const from = { start: unwall(start), end: unwall(start + 60 * MINUTE), isWholeDays: false };

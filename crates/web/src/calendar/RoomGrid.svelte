@@ -118,7 +118,7 @@
       <div class="track" class:bookable={lane.describe}>
         {#if lane.isUnknown}<span class="quiet unknown">{t.meeting.unknown}</span>{/if}
         {#each uniqueBy(free(lane), 'at') as { at, until, to } (at)}
-          <button type="button" class="free" disabled={!login.mayEdit} style={place(at, until)} aria-label={lane.describe?.(atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}></button>
+          <button type="button" class="free" disabled={!login.mayBook} style={place(at, until)} aria-label={lane.describe?.(atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}></button>
         {/each}
         {#each lane.taken.filter((it) => wall(it.end) > begin && wall(it.start) < end) as { title, booking, isTentative, ...it }, at (at)}
           <button type="button" class="taken" class:waits={isTentative} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} aria-label="{title}, {atHour(it.start)} – {atHour(it.end)}" onclick={() => booking && open?.(booking)}>{title}</button>
@@ -138,6 +138,6 @@
     {@render lines(ofOffices)}
   {/if}
 </div>
-{#if bookable.length > 0 && login.mayEdit}
+{#if bookable.length > 0 && login.mayBook}
   <p class="quiet">{bookable.some((it) => free(it).length > 0) ? t.rooms.choose : t.rooms.noTime}</p>
 {/if}

@@ -14,7 +14,7 @@
   let isAdding = $state(false);
 
   function pick(room: string | null, start: string) {
-    if (!login.mayEdit) return;
+    if (!login.mayBook) return;
     drafts.begin({ start, end: unwall(wall(start) + HOUR), isWholeDays: false }, room ?? undefined);
     route.go('calendar', 'day', start.slice(0, 10));
   }

@@ -15,7 +15,7 @@ export function acrossDays(actions: () => Actions) {
     /** A finger scrolls. */
     begin(event: PointerEvent, entry: Entry | null) {
       const day = dayAt(event);
-      if (day && event.button === 0 && event.pointerType !== 'touch' && (entry ? isDraggable(entry) : login.mayEdit)) dragged = { entry, from: day, over: day };
+      if (day && event.button === 0 && event.pointerType !== 'touch' && (entry ? isDraggable(entry) : login.mayBook)) dragged = { entry, from: day, over: day };
     },
     drag(event: PointerEvent) {
       if (dragged) dragged.over = dayAt(event) ?? dragged.over;

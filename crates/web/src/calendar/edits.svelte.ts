@@ -66,7 +66,7 @@ export class Edit {
   get isDeleted() { return this.occurrence.event.status === 'cancelled'; }
   /** A guest responds. Deleting the event would cancel it for everyone. */
   get #isGuest() { return ownResponse(this.occurrence.event) !== undefined; }
-  get mayChange() { return login.mayEdit && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task'; }
+  get mayChange() { return login.mayBook && !this.occurrence.isLocked && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task'; }
 
   constructor({ occurrence, before, form, scope, nextUid, submitted }: Stored) {
     if (submitted) [this.submitted, this.isWaiting, this.problem] = [submitted, true, t.event.waits];

@@ -57,7 +57,7 @@ export interface Actions {
 
 /** A new event is while it is a draft, and again once the node has it. */
 export const isDraggable = (it: Entry) =>
-  login.mayEdit && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && !isPart(it.occurrence.uid) : it.id.startsWith('draft '));
+  login.mayBook && !it.occurrence?.isLocked && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && !isPart(it.occurrence.uid) : it.id.startsWith('draft '));
 
 export const isRecurring = ({ occurrence }: Entry): boolean => occurrence !== null && occurrence.recurrence_id !== null;
 export const isPrivate = ({ occurrence }: Entry): boolean => (occurrence?.event.privacy ?? 'public') !== 'public';
@@ -78,12 +78,13 @@ export function told(it: Entry): string {
 }
 
 /** Occurrences with their events, as they have them; but for the rules, which are those of the series. */
-export function occurrencesOf({ events, occurrences }: Agenda): Occurrence[] {
+export function occurrencesOf({ events, occurrences, editable }: Agenda): Occurrence[] {
+  const unlocked = editable && new Set(editable);
   const series = new Map(events.map((view) => [view.uid, { ...view, event: contentOf(view), label: labelOf(view) }]));
   return occurrences.map((it) => {
     const { etag, office, approval, label, event: master } = series.get(it.uid)!;
     const own = it.event ? contentOf({ event: it.event, approval }) : (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
-    return { ...it, etag, office, approval, label, master, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
+    return { ...it, etag, office, approval, label, master, isLocked: unlocked?.has(it.uid) === false, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
   });
 }
 

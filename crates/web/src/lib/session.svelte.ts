@@ -67,8 +67,10 @@ class Login {
   /** False for the node's token, which has no calendar of its own. */
   isUser = $derived(this.isKnown && Boolean(this.now?.name));
   isOperator = $derived(this.now?.role === 'operator');
-  /** Whether anything can be changed: readers can't, nor an office that is an auditor. */
-  mayEdit = $derived(this.isKnown && this.now?.role !== 'reader' && this.now?.writes === true);
+  /** Whether the user can book rooms and manage their own events. Readers cannot, nor can an office that is an auditor. */
+  mayBook = $derived(this.isKnown && this.now?.role !== 'reader' && this.now?.writes === true);
+  /** Whether the user can also change policies, calendars, rooms and other users' events. */
+  mayEdit = $derived(this.mayBook && this.now?.role !== 'staff');
 
   /** What was asked before the last log-in or log-out is answered too late. */
   #asked = 0;

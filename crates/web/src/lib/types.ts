@@ -37,6 +37,8 @@ export interface Occurrence extends Time {
   approval?: ApprovalStatus | undefined;
   /** Shown before the title, such as "[Proposed] ". */
   label?: string;
+  /** Whether the user is staff, and the event is not theirs. */
+  isLocked?: boolean;
   event: Event;
   /** The event itself: the series, if it is one of several. */
   master: Event;

@@ -1,6 +1,6 @@
 <!-- Adds a user with a generated password. -->
 <script module lang="ts">
-  export const ROLES = ['reader', 'editor', 'approver', 'operator'] as const;
+  export const ROLES = ['staff', 'reader', 'editor', 'approver', 'operator'] as const;
 </script>
 
 <script lang="ts">
@@ -13,7 +13,7 @@
   const id = $props.id();
   let name = $state('');
   let email = $state('');
-  let role = $state<(typeof ROLES)[number]>('editor');
+  let role = $state<(typeof ROLES)[number]>('staff');
   let added = $state<AddedUser | null>(null);
   let problem = $state<string | null>(null);
 

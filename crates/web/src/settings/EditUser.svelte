@@ -13,11 +13,12 @@
   const { user, isSelf, close } = untrack(() => ({ ...props }));
   const id = $props.id();
   const form = $state({ role: user.role, addresses: user.addresses.join(', '), responsible: user.responsible, disabled: user.disabled });
+  const maySignOff = $derived(form.role !== 'reader' && form.role !== 'staff');
   let problem = $state<string | null>(null);
 
   async function save(event: SubmitEvent) {
     event.preventDefault();
-    const wanted = { ...form, addresses: form.addresses.split(/[\s,;]+/).filter(Boolean), responsible: form.responsible && form.role !== 'reader' };
+    const wanted = { ...form, addresses: form.addresses.split(/[\s,;]+/).filter(Boolean), responsible: form.responsible && maySignOff };
     const changes = Object.entries(wanted).filter(([field, value]) => !isSame(value, user[field as keyof User]));
     if (changes.length === 0) return close();
     try {
@@ -38,7 +39,7 @@
     <label for="{id}-addresses">{t.users.addresses}</label>
     <input id="{id}-addresses" inputmode="email" aria-describedby="{id}-first" bind:value={form.addresses} autocomplete="off" autocapitalize="none" />
     <p class="quiet" id="{id}-first">{t.users.addressesHint}</p>
-    {#if form.role !== 'reader'}<label><input type="checkbox" bind:checked={form.responsible} /> {t.users.responsible}</label>{/if}
+    {#if maySignOff}<label><input type="checkbox" bind:checked={form.responsible} /> {t.users.responsible}</label>{/if}
     {#if !isSelf}<label><input type="checkbox" bind:checked={form.disabled} /> {t.users.disabled}</label>{/if}
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     <div class="buttons">

@@ -129,7 +129,10 @@ export function needOfDuty(duty: UserDuty): Need {
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
-      return { id, title, text: (duty.reason ? t.needs.rejected : t.needs.discarded)(by, title), quote: duty.reason, choices: [open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
+      const reinstate = () => undoably(() => post(`/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
+      const wording = { retracted: t.needs.retracted, draft_discarded: t.needs.draftDiscarded, change_discarded: t.needs.discarded };
+      const undo = duty.ended ? [{ label: t.frame.undo, run: reinstate }] : [];
+      return { id, title, text: (duty.ended ? wording[duty.ended] : t.needs.rejected)(by, title), quote: duty.reason, choices: [...undo, open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
     }
     case 'repair': {
       // Resuming retries pending deliveries at once. It does not help with other failures.
