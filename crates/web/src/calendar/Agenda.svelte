@@ -46,7 +46,7 @@
   <section class="agenda">
     <h2>{call(day) ?? dayName.format(wall(day))}</h2>
     <ul>
-      {#each flags as flag (flag)}<li><a class="flag" href={flag.href}>{flag.text}</a></li>{/each}
+      {#each flags as flag (flag)}<li><a class="flag" data-state={flag.state} href={flag.href}>{flag.text}</a></li>{/each}
       {#each entries as entry (entry.id)}
         <li>
           <button type="button" class="row" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { tick, untrack } from 'svelte';
   import { MediaQuery } from 'svelte/reactivity';
+  import { inTurn } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
   import Dialog from '../lib/Dialog.svelte';
   import Icon from '../lib/Icon.svelte';
@@ -14,8 +15,8 @@
   import { inviteesOf } from './attendees';
   import { drafts, nextHour } from './drafts.svelte';
   import { edits } from './edits.svelte';
-  import { hasVersions, isPart, parentOf } from './effective';
-  import { addressOf, idOf, isSaved, type Actions } from './entries';
+  import { hasVersions, isPart, isPolicyMeeting, parentOf } from './effective';
+  import { addressOf, idOf, isSaved, type Actions, type SavedEntry } from './entries';
   import EventPanel from './EventPanel.svelte';
   import { filter } from './filter.svelte';
   import { describeTimes, formOf, withSpan } from './form';
@@ -23,6 +24,7 @@
   import NewEvent from './NewEvent.svelte';
   import Period from './Period.svelte';
   import { VIEWS, daysOf, firstOf, isView, step, titleOf, type View } from './periods';
+  import { moveMeeting } from './policyMeetings';
   import QuickAdd from './QuickAdd.svelte';
   import ScopeDialog from './ScopeDialog.svelte';
   import Sidebar from './Sidebar.svelte';
@@ -139,7 +141,7 @@
     stage.focus({ preventScroll: true });
   }
 
-  let asked = $state.raw<{ title: string; canSplit: boolean; choose: (scope: Scope | null) => void } | null>(null);
+  let asked = $state.raw<{ title: string; canSplit: boolean; note: string | undefined; choose: (scope: Scope | null) => void } | null>(null);
   function begin(span: Span) {
     if (!login.mayBook) return;
     go(date);
@@ -149,10 +151,15 @@
   /** A phone's toolbar has no room for quick add, so it opens in a dialog. */
   let isAdding = $state(false);
 
+  let meeting = $state.raw<SavedEntry | null>(null);
+  const loadPolicies = () => import('../policies/Policies.svelte').catch(() => ((meeting = null), notices.fail(t.frame.loadFailed)));
+
   const actions: Actions = {
-    open({ occurrence }) {
+    open(entry) {
+      const { occurrence } = entry;
       const policy = occurrence && parentOf(occurrence.master);
-      if (policy) route.go('policies', policy);
+      if (isSaved(entry) && isPolicyMeeting(entry.occurrence.uid) && !entry.isCancelled) meeting = entry;
+      else if (policy) route.go('policies', policy);
       else if (occurrence) go(date, ...addressOf(occurrence));
     },
     showDay: (day) => route.go('calendar', 'day', day),
@@ -170,9 +177,11 @@
         const text = `${t.needs.moveTo(describeTimes(formOf(span, {})))}. ${t.meeting.notifies}`;
         if (!(await confirm({ title: entry.title, text, action: t.meeting.move }))) return;
       }
-      const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, canSplit: !hasVersions(entry.occurrence), choose }));
+      const note = isPolicyMeeting(entry.occurrence.uid) ? t.review.movesForAll : undefined;
+      const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, canSplit: !hasVersions(entry.occurrence), note, choose }));
       asked = null;
-      if (scope) void edits.of(entry, schedule?.askedAt ?? 0).move(span, scope);
+      if (scope && isPolicyMeeting(entry.occurrence.uid)) await inTurn(() => moveMeeting(entry.occurrence, span, scope)).catch(notices.fail);
+      else if (scope) void edits.of(entry, schedule?.askedAt ?? 0).move(span, scope);
     },
   };
 
@@ -248,4 +257,5 @@
     <QuickAdd day={date} show={(day) => ((isAdding = false), go(near(day)))} begin={() => ((isAdding = false), beginNext())} isAlone />
   </Dialog>
 {/if}
+{#if meeting}{#await loadPolicies() then views}{#if views && meeting}<views.MeetingDialog entry={meeting} close={() => (meeting = null)} />{/if}{/await}{/if}
 {#if asked}<ScopeDialog {...asked} />{/if}

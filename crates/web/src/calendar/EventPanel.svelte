@@ -116,7 +116,7 @@
           <label><input type="radio" name="scope" bind:group={edit.scope} value="all" /> {t.event.series}</label>
         </fieldset>
       {/if}
-      <Fields bind:form={edit.form} {uid} organizer={attendeesOf(master).find(({ isOrganizer }) => isOrganizer)} isOne={recurrence_id !== null && edit.scope === 'one'} />
+      <Fields bind:form={edit.form} {uid} {master} organizer={attendeesOf(master).find(({ isOrganizer }) => isOrganizer)} isOne={recurrence_id !== null && edit.scope === 'one'} />
       {#if skipped.length > 0}
         <details class="skipped">
           <summary>{t.event.skipped} ({skipped.length})</summary>

@@ -4,6 +4,7 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { firstDayOfWeek, isDay, readersZone } from '../lib/time';
+  import type { CalendarEvent } from '../lib/types';
   import AttendeeField from './AttendeeField.svelte';
   import { originOf, type Invitee } from './attendees';
   import FindTime from './FindTime.svelte';
@@ -17,6 +18,7 @@
     form: Form;
     /** The event that has it already. */
     uid?: string | undefined;
+    master?: CalendarEvent | undefined;
     /** The people whom Find a time lists besides the attendees. */
     organizer?: Invitee | undefined;
     /** Whether it is about one of a series: calendar, rules and privacy are the series' own. */
@@ -24,7 +26,7 @@
     /** Whether to begin with the title. */
     isNew?: boolean;
   }
-  let { form = $bindable(), uid, organizer, isOne = false, isNew = false }: Props = $props();
+  let { form = $bindable(), uid, master, organizer, isOne = false, isNew = false }: Props = $props();
   const id = $props.id();
 
   const weekdays = [...DAYS.slice(firstDayOfWeek), ...DAYS.slice(0, firstDayOfWeek)];
@@ -100,7 +102,7 @@
     {#if form.attendees.some(isExternal)}<p class="quiet">{t.meeting.external}</p>{/if}
   {/if}
   {#if directory.rooms.length > 0}
-    <RoomChoice bind:room={form.room} {uid} {span} {isOne} {pick} />
+    <RoomChoice bind:room={form.room} {uid} {span} {isOne} series={isOne ? undefined : form} {master} {pick} />
   {/if}
   <button type="button" class="small" disabled={!span} onclick={() => (isFinding = true)}>{t.event.findTime}</button>
 

@@ -190,7 +190,7 @@
     {#each days as day, column (column)}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
       <div class="cell" class:over={across.isOver(day)} data-day={day} onpointerdown={(event) => across.begin(event, null)} style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
-      {#each flagged[column]! as flag, line (flag)}<a class="flag" href={flag.href} title={flag.text} style:grid-area="{line + 1} / {column + 2}">{flag.text}</a>{/each}
+      {#each flagged[column]! as flag, line (flag)}<a class="flag" data-state={flag.state} href={flag.href} title={flag.text} style:grid-area="{line + 1} / {column + 2}">{flag.text}</a>{/each}
     {/each}
     {#each long as { entry, column, span, line } (entry.id)}
       <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={told(entry)} title={told(entry)}

@@ -79,7 +79,7 @@
             {day.endsWith('-01') ? format({ month: 'short', day: 'numeric' }).format(wall(day)) : Number(day.slice(8))}
           </button>
           {#each flagsOf(day) as flag, line (flag)}
-            <a class="flag" href={flag.href} title={flag.text} style:grid-column={column + 1} style:grid-row={line + 2}>{flag.text}</a>
+            <a class="flag" data-state={flag.state} href={flag.href} title={flag.text} style:grid-column={column + 1} style:grid-row={line + 2}>{flag.text}</a>
           {/each}
           {#each pieces.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
             <button

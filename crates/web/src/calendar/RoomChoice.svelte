@@ -1,14 +1,16 @@
 <!-- Which room: each says whether it is free before anybody saves, and the free ones come first. -->
 <script lang="ts">
-  import { withQuery } from '../lib/api';
+  import { segment, withQuery } from '../lib/api';
   import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
-  import { atDay, atHour } from '../lib/time';
-  import type { Resource } from '../lib/types';
-  import { around, truthOf } from './free';
+  import { atDay, atHour, dayAfter, isDay, localAt, readersZone, rezoned, unwall, wall } from '../lib/time';
+  import type { Booking, CalendarEvent, Resource } from '../lib/types';
+  import { inZone, type Form } from './form';
+  import { around, clashesOf, gapsOf, rangeOf, truthOf } from './free';
   import type { Span } from './moving';
+  import { daysOfSeries } from './recurrence';
 
   interface Props {
     room: string;
@@ -16,10 +18,14 @@
     /** Null while it has no times. */
     span: Span | null;
     /** Whether one of a series is open. */
-    isOne: boolean;
-    pick: (day: string, time: string) => void;
+    isOne?: boolean;
+    /** The form, if the room is for all later dates of a series too. */
+    series?: Form | undefined;
+    /** The stored series, whose skipped and moved dates need no room at their usual time. */
+    master?: CalendarEvent | undefined;
+    pick?: (day: string, time: string) => void;
   }
-  let { room = $bindable(), uid, span, isOne, pick }: Props = $props();
+  let { room = $bindable(), uid, span, isOne = false, series, master, pick }: Props = $props();
   const id = $props.id();
 
   const range = $derived(span && around(span));
@@ -31,6 +37,26 @@
       .sort((a, b) => Number(b.truth?.isFree ?? 0) - Number(a.truth?.isFree ?? 0) || a.it.name.localeCompare(b.it.name)),
   );
   const chosen = $derived(choices.find(({ it }) => it.id === room));
+
+  /** The node lists a room's free times for a year at most. */
+  const CHECKED_DAYS = 360;
+  const LISTED_MAX = 5;
+  const laterDates = $derived.by(() => {
+    if (!series || !span || room === '') return [];
+    const { startDay, startTime } = inZone(series, readersZone, series.zone);
+    const [length, time] = [wall(span.end) - wall(span.start), span.isWholeDays ? '00:00' : startTime];
+    const starts = (isDay(startDay) ? daysOfSeries(series.repeat, startDay, CHECKED_DAYS) : []).filter((day) => day > startDay).map((day) => `${day}T${time}:00`);
+    const usual = starts.filter((start) => !master?.recurrenceOverrides?.[start]?.excluded && !master?.recurrenceOverrides?.[start]?.start);
+    return usual.map((start) => (span.isWholeDays ? start : rezoned(start, series.zone, readersZone))).map((start) => ({ start, end: unwall(wall(start) + length) }));
+  });
+  const year = $derived(laterDates.length > 0 && span && rangeOf(`${span.start.slice(0, 10)}T00:00:00`, `${dayAfter(span.start, CHECKED_DAYS + 5)}T00:00:00`));
+  const free = reading(() => year && withQuery(`/v1/resources/${segment(room)}/free`, year), (answer: Pick<Resource, 'free'> & { resource: string }) => answer);
+  const own = reading(() => year && uid && withQuery('/v1/bookings', { uid, resource: room }), (page: { bookings: Booking[] }) => page.bookings);
+  const clashes = $derived.by(() => {
+    if (free.value?.resource !== room || (uid && !own.value)) return [];
+    const held = (own.value ?? []).filter(({ state, resource }) => state === 'settled' && resource === room).map(({ start, end }) => ({ start: localAt(start), end: localAt(end) }));
+    return clashesOf(laterDates, [...gapsOf(free.value), ...held]).map(({ start }) => atDay(start));
+  });
 </script>
 
 <div class="pair">
@@ -44,9 +70,11 @@
   {@const next = chosen.truth.next}
   <p class="note warn" role="status">
     {chosen.it.name}: {chosen.truth.taken}
-    {#if next}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(next.slice(0, 10) === span?.start.slice(0, 10) ? atHour(next) : `${atDay(next)} ${atHour(next)}`)}</button>{/if}
+    {#if next && pick}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(next.slice(0, 10) === span?.start.slice(0, 10) ? atHour(next) : `${atDay(next)} ${atHour(next)}`)}</button>{/if}
   </p>
 {/if}
-{#if chosen?.truth?.isFree || isOne}
-  <p class="below quiet">{[chosen?.truth?.isFree && chosen.truth.text, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</p>
+{#if chosen && clashes.length > 0}
+  <p class="note warn" role="status">{t.review.clashes(chosen.it.name, clashes.slice(0, LISTED_MAX).join('; ') + (clashes.length > LISTED_MAX ? ` (${t.calendar.more(clashes.length - LISTED_MAX)})` : ''))}</p>
+{:else if chosen?.truth?.isFree || isOne}
+  <p class="below quiet">{[chosen?.truth?.isFree && chosen.truth.text, series?.repeat.frequency === 'other' && t.review.onlyThisDate, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</p>
 {/if}

@@ -4,11 +4,11 @@
   import { t } from '../lib/texts';
   import type { Scope } from './moving';
 
-  let { heading = t.event.which, title, canSplit, choose }: { heading?: string; title: string; canSplit: boolean; choose: (scope: Scope | null) => void } = $props();
+  let { heading = t.event.which, title, note, canSplit, choose }: { heading?: string; title: string; note?: string | undefined; canSplit: boolean; choose: (scope: Scope | null) => void } = $props();
 </script>
 
 <Dialog title={heading} close={() => choose(null)}>
-  <p>{t.event.isSeries(title)}</p>
+  <p>{t.event.isSeries(title)} {note}</p>
   <div class="buttons">
     <button type="button" class="primary" onclick={() => choose('one')}>{t.event.one}</button>
     {#if canSplit}<button type="button" onclick={() => choose('following')}>{t.event.following}</button>{/if}

@@ -5,6 +5,8 @@ import type { ApprovalStatus, CalendarEvent } from '../lib/types';
 
 const PART_PREFIX = 'fasti-part-';
 const LABEL = /^\[(Proposed|Disputed)\] /;
+/** Calendar apps get one title for a whole series, so this label names the days that it is about. */
+const ROOM_LABEL = /^(\[Room (?:taken|not booked)) on (\d{4}-\d\d-\d\d[^\]]*)\] ?/;
 const NOTES = /^(\[Fasti\] .*(\n|$))+\n?/;
 const LINKS = /(^|\n\n)(Link: \S+(\n|$))+$/;
 
@@ -15,8 +17,10 @@ interface View {
 
 export const isPolicy = (event: CalendarEvent): boolean => event['fasti:policy'] !== undefined;
 
-/** Whether a UID belongs to a policy's meeting or deadline. These events are read-only. */
+/** Whether a UID belongs to a policy's meeting or deadline. The node derives these events from the terms. */
 export const isPart = (uid: string): boolean => uid.startsWith(PART_PREFIX);
+
+export const isPolicyMeeting = (uid: string): boolean => isPart(uid) && uid.includes('-meeting');
 
 /** The ID of the policy that sets a meeting or deadline. */
 export const parentOf = (event: CalendarEvent): string | undefined => event['fasti:partOf']?.policy;
@@ -26,17 +30,26 @@ export const hasVersions = ({ event, approval }: View): boolean => approval !== 
 
 export const isApproved = ({ approval }: View): boolean => approval?.state === 'approved';
 
+/** A series' room label as it applies to one day. It names only the first few days, so later ones need their bookings. */
+export function roomLabelOn(title: string | undefined, day: string, lacksRoom: boolean): string {
+  const [, opening, days = ''] = ROOM_LABEL.exec(title ?? '') ?? [];
+  return (opening && days.includes(day)) || (days.endsWith(' more') && lacksRoom && day > days.slice(0, 10)) ? `${opening}] ` : '';
+}
+
+const withoutRoomDays = (event: CalendarEvent): CalendarEvent => (ROOM_LABEL.test(event.title ?? '') ? { ...event, title: event.title!.replace(ROOM_LABEL, '') } : event);
+
 /** The label before the title, in the reader's language. */
 export function labelOf({ event, approval }: View): string {
-  const ofPart = parentOf(event) === undefined ? undefined : event.title?.match(LABEL)?.[1];
+  const ofPart = parentOf(event) === undefined ? undefined : withoutRoomDays(event).title?.match(LABEL)?.[1];
   if (approval?.disputed || ofPart === 'Disputed') return `[${t.policies.labels.disputed}] `;
   return approval?.state === 'proposed' || ofPart === 'Proposed' ? `[${t.policies.labels.proposed}] ` : '';
 }
 
 /** The event without the node's additions, so that no form can write them back. */
 export function contentOf(view: View): CalendarEvent {
-  if (!hasVersions(view) && parentOf(view.event) === undefined) return view.event;
-  const { description = '', ...event } = view.event;
+  const shown = withoutRoomDays(view.event);
+  if (!hasVersions(view) && parentOf(shown) === undefined) return shown;
+  const { description = '', ...event } = shown;
   if (labelOf(view) !== '') event.title = (event.title ?? '').replace(LABEL, '');
   const { approval } = view;
   const hasNotes = approval !== undefined && (approval.state !== 'approved' || approval.changed || approval.disputed);

@@ -7,7 +7,7 @@ import { t } from '../lib/texts';
 import { DAY, atDay, atHour, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
 import { ownResponse, type Response } from './attendees';
-import { contentOf, isPart, isPolicy, labelOf } from './effective';
+import { contentOf, isPart, isPolicy, isPolicyMeeting, labelOf, roomLabelOn } from './effective';
 import { isWholeDays, type Span } from './moving';
 import { isSeries } from './recurrence';
 
@@ -57,7 +57,7 @@ export interface Actions {
 
 /** A new event is while it is a draft, and again once the node has it. */
 export const isDraggable = (it: Entry) =>
-  login.mayBook && !it.occurrence?.isLocked && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && !isPart(it.occurrence.uid) : it.id.startsWith('draft '));
+  login.mayBook && !it.occurrence?.isLocked && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && (!isPart(it.occurrence.uid) || (isPolicyMeeting(it.occurrence.uid) && login.mayEdit && directory.hasLevel3)) : it.id.startsWith('draft '));
 
 export const isRecurring = ({ occurrence }: Entry): boolean => occurrence !== null && occurrence.recurrence_id !== null;
 export const isPrivate = ({ occurrence }: Entry): boolean => (occurrence?.event.privacy ?? 'public') !== 'public';
@@ -80,11 +80,11 @@ export function told(it: Entry): string {
 /** Occurrences with their events, as they have them; but for the rules, which are those of the series. */
 export function occurrencesOf({ events, occurrences, editable }: Agenda): Occurrence[] {
   const unlocked = editable && new Set(editable);
-  const series = new Map(events.map((view) => [view.uid, { ...view, event: contentOf(view), label: labelOf(view) }]));
+  const series = new Map(events.map((view) => [view.uid, { ...view, event: contentOf(view), label: labelOf(view), labeled: view.event.title }]));
   return occurrences.map((it) => {
-    const { etag, office, approval, label, event: master } = series.get(it.uid)!;
+    const { etag, office, approval, label, labeled, event: master } = series.get(it.uid)!;
     const own = it.event ? contentOf({ event: it.event, approval }) : (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
-    return { ...it, etag, office, approval, label, master, isLocked: unlocked?.has(it.uid) === false, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
+    return { ...it, etag, office, approval, label, labeled, master, isLocked: unlocked?.has(it.uid) === false, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
   });
 }
 
@@ -113,7 +113,7 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[]): SavedEntry
     const has = (state: Booking['state']) => booked.some((it) => it.state === state);
     return {
       id,
-      title: (occurrence.label ?? '') + (event.title ?? ''),
+      title: roomLabelOn(occurrence.labeled, event.start?.slice(0, 10) ?? '', !has('settled') && !has('tentative')) + (occurrence.label ?? '') + (event.title ?? ''),
       start: occurrence.start,
       end: occurrence.end,
       isWholeDays: isWholeDays(event),

@@ -1,6 +1,6 @@
-// Policies in a calendar: a line that says what is in force, and a flag on days on which one begins or ends.
+// Policies in a calendar: a line that says what is in force, and a flag on days on which one begins or ends, or a sign-off is due.
 
-import type { PolicySpan as SpanInForce } from '../lib/answers';
+import type { PolicySpan as SpanInForce, PolicySpanList } from '../lib/answers';
 import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import { atDay } from '../lib/time';
@@ -12,6 +12,8 @@ export interface Flag {
   day: string;
   text: string;
   href: string;
+  /** The state of a sign-off. */
+  state?: string;
 }
 
 export interface PolicySpan {
@@ -41,6 +43,9 @@ export const flagsOf = (policies: PolicySpan[]): Flag[] =>
     ...(start === '' ? [] : [{ day: start, text: t.calendar.begins(title), href }]),
     ...(end === '' || end === start ? [] : [{ day: end, text: t.calendar.ends(title), href }]),
   ]);
+
+export const signOffFlags = (signOffs: PolicySpanList['sign_offs'] = []): Flag[] =>
+  signOffs.map(({ policy, title, request, due, state, signed }) => ({ day: due, state, text: `${signed ? t.evidence.signedOff : t.terms.due}: ${title}`, href: href('policies', policy, ...(signed ? [] : ['sign-off', request])) }));
 
 /** What begins after a day and within the range, and what is in force on it: the newest first. */
 export function inForce(policies: PolicySpan[], day: string, to: string): { text: string; href: string; isAhead: boolean }[] {

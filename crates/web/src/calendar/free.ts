@@ -23,7 +23,7 @@ export interface Gap {
   end: string;
 }
 
-export const gapsOf = (resource: Resource): Gap[] =>
+export const gapsOf = (resource: Pick<Resource, 'free'>): Gap[] =>
   (resource.free ?? []).map((it) => ({ start: localAt(it.start), end: localAt(it.end) }));
 
 /** Something that takes place, in the reader's time. */
@@ -63,6 +63,13 @@ export const both = (some: Gap[], others: Gap[]): Gap[] =>
       .map((other) => ({ start: one.start > other.start ? one.start : other.start, end: one.end < other.end ? one.end : other.end }))
       .filter((it) => it.start < it.end),
   );
+
+/** The times that a room cannot give. `open` has its free times, and those that the event holds already. */
+export function clashesOf(wanted: Gap[], open: Gap[]): Gap[] {
+  const sorted = [...open].sort((a, b) => a.start.localeCompare(b.start));
+  const taken = wanted.length > 0 ? gapsBetween(sorted, wanted[0]!.start, wanted.at(-1)!.end) : [];
+  return wanted.filter(({ start, end }) => taken.some((other) => other.start < end && other.end > start));
+}
 
 export type Truth = { isFree: true; text: string } | { isFree: false; taken: string; text: string; next: string | null };
 

@@ -9,7 +9,7 @@ import { dayAfter, readersZone } from '../lib/time';
 import type { Agenda } from '../lib/types';
 import { uniqueBy } from '../lib/unique';
 import { entriesOf, occurrencesOf } from './entries';
-import { flagsOf, policySpans } from './flags';
+import { flagsOf, policySpans, signOffFlags } from './flags';
 import { rangeOf } from './free';
 
 const OCCURRENCES_MAX = 10_000;
@@ -30,7 +30,8 @@ export function readSchedule(days: () => { from: string; to: string }, isMine: (
   const unlisted = $derived((spans.value?.total ?? 0) - listed.length);
   const lacksFlags = $derived(unlisted > 0 && listed.every(({ from, until }) => from >= days().from || (until !== null && until < days().to)));
   const policies = $derived(policySpans(listed, agenda.value?.events ?? NONE, lacksFlags));
-  const flags = $derived(flagsOf(policies));
+  const signOffs = $derived(spans.value?.sign_offs ?? NONE);
+  const flags = $derived([...signOffFlags(signOffs), ...flagsOf(policies)]);
   return {
     get entries() { return entries; },
     get policies() { return policies; },

@@ -4,10 +4,11 @@
 import { Problem, announceWrite, ask, get, isPassing, post, segment, withQuery, type Answer } from '../lib/api';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
+import { writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { readersZone } from '../lib/time';
 import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
-import { contentOf, hasVersions } from './effective';
+import { contentOf, hasVersions, isPolicy } from './effective';
 
 /** Somebody else changed the very same thing. */
 export class Contested extends Error {
@@ -61,7 +62,7 @@ export async function change(uid: string, seen: Seen, patch: JsonObject) {
     const isChanged = (name: string) => !(name in patch) && !isSame(seen.event[name], now.event[name]);
     if ('recurrenceOverrides' in patch && TIMES.some(isChanged)) throw new SeriesChanged();
     try {
-      written = await ask('PATCH', path(uid), patch, { 'if-match': `"${now.etag}"` });
+      written = await (isPolicy(seen.event) ? writeChecked : ask)('PATCH', path(uid), patch, { 'if-match': `"${now.etag}"` });
       break;
     } catch (error) {
       if (!(error instanceof Problem) || !error.isStale) throw error;

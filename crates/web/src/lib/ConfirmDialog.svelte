@@ -11,12 +11,15 @@
 <svelte:window onpopstate={cancel} />
 
 {#if confirmation.open}
-  {@const { title, text, action, isDanger, answer } = confirmation.open}
+  {@const { title, text, warnings = [], action, isDanger, answer } = confirmation.open}
   <Dialog {title} close={cancel}>
-    {#if text}<p {id}>{text}</p>{/if}
+    <div {id}>
+      {#if text}<p>{text}</p>{/if}
+      {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
+    </div>
     <div class="buttons">
       <!-- The second click of a double-click was aimed at the page underneath. -->
-      <button type="button" class={isDanger ? 'destructive' : 'primary'} aria-describedby={text ? id : undefined} onclick={({ detail }) => detail < 2 && answer(true)}>{action}</button>
+      <button type="button" class={isDanger ? 'destructive' : 'primary'} aria-describedby={id} onclick={({ detail }) => detail < 2 && answer(true)}>{action}</button>
       <button type="button" onclick={cancel}>{t.policies.cancel}</button>
     </div>
   </Dialog>

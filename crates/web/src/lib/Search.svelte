@@ -1,6 +1,6 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
-  import { contentOf, labelOf, parentOf } from '../calendar/effective';
+  import { contentOf, isPolicy, isPolicyMeeting, labelOf, parentOf } from '../calendar/effective';
   import { explain, get, withQuery } from './api';
   import Dialog from './Dialog.svelte';
   import { eventHref, href } from './route.svelte';
@@ -25,7 +25,7 @@
     const timer = setTimeout(() => {
       get<{ events: Found[]; next?: string }>(withQuery('/v1/search', { words: asked, version: 'effective' }), stop.signal)
         .then(({ events, next }) => {
-          found = events.map((one) => meant(labeled(one), asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
+          found = distinct(events.map((one) => meant(labeled(one), asked))).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
           isCut = next !== undefined;
         })
         .catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
@@ -40,6 +40,14 @@
 
   const labeled = (view: Found): Found => ({ uid: view.uid, event: { ...view.event, title: labelOf(view) + (contentOf(view).title ?? view.uid) } });
   const policyOf = (event: CalendarEvent) => event['fasti:policy']?.id ?? parentOf(event);
+
+  /** A policy's meetings, deadlines and amendments repeat its title, and open its page. Only one with a name of its own is listed too. */
+  function distinct(all: Found[]): Found[] {
+    const listed = new Set(all.map(({ event }) => event['fasti:policy']?.id));
+    const isNamed = ({ uid, event }: Found) => isPolicyMeeting(uid) && !all.some((other) => isPolicy(other.event) && other.event.title === event.title);
+    const kept = all.filter((one) => parentOf(one.event) === undefined || !listed.has(parentOf(one.event)) || isNamed(one));
+    return uniqueBy(kept.map((one) => ({ ...one, key: parentOf(one.event) === undefined ? one.uid : `${parentOf(one.event)} ${one.event.title}` })), 'key');
+  }
 
   /** Of a series the one that says the words, if the others don't. */
   function meant({ uid, event: { recurrenceOverrides = {}, ...event } }: Found, asked: string): Found {

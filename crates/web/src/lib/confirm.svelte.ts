@@ -5,6 +5,8 @@ import { tick } from 'svelte';
 export interface Question {
   title: string;
   text?: string | undefined;
+  /** The node's warnings about the action's effects. */
+  warnings?: string[] | undefined;
   /** The label of the confirming button. */
   action: string;
   isDanger?: boolean | undefined;

@@ -39,6 +39,8 @@ export interface Occurrence extends Time {
   label?: string;
   /** Whether the user is staff, and the event is not theirs. */
   isLocked?: boolean;
+  /** The series' title as the node sent it, with its labels. */
+  labeled?: string | undefined;
   event: Event;
   /** The event itself: the series, if it is one of several. */
   master: Event;

@@ -1,27 +1,38 @@
 <!-- A policy's approvals and requests, and the decisions that this user can make. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import { isPolicy } from '../calendar/effective';
   import { change } from '../calendar/writes';
   import { get, inTurn } from '../lib/api';
-  import { confirm } from '../lib/confirm.svelte';
+  import { confirm, type Question } from '../lib/confirm.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { replacing } from '../lib/patch';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
+  import { surprisesOf, writeChecked } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atMoment, atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { JsonObject, Policy } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
+  import { requestName } from './differences';
+  import { proposalsOf, type Proposal } from './pending';
   import PolicyState from './PolicyState.svelte';
   import RejectDialog from './RejectDialog.svelte';
-  import { attempt, ifMatch, pathOf, send } from './requests';
+  import { attempt, ifMatch, isStale, pathOf, send } from './requests';
   import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
 
-  /** `isFresh` is false while the policy comes from the browser's cache. */
-  let { policy, isFresh, isReadOnly }: { policy: Policy; isFresh: boolean; isReadOnly: boolean } = $props();
+  interface Props {
+    policy: Policy;
+    /** False until the user has read the current version. */
+    isRead: boolean;
+    isReadOnly: boolean;
+    /** Called with the version that the user's own decision left. */
+    reviewed: (version: string) => void;
+  }
+  let { policy, isRead, isReadOnly, reviewed }: Props = $props();
 
   const path = untrack(() => pathOf(policy));
   const approved = $derived(adoptedOf(policy));
@@ -30,14 +41,9 @@
   const asked = $derived(policy.state === 'approved' && !policy.changed ? [] : policy.proposed);
   /** Approving an unchanged predecessor would silently undo its replacement. */
   const isSettled = $derived((policy.state === 'superseded' && !policy.changed && asked.length === 0) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled'));
+  const count = $derived(isPolicy(policy.content) ? proposalsOf(policy.pending_changes).length : 1);
   let isBusy = $state(false);
   let heading: HTMLElement | undefined;
-
-  /** The version that the user began to read. Approving another one needs a second look. */
-  let read = $state<string>();
-  $effect(() => {
-    if (isFresh) read ??= policy.version;
-  });
 
   async function decide(action: () => Promise<unknown>, done: string) {
     isBusy = true;
@@ -48,16 +54,26 @@
     return isDone;
   }
 
-  const propose = (seen: Policy) => decide(() => send(`${path}/propose`, {}, ifMatch(seen)), t.policies.proposed(seen.title));
+  /** Asks with the node's warnings. If the dry run fails, so would the decision. */
+  async function isConfirmed(question: Question, ...request: [path: string, body?: object, headers?: Record<string, string>]) {
+    const warnings = await surprisesOf('POST', ...request).catch((error: unknown) => notices.fail(isStale(error) ? t.policies.stale : error));
+    return Array.isArray(warnings) && confirm({ ...question, warnings });
+  }
 
-  async function approve(seen: Policy) {
-    if (!(await confirm({ title: seen.title, text: t.authoring.approves, action: t.policies.sign }))) return;
-    await decide(() => send(`${path}/approve`, {}, ifMatch(seen)), t.policies.signed(seen.title));
+  const propose = (seen: Policy) => decide(() => writeChecked('POST', `${path}/propose`, {}, ifMatch(seen)), t.policies.proposed(seen.title));
+
+  /** Without `only`, it approves the whole working copy. */
+  export async function approve(only?: Proposal) {
+    const { title } = policy;
+    const request = [`${path}/approve`, { only: only?.names }, ifMatch(policy)] as const;
+    const text = only ? `${requestName(only.day)}. ${t.review.othersStay} ${t.authoring.approves}` : t.authoring.approves;
+    if (await isConfirmed({ title, text, action: t.policies.sign }, ...request)) await decide(() => send(...request), t.policies.signed(title));
   }
 
   async function withdraw(kind: Withdrawal, { title }: Policy) {
     const { button, done } = t.withdrawal[kind];
-    if (!(await confirm({ title, text: kind === 'policy' ? t.policies.sure(title) : kind === 'request' ? t.authoring.retracts : t.rejection.cancels, action: button, isDanger: true }))) return;
+    const text = kind === 'policy' ? t.policies.sure(title) : kind === 'request' ? t.authoring.retracts : t.rejection.cancels;
+    if (!(await isConfirmed({ title, text, action: button, isDanger: true }, `${path}/${verbOf(kind)}`))) return;
     await decide(async () => {
       // The proposal may have been approved meanwhile.
       if (!withdrawalsOf(await get<Policy>(path)).includes(kind)) throw new Error(t.policies.stale);
@@ -65,13 +81,15 @@
     }, done(title));
   }
 
-  /** The version for which the dialog is open. */
-  let rejecting = $state.raw<Policy | null>(null);
+  /** The version, and the changes in it, for which the dialog is open. */
+  let rejecting = $state.raw<{ seen: Policy; only: Proposal | undefined } | null>(null);
+  export const startRejecting = (only?: Proposal) => (rejecting = { seen: policy, only });
   const reason = typed(`${path}/reject`, '');
   async function reject() {
-    const seen = rejecting!;
+    const { seen, only } = rejecting!;
     rejecting = null;
-    if (await decide(() => send(`${path}/reject`, { reason: reason.now }, ifMatch(seen)), t.rejection.rejected(seen.title))) reason.now = '';
+    const act = async () => reviewed((await writeChecked<Policy>('POST', `${path}/reject`, { reason: reason.now, only: only?.names }, ifMatch(seen))).body.version);
+    if (await decide(act, t.rejection.rejected(seen.title))) reason.now = '';
   }
 
   async function dropChange({ uid, etag, content, title }: Policy) {
@@ -93,13 +111,8 @@
   {#if policy.outdated_amendment}
     <p class="note warn">{t.needs.outdated(policy.title, atWall(policy.outdated_amendment, true))} {t.policies.resolveFirst}</p>
   {:else if policy.may?.includes('approve') && !isSettled && !isReadOnly && (policy.state !== 'approved' || policy.changed)}
-    {#if read !== undefined && read !== policy.version}
-      <p class="note warn" role="alert">{t.policies.stale}</p>
-      <button type="button" onclick={() => (read = policy.version)}>{t.policies.haveRead}</button>
-    {:else}
-      <p class="quiet">{policy.changed ? t.authoring.approvesChange : t.policies.signs}</p>
-      <button type="button" class="primary" disabled={isBusy || read === undefined} onclick={() => approve(policy)}>{t.policies.sign}</button>
-    {/if}
+    <p class="quiet">{count > 1 ? t.review.approvesAll(count) : policy.changed ? t.authoring.approvesChange : t.policies.signs}</p>
+    <button type="button" class:primary={count < 2} disabled={isBusy || !isRead} onclick={() => approve()}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>
   {:else if asked.length > 0 && approvers.length > 0}
     <p>{t.policies.waitsFor(approvers.map(({ name }) => name).join(', '))}</p>
     {#if !isReadOnly && approvers.some(({ self }) => self) && login.now?.role === 'approver'}<p class="quiet">{t.problems['four-eyes']}</p>{/if}
@@ -108,10 +121,10 @@
     <div class="buttons">
       {#if policy.may?.includes('propose') && !isSettled && policy.proposed.length === 0}<button type="button" disabled={isBusy} onclick={() => propose(policy)}>{t.policies.propose}</button>{/if}
       {#if policy.may?.includes('reject') && (policy.changed || policy.approved.length === 0)}
-        <button type="button" class="danger" disabled={isBusy || read !== policy.version} onclick={() => (rejecting = policy)}>{t.rejection.reject}…</button>
+        <button type="button" class="danger" disabled={isBusy || !isRead} onclick={() => startRejecting()}>{count > 1 ? t.review.rejectAll : t.rejection.reject}…</button>
       {:else if policy.changed && approved}<button type="button" disabled={isBusy} onclick={() => dropChange(policy)}>{t.policies.drop}</button>{/if}
       {#each withdrawalsOf(policy) as withdrawal (withdrawal)}<button type="button" class="danger" disabled={isBusy} onclick={() => withdraw(withdrawal, policy)}>{t.withdrawal[withdrawal].button}</button>{/each}
     </div>
   {/if}
 </section>
-{#if rejecting}<RejectDialog bind:reason={reason.now} isChange={adoptedOf(rejecting) !== undefined || (rejecting.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = null)} />{/if}
+{#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only && requestName(rejecting.only.day)} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = null)} />{/if}

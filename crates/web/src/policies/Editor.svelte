@@ -4,6 +4,7 @@
   import { explain, inTurn } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
+  import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
@@ -41,7 +42,7 @@
       await saved();
       notices.tell((submits ? t.policies.proposed : t.authoring.saved)(wanted.form.title));
     } catch (error) {
-      problem = isStale(error) ? t.policies.stale : explain(error);
+      if (!(error instanceof Declined)) problem = isStale(error) ? t.policies.stale : explain(error);
     } finally {
       isBusy = false;
     }

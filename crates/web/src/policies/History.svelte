@@ -1,54 +1,88 @@
-<!-- A policy's numbered versions, and its edits and decisions. -->
+<!-- A policy's edits and decisions, each with its changes, and a comparison of any two versions. The address has the two. -->
 <script lang="ts">
-  import { segment, withQuery } from '../lib/api';
-  import { reading } from '../lib/read.svelte';
-  import { href } from '../lib/route.svelte';
+  import { SvelteSet } from 'svelte/reactivity';
+  import { isPolicy } from '../calendar/effective';
+  import type { EventHistory, HistoryEntry } from '../lib/answers';
+  import { get, segment, withQuery } from '../lib/api';
+  import { notices } from '../lib/notices.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
-  import type { Edit, Policy, PolicyReport } from '../lib/types';
+  import type { Policy } from '../lib/types';
+  import { uniqueBy } from '../lib/unique';
   import { signer } from '../views/said';
+  import Changes from './Changes.svelte';
+  import { effectName } from './differences';
+  import { isRevert } from './pending';
+  import type { Numbered } from './progress';
 
-  let { policy, report, shown }: { policy: Policy; report: PolicyReport | undefined; shown: number | undefined } = $props();
+  /** `newest` is the first page of the history. */
+  let { policy, versions, newest }: { policy: Policy; versions: Numbered[]; newest: EventHistory | undefined } = $props();
   const id = $props.id();
 
-  const edits = reading(() => withQuery(`/v1/events/${segment(policy.uid)}/history`, { limit: 100 }), (page: { edits: Edit[]; more: boolean }) => page);
-  const versions = $derived((report?.compliance?.version_numbers ?? []).map((number, index) => ({ number, ...report!.versions[index]! })).reverse());
+  const PREDECESSOR = 'predecessor';
+  let older = $state.raw<EventHistory>();
+  const cursor = $derived((older ?? newest)?.next);
+  const entries = $derived(uniqueBy([...(older?.edits ?? []), ...(newest?.edits ?? [])], 'entry').filter((entry, index, all) => !isRevert(entry, all[index + 1])).reverse());
+  const opened = new SvelteSet<string>();
 
-  const TERM_NAMES: Record<string, string> = {
-    'fasti:policy/offices': t.terms.audience,
-    'fasti:policy/meetings': t.terms.meeting,
-    'fasti:policy/deadlines': t.terms.deadlines,
-    'fasti:policy/implementBy': t.terms.due,
-    'fasti:policy/amendments': t.policies.timeline,
-  };
-  const wrote = ({ fields, decision }: Edit) => {
-    if (decision !== undefined) return t.policies.decisions[decision];
-    if (fields.includes('@type')) return t.reading.created;
-    const names = [...new Set(fields.map((it) => t.policies.fields[it] ?? TERM_NAMES[it.split('/').slice(0, 2).join('/')]).filter((it) => it !== undefined))];
-    return `${t.policies.wrote}${names.length > 0 ? `: ${names.join(', ')}` : ''}`;
-  };
+  async function loadOlder() {
+    const page = await get<EventHistory>(withQuery(`/v1/events/${segment(policy.uid)}/history`, { limit: 100, after: cursor }));
+    older = { ...page, edits: [...page.edits, ...((older ?? newest)?.edits ?? [])] };
+  }
+
+  const replaces = $derived(policy.content['fasti:policy']?.replaces);
+  const numbered = $derived(versions.map(({ number }) => ({ value: String(number), label: t.reading.version(number) })).reverse());
+  const choices = $derived([
+    ...(policy.changed || versions.length === 0 ? [{ value: 'working', label: t.review.working }] : []),
+    ...numbered,
+    ...entries.filter(({ decision }) => !decision).map((entry) => ({ value: entry.entry, label: `${atMoment(entry.time)} · ${signer(entry)}` })),
+  ]);
+  const [from, to] = $derived([route.parts[3] ?? '', route.parts[4] ?? choices[0]?.value ?? 'working']);
+  const compare = (from: string, to: string) => route.replace('policies', route.parts[1]!, 'history', ...(from ? [from, to] : []));
+
+  const actOf = ({ fields, decision }: HistoryEntry) => (decision ? t.policies.decisions[decision] : fields.includes('@type') ? t.reading.created : t.policies.wrote);
+  const termsOf = ({ effects = [] }: HistoryEntry) => [...new Set(effects.filter(({ kind }) => kind === 'term').map(effectName))].join(', ');
 </script>
 
-{#if versions.length > 0 && policy.terms?.standing !== 'draft'}
-  <section class="card" aria-labelledby={id}>
-    <h2 {id}>{t.reading.versions}</h2>
-    <ul class="versions">
-      {#each versions as { number, current, approved, by } (number)}
-        <li>
-          <a href={href('policies', policy.policy, `v${number}`)} aria-current={number === shown ? 'page' : undefined}>{t.reading.version(number)}</a>
-          {#if current}<span class="badge good">{t.evidence.current}</span>{/if}
-          <p class="quiet">{(approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}</p>
-        </li>
-      {/each}
-    </ul>
+{#snippet options()}{#each choices as { value, label } (value)}<option {value}>{label}</option>{/each}{/snippet}
+
+{#snippet line(entry: HistoryEntry)}
+  {@const number = versions.find(({ by }) => by.entry === entry.entry)?.number}
+  <strong>{signer(entry)}</strong> {actOf(entry)}
+  {#if number}<span class="badge">{t.reading.version(number)}</span>{/if}
+  <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{atMoment(entry.time)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span>
+{/snippet}
+
+<p class="quiet">{policy.policy}</p>
+<h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{policy.title}</h1>
+<p class="days">{t.policies.history} · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
+{#if isPolicy(policy.content)}
+  <section class="review" aria-labelledby={id}>
+    <header><h2 {id}>{t.review.compare}</h2></header>
+    <div class="sides">
+      <label for="{id}-from">{t.review.older}</label>
+      <select id="{id}-from" bind:value={() => from, (value) => compare(value, to)}>
+        <option value="">{t.review.choose}</option>
+        {@render options()}
+        {#if typeof replaces === 'string'}<option value={PREDECESSOR}>{replaces}</option>{/if}
+      </select>
+      <label for="{id}-to">{t.review.newer}</label>
+      <select id="{id}-to" bind:value={() => to, (value) => compare(from || value, value)}>{@render options()}</select>
+    </div>
+    {#key `${from} ${to}`}{#if from}<Changes {policy} query={from === PREDECESSOR ? { against: String(replaces), to } : { from, to }} />{/if}{/key}
   </section>
 {/if}
-<details class="card">
-  <summary>{t.policies.history}</summary>
-  <ol class="history">
-    {#each [...(edits.value?.edits ?? [])].reverse() as it (it.entry)}
-      <li><time class="quiet" datetime={new Date(it.time).toISOString()}>{atMoment(it.time)}</time> <strong>{signer(it)}</strong> {wrote(it)}</li>
-    {/each}
-  </ol>
-  {#if edits.value?.more}<p class="quiet">{t.calendar.incomplete}</p>{/if}
-</details>
+<ol class="history" aria-label={t.policies.history}>
+  {#each entries as entry (entry.entry)}
+    <li data-decision={entry.decision}>
+      {#if isPolicy(policy.content)}
+        <details ontoggle={() => opened.add(entry.entry)}>
+          <summary>{@render line(entry)}</summary>
+          {#if opened.has(entry.entry)}<div class="review"><Changes {policy} query={{ entry: entry.entry }} /></div>{/if}
+        </details>
+      {:else}{@render line(entry)}{/if}
+    </li>
+  {/each}
+</ol>
+{#if cursor}<button type="button" onclick={() => loadOlder().catch(notices.fail)}>{t.review.showOlder}</button>{/if}

@@ -3,7 +3,7 @@
   import { untrack } from 'svelte';
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
-  import { firstDayOfWeek, isDay, readersZone } from '../lib/time';
+  import { atWall, firstDayOfWeek, isDay, readersZone } from '../lib/time';
   import { CUSTOM, FREQUENCIES, ORDINALS, describeMeeting, isTime, newMeeting, storedMeeting, type MeetingForm } from './meeting';
   import { WEEKDAYS } from './rrule';
   import { weekdayName, weekdayOn } from './schedule';
@@ -75,6 +75,14 @@
         </div>
       {/if}
     </div>
+    {#if meeting.except.length > 0}
+      <div class="choices">
+        {t.terms.skipped}
+        {#each meeting.except as day (day)}
+          <button type="button" class="small" aria-label="{t.event.restore}: {atWall(day, true)}" onclick={() => (meeting!.except = meeting!.except.filter((other) => other !== day))}>{atWall(day, true)} ✕</button>
+        {/each}
+      </div>
+    {/if}
     <p class="note" role="status">{isTime(meeting.time) ? describeMeeting(storedMeeting(meeting, first), first) : t.event.wrong.times}</p>
   {/if}
 </fieldset>

@@ -9,6 +9,7 @@
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { route } from '../lib/route.svelte';
+  import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
@@ -16,7 +17,7 @@
   import { adoptedOf, amendmentsOf, contentOn } from './amendments';
   import { completed, formOf, payloadOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
-  import { isStale, pathOf, send } from './requests';
+  import { isStale, pathOf, publish, send } from './requests';
 
   let { close, predecessor }: { close: () => void; predecessor?: Policy } = $props();
 
@@ -41,7 +42,7 @@
     if (action === 'publish' && !(await confirm({ title: form.title, text: t.authoring.publishes, action: t.authoring.publishNow }))) return;
     // A submitted policy is a draft too, so that it reaches no calendar or system before its approval.
     const payload = { ...payloadOf(number, form), 'fasti:review': action === 'publish' ? undefined : 'draft' };
-    const { uid } = await send('/v1/publish', { type: 'policy_start', payload }, { 'if-none-match': '*' });
+    const { uid } = await publish({ type: 'policy_start', payload }, { 'if-none-match': '*' });
     // The policy exists now, so submitting the form again would not help.
     try {
       if (Object.keys(form.documents).length > 0) await ask('PATCH', `/v1/events/${segment(uid)}`, { links: form.documents });
@@ -61,7 +62,7 @@
     const number = draft.now.number.trim();
     [isBusy, problem] = [true, null];
     await create(number, $state.snapshot(draft.now.form), (event.submitter as HTMLButtonElement).value).catch((error: unknown) => {
-      problem = isStale(error) ? t.policies.numberTaken(number) : explain(error);
+      if (!(error instanceof Declined)) problem = isStale(error) ? t.policies.numberTaken(number) : explain(error);
     });
     isBusy = false;
   }

@@ -1,25 +1,37 @@
-<!-- Each office's progress on each policy. With many offices, cells shrink to symbols. -->
+<!-- Each office's progress on each policy. Cells that need no attention, and all cells with many offices, are symbols. Each opens its evidence. -->
 <script lang="ts">
   import type { OverviewOffice } from '../lib/answers';
   import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { atWall } from '../lib/time';
-  import type { Row } from './overview.svelte';
+  import Evidence from './Evidence.svelte';
+  import type { Row, Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { STAGES, describeProgress, stagesOf, worstOf } from './progress';
+  import { STAGES, describeProgress, isWell, stagesOf, worstOf } from './progress';
 
-  let { rows, offices, asOf }: { rows: Row[]; offices: OverviewOffice[]; asOf: string } = $props();
+  let { rows, offices, viewpoint }: { rows: Row[]; offices: OverviewOffice[]; viewpoint: Viewpoint } = $props();
 
   const LABELED_OFFICES_MAX = 6;
   const NAMES_MAX = 4;
   const isDense = $derived(offices.length > LABELED_OFFICES_MAX);
+  const linkOf = ({ policy }: Row) => (viewpoint.isAsKnown ? href('report', viewpoint.day, policy) : href('policies', policy, ...(viewpoint.day ? [viewpoint.day] : [])));
+
+  let opened = $state.raw<{ policy: string; offices: OverviewOffice[] } | null>(null);
+  const openedRow = $derived(rows.find(({ policy }) => policy === opened?.policy));
+
+  /** Tab stops only at a row's first office, and the arrow keys reach the others. */
+  function walk(event: KeyboardEvent & { currentTarget: HTMLElement }) {
+    const [across, down] = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] }[event.key] ?? [];
+    if (across === undefined || down === undefined || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    const cell = event.currentTarget.closest('td')!;
+    cell.closest('table')!.rows[cell.closest('tr')!.rowIndex + down]?.cells[cell.cellIndex + across]?.querySelector<HTMLElement>(':is(td) > button')?.focus();
+  }
 </script>
 
-{#if isDense}
-  <ul class="legend">{#each STAGES as stage (stage)}<li data-stage={stage}>{t.overview.stages[stage]}</li>{/each}</ul>
-{/if}
+<ul class="legend">{#each STAGES.filter((stage) => isDense || isWell(stage)) as stage (stage)}<li data-stage={stage}>{t.overview.stages[stage]}</li>{/each}</ul>
 <Pager items={rows}>
   {#snippet children(page)}
     <div class="matrix" class:dense={isDense} {@attach scrolls}>
@@ -32,19 +44,19 @@
             {@const worst = worstOf(row, offices)}
             <tr>
               <th scope="row">
-                <a href={asOf ? href('report', asOf, row.policy) : href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
+                <a href={linkOf(row)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), row.implement_by && t.signOff.due(atWall(row.implement_by, true))].filter(Boolean).join(' · ')}</span>
-                <span class="worst" data-stage={worst.stage}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</span>
+                <button type="button" class="worst" data-stage={worst.stage} onclick={() => (opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) })}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</button>
               </th>
-              {#each offices as { office, name } (office)}
-                {@const [stage] = stagesOf(row.progress[office])}
-                {@const words = describeProgress(row, office)}
-                {#if isDense}
-                  {@const text = words.join(', ')}
-                  <td data-stage={stage} title="{name}: {text}"><span class="hidden">{text}</span></td>
-                {:else}
-                  <td data-stage={stage}>{words[0]} {#if words.length > 1}<span class="quiet">{words.slice(1).join(', ')}</span>{/if}</td>
-                {/if}
+              {#each offices as column, place (column.office)}
+                {@const [stage] = stagesOf(row.progress[column.office])}
+                {@const words = describeProgress(row, column.office)}
+                <!-- An office whose standing differs from the row's is never only a symbol. -->
+                {@const isSymbol = isDense || (isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing))}
+                <td>
+                  <button type="button" data-stage={stage} class:symbol={isSymbol} tabindex={place === 0 ? 0 : -1} title="{column.name}: {words.join(', ')}" onkeydown={walk} onclick={() => (opened = { policy: row.policy, offices: [column] })}
+                    >{#if isSymbol}<span class="hidden">{words.join(', ')}</span>{:else}{words[0]}{#if words.length > 1}&#32;<span class="quiet">{words.slice(1).join(', ')}</span>{/if}{/if}</button>
+                </td>
               {/each}
             </tr>
           {/each}
@@ -53,3 +65,4 @@
     </div>
   {/snippet}
 </Pager>
+{#if opened && openedRow}<Evidence row={openedRow} offices={opened.offices} {viewpoint} close={() => (opened = null)} />{/if}

@@ -1,4 +1,4 @@
-<!-- All policies as of a day, filtered: as a table by office, or as a timeline. -->
+<!-- All policies on a day, filtered: as a table by office, or as a timeline. -->
 <script lang="ts">
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
@@ -11,23 +11,27 @@
   let { isTimeline }: { isTimeline: boolean } = $props();
   const id = $props.id();
 
-  const asOf = $derived(isDay(route.parts[1]) ? route.parts[1] : '');
-  const day = $derived(asOf || localNow().slice(0, 10));
-  const overview = readOverview(() => asOf);
+  const KNOWN = 'known-';
+  const today = localNow().slice(0, 10);
+  const picked = $derived([route.parts[1]?.replace(KNOWN, '')].find(isDay) ?? '');
+  const day = $derived(picked || today);
+  const isAsKnown = $derived(picked !== '' && picked < today && route.parts[1]!.startsWith(KNOWN));
+  const viewpoint = $derived({ day: picked, isAsKnown });
+  const overview = readOverview(() => viewpoint);
   /** The filters are in the address, as VIEW/DAY/FILTER/OFFICE/WORDS. */
   const chosen = $derived.by(() => {
     const [, , filter, office = 'all', words = ''] = route.parts;
-    return { asOf, filter: FILTERS.find((known) => known === filter) ?? 'all', office: office === 'all' ? '' : office, words };
+    return { picked, isAsKnown, filter: FILTERS.find((known) => known === filter) ?? 'all', office: office === 'all' ? '' : office, words };
   });
   function choose(change: Partial<typeof chosen>) {
-    const { asOf, filter, office, words } = { ...chosen, ...change };
-    route.replace(isTimeline ? 'timeline' : 'compliance', asOf || 'now', filter, office || 'all', ...(words ? [words] : []));
+    const { picked, isAsKnown, filter, office, words } = { ...chosen, ...change };
+    route.replace(isTimeline ? 'timeline' : 'compliance', picked ? (isAsKnown ? KNOWN : '') + picked : 'now', filter, office || 'all', ...(words ? [words] : []));
   }
 
   /** Titles match at once. The node searches the texts when the user pauses. */
   const PAUSE_MS = 400;
   let searched = $state('');
-  const search = readOverview(() => asOf, () => searched);
+  const search = readOverview(() => viewpoint, () => searched);
   $effect(() => {
     const words = chosen.words.trim();
     const timer = setTimeout(() => (searched = words), PAUSE_MS);
@@ -39,7 +43,7 @@
     const [words, inText] = [chosen.words.toLowerCase().split(/\s+/), new Set([...search.rows, ...search.drafts].map(({ policy }) => policy))];
     return ({ policy, title }: { policy: string; title: string }) => inText.has(policy) || words.every((word) => `${policy} ${title}`.toLowerCase().includes(word));
   });
-  const draftsIn = (filter: string) => overview.drafts.filter((draft) => !asOf && isFound(draft) && (filter === 'all' || (filter === 'pending' && draft.state === 'proposed')));
+  const draftsIn = (filter: string) => overview.drafts.filter((draft) => !picked && isFound(draft) && (filter === 'all' || (filter === 'pending' && draft.state === 'proposed')));
   const drafts = $derived(draftsIn(chosen.filter));
 
   const columns = $derived(overview.offices.filter(({ office }) => chosen.office === '' || office === chosen.office));
@@ -47,7 +51,7 @@
   const found = $derived(sorted.filter(isFound));
   const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office)) })));
   const rows = $derived(groups.find(({ filter }) => filter === chosen.filter)!.rows);
-  const caption = $derived([t.overview.count(rows.length, atWall(day, true)), chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
+  const caption = $derived([t.overview.count(rows.length, atWall(day, true)), isAsKnown && t.review.asKnown, chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
 
   function download() {
     const url = URL.createObjectURL(new Blob([csvOf(rows, columns)], { type: 'text/csv' }));
@@ -70,8 +74,9 @@
     {#each overview.offices as { office, name } (office)}<option value={office}>{name}</option>{/each}
   </select>
   <span>
-    <label for={id}>{t.report.asOf}</label>
-    <input {id} type="date" value={asOf} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && choose({ asOf: value })} />
+    <label for={id}>{t.review.inEffectOn}</label>
+    <input {id} type="date" value={picked} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && choose({ picked: value })} />
+    {#if picked !== '' && picked < today}<label><input type="checkbox" checked={isAsKnown} onchange={() => choose({ isAsKnown: !isAsKnown })} /> {t.review.asKnown}</label>{/if}
   </span>
   <span class="end">
     {#if !overview.isLive}<button type="button" onclick={() => (overview.refresh(), search.refresh())}>{t.overview.refresh}</button>{/if}
@@ -93,8 +98,8 @@
 <p class="quiet" role="status">{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
 {#if rows.length > 0}
   {#key `${chosen.words} ${chosen.filter} ${chosen.office} ${day}`}
-    {#if isTimeline}<Timeline {rows} {day} />{:else}<OfficeTable {rows} offices={columns} {asOf} />{/if}
+    {#if isTimeline}<Timeline {rows} {day} />{:else}<OfficeTable {rows} offices={columns} {viewpoint} />{/if}
   {/key}
 {:else if isComplete && drafts.length === 0}
-  <p class="empty">{overview.rows.length > 0 ? t.search.none : asOf ? t.report.none : t.policies.none}</p>
+  <p class="empty">{overview.rows.length > 0 ? t.search.none : isAsKnown ? t.report.none : t.policies.none}</p>
 {/if}

@@ -6,7 +6,7 @@
   import { atWall } from '../lib/time';
   import type { CalendarEvent } from '../lib/types';
   import { amendmentsOf } from './amendments';
-  import { amendmentChanges } from './differences';
+  import { differenceOfParagraphs } from './differences';
   import Differences from './Differences.svelte';
   import PeriodBadge from './PeriodBadge.svelte';
   import { amendmentParts, originalParts } from './text';
@@ -14,6 +14,12 @@
   /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of listing their changed paragraphs. */
   let { periods, content, day, today = day, linkTo }: { periods: Period[]; content: CalendarEvent; day: string; today?: string; linkTo?: (day: string) => string } = $props();
   const id = $props.id();
+
+  const SECTIONS_MAX = 3;
+  function sectionsOf({ paragraphs = [] }: Period) {
+    const headings = [...new Set(paragraphs.flatMap(({ heading }) => heading ?? []))];
+    return headings.slice(0, SECTIONS_MAX).join(', ') + (headings.length > SECTIONS_MAX ? ', …' : '');
+  }
 
   function partsOf({ amendments }: Period, index: number) {
     const amended = amendmentsOf(content).flatMap(([from, fields]) => (amendments.includes(from) ? amendmentParts(content, fields) : []));
@@ -33,8 +39,8 @@
         {#if isNow || standing !== 'in_force' || today <= (until ?? today)}<PeriodBadge {period} {today} />{/if}
         {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
         {#each partsOf(period, index) as { key, name, value } (key)}
-          {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : t.reading.textAmended}</p>
-          {:else if key === 'text' && index > 0}<Differences changes={amendmentChanges(content, from).filter((change) => change.key === key)} />
+          {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : [t.reading.textAmended, sectionsOf(period)].filter(Boolean).join(': ')}</p>
+          {:else if key === 'text' && index > 0}<Differences changes={[differenceOfParagraphs(period.paragraphs ?? [])]} />
           {:else if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
         {:else}
           <!-- A report lacks the content of a published policy with a pending change. -->

@@ -1,4 +1,8 @@
 <!-- The entry point of the policy views, which are loaded on demand. -->
+<script module lang="ts">
+  export { default as MeetingDialog } from './MeetingDialog.svelte';
+</script>
+
 <script lang="ts">
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';

@@ -13,6 +13,19 @@
   let { form = $bindable(), hasTerms = true, isAdopted = false }: { form: Form; hasTerms?: boolean; isAdopted?: boolean } = $props();
   const id = $props.id();
   let isPreview = $state(false);
+
+  /** Formatted text becomes Markdown. Anything else, such as Markdown from a code editor, is pasted as it is. */
+  async function paste(event: ClipboardEvent & { currentTarget: HTMLTextAreaElement }) {
+    const [area, html, plain] = [event.currentTarget, event.clipboardData?.getData('text/html') ?? '', event.clipboardData?.getData('text/plain') ?? ''];
+    if (!/<(h[1-6]|li|table|p)[\s>]/i.test(html) || !plain.trim().includes('\n')) return;
+    event.preventDefault();
+    const text = await import('./paste').then(({ markdownOf }) => markdownOf(html)).catch(() => plain);
+    // Blank lines keep the pasted blocks apart from the text around them.
+    const [before, after] = [area.value.slice(0, area.selectionStart), area.value.slice(area.selectionEnd)];
+    area.focus();
+    // Unlike setting the value, this can be undone.
+    document.execCommand('insertText', false, `${/^$|\n\n$/.test(before) ? '' : before.endsWith('\n') ? '\n' : '\n\n'}${text}${after.startsWith('\n\n') ? '' : '\n\n'}`);
+  }
 </script>
 
 <label for="{id}-title">{t.policies.name}</label>
@@ -24,7 +37,7 @@
   </div>
 {/if}
 <label for="{id}-text">{t.policies.text}</label>
-<textarea id="{id}-text" class="source" rows="12" aria-describedby="{id}-markdown" hidden={isPreview} bind:value={form.text}></textarea>
+<textarea id="{id}-text" class="source" rows="12" aria-describedby="{id}-markdown" hidden={isPreview} onpaste={paste} bind:value={form.text}></textarea>
 {#if isPreview}<div class="card"><Prose text={form.text} level={3} /></div>{/if}
 <div class="choices">
   <button type="button" class="small" aria-pressed={isPreview} onclick={() => (isPreview = !isPreview)}>{t.authoring.preview}</button>

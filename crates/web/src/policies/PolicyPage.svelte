@@ -1,7 +1,8 @@
-<!-- A policy as a document, beside its approvals, sign-offs and versions. The address can name a version, a day or a sign-off request. -->
+<!-- A policy as a document, beside its approvals, sign-offs and versions. The address can name a version, a day, a sign-off request or the history. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import type { DutyList } from '../lib/answers';
+  import { isPolicy } from '../calendar/effective';
+  import type { DutyList, EventHistory } from '../lib/answers';
   import { segment, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -17,23 +18,25 @@
   import Approvals from './Approvals.svelte';
   import AuthorActions from './AuthorActions.svelte';
   import { removeAmendment } from './carry';
-  import { differences } from './differences';
-  import Differences from './Differences.svelte';
+  import Changes from './Changes.svelte';
   import Editor from './Editor.svelte';
   import { completed, formOf } from './form';
   import History from './History.svelte';
   import PeriodBadge from './PeriodBadge.svelte';
   import Periods from './Periods.svelte';
+  import { numberedOf, owedBy, ownDuties } from './progress';
   import { isUnadopted, type Draft } from './proposal';
   import Reach from './Reach.svelte';
   import Rejections from './Rejections.svelte';
   import Review from './Review.svelte';
   import { revisionsOf } from './revisions';
   import SignOff from './SignOff.svelte';
+  import SignOffForm from './SignOffForm.svelte';
   import StandingBadge from './StandingBadge.svelte';
   import Terms from './Terms.svelte';
   import { daysOf } from './text';
   import Version from './Version.svelte';
+  import Versions from './Versions.svelte';
 
   /** `back` is the address of the list. */
   let { id, back }: { id: string; back: string } = $props();
@@ -52,9 +55,40 @@
   const number = $derived(/^v\d+$/.test(route.parts[2] ?? '') ? Number(route.parts[2]!.slice(1)) : undefined);
   const previous = $derived(report.value?.compliance?.version_numbers?.filter((other) => other < (number ?? 0)).at(-1));
 
+  const versions = $derived(read.value && !isUnadopted(read.value) ? numberedOf(report.value) : []);
+  const isHistory = $derived(route.parts[2] === 'history');
+  const mayDecide = $derived(read.value?.may?.some((action) => action === 'approve' || action === 'reject') && (read.value.state !== 'approved' || read.value.changed));
+  const history = reading(() => read.value && (isHistory || login.mayEdit) && withQuery(`/v1/events/${segment(read.value.uid)}/history`, { limit: 100 }), (page: EventHistory) => page);
+  let approvals = $state<ReturnType<typeof Approvals>>();
+
+  /** The version that the user began to read, and its last entry. Deciding on another one needs a second look. */
+  let seen = $state<{ version: string; entry?: string | undefined; wasOpen: boolean }>();
+  const isRead = $derived(seen !== undefined && seen.version === read.value?.version);
+  const reviewed = (version: string) => (seen = { version, wasOpen: read.value!.changed || read.value!.state !== 'approved' });
+  /** When `seen` last changed (`performance.now()`). An older history lacks its entry. */
+  let seenAt = $state(0);
+  $effect(() => {
+    if (read.askedAt > 0 && !seen) reviewed(read.value!.version);
+  });
+  $effect(() => {
+    if (seen && history.askedAt > seenAt) seen.entry ??= history.value?.edits.at(-1)?.entry;
+  });
+  function acknowledge(version: string) {
+    reviewed(version);
+    seenAt = performance.now();
+    setTimeout(() => history.again(), 1);
+  }
+
+  /** The choice of a sign-off request outlasts browsing other days. */
+  let chosen = $state<string>();
+  $effect.pre(() => {
+    if (request) chosen = request;
+  });
+
   async function saved() {
     // The next edit must start from this version.
     await read.fresh();
+    if (read.value) acknowledge(read.value.version);
     draft.now = null;
   }
 
@@ -75,15 +109,14 @@
       {/each}
     </div>
   {/snippet}
-  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} {revise} />
-  {#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content } (version)}
-    {@const changes = differences(policy.content, content)}
-    {#if changes.length > 0}
-      <div class="rejection screen">
-        <details><summary>{t.rejection.discarded}</summary><Differences {changes} /></details>
-        {@render revise(content)}
-      </div>
-    {/if}
+  {#snippet change(title: string, entry: string | undefined)}
+    {#if login.mayEdit && isPolicy(policy.content) && entry}<details class="screen"><summary>{title}</summary><Changes {policy} query={{ entry }} /></details>{/if}
+  {/snippet}
+  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} isChange={!isUnadopted(policy) && (policy.state !== 'rejected' || (policy.terms?.standing ?? 'cancelled') !== 'cancelled')}>
+    {#snippet details({ by, content })}{@render change(t.rejection.showChange, by.entry)}{@render revise(content)}{/snippet}
+  </Rejections>
+  {#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content, by } (version)}
+    <div class="rejection screen">{@render change(t.rejection.discarded, by[0]?.entry)}{@render revise(content)}</div>
   {/each}
 {/snippet}
 
@@ -94,7 +127,17 @@
   {@const { terms } = policy}
   <div class="document">
     <article aria-labelledby="title">
-      {#if number !== undefined || (route.parts[2] === 'proposed' && policy.changed)}
+      {#if seen && !isRead && mayDecide && !draft.now}
+        <section class="review update screen" aria-labelledby="update">
+          <header><h2 id="update">{t.review.whileReading}</h2></header>
+          <p role="alert">{t.policies.stale}</p>
+          {#if seen.entry && seen.wasOpen && isPolicy(policy.content)}{#key policy.version}<Changes {policy} query={{ from: seen.entry }} />{/key}{/if}
+          <div class="buttons"><button type="button" onclick={() => (acknowledge(policy.version), document.getElementById('title')?.focus())}>{t.policies.haveRead}</button></div>
+        </section>
+      {/if}
+      {#if isHistory}
+        <History {policy} {versions} newest={history.value} />
+      {:else if number !== undefined || (route.parts[2] === 'proposed' && policy.changed)}
         {#key number}<Version {policy} {number} {previous} day={picked} />{/key}
       {:else if draft.now}
         <Editor {policy} bind:draft={draft.now} {saved} {cancel} />
@@ -104,11 +147,14 @@
         {@const content = contentOn(adopted, day)}
         <p class="quiet">{policy.policy}</p>
         <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
-        <p class="days">{daysOf(content)}</p>
+        <p class="days">{daysOf(content)} <a class="screen" href={href('policies', id, 'history')}>{t.policies.history}</a></p>
+        {#if directory.hasLevel2 && policy.may?.includes('sign-off') && owedBy(ownDuties(report.value)).length > 0}<SignOffForm {policy} {report} request={chosen} isFresh={read.askedAt > 0} />{/if}
         {#if login.mayEdit && !request}<AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
         {#if isUnadopted(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
         {#if needsRevision}{@render rejections(policy)}{/if}
-        {#if login.mayEdit && read.askedAt > 0 && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}<Review {policy} />{/if}
+        {#if login.mayEdit && read.askedAt > 0 && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}
+          <Review {policy} history={history.value?.edits ?? []} {isRead} approve={(only) => approvals?.approve(only)} reject={(only) => approvals?.startRejecting(only)} />
+        {/if}
         <button type="button" class="to-approvals screen" onclick={() => document.getElementById('signatures')?.focus()}>{t.reading.toApprovals} ↓</button>
         {#if terms}
           {@const period = terms.timeline.find(({ from, until }) => from <= day && day <= (until ?? day))}
@@ -127,12 +173,12 @@
     </article>
     <aside>
       {#if number === undefined}
-        <Approvals {policy} isFresh={read.askedAt > 0} isReadOnly={draft.now !== null} />
-        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} {request} isFresh={read.askedAt > 0} />{/if}
+        <Approvals {policy} {isRead} isReadOnly={draft.now !== null} reviewed={acknowledge} bind:this={approvals} />
+        {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} isFresh={read.askedAt > 0} />{/if}
         {#if report.value}<Reach {policy} />{/if}
         {#if !needsRevision && !draft.now && (duties.value || duties.problem)}{@render rejections(policy)}{/if}
       {/if}
-      <History {policy} report={report.value} shown={number} />
+      {#if versions.length > 0}<Versions {policy} {versions} shown={number} />{/if}
     </aside>
   </div>
 {/if}

@@ -7,16 +7,18 @@
     reason: string;
     /** Whether an approved version stays in effect. */
     isChange: boolean;
+    /** The name of the change, if others stay pending. */
+    only: string | undefined;
     reject: () => void;
     close: () => void;
   }
-  let { reason = $bindable(), isChange, reject, close }: Props = $props();
+  let { reason = $bindable(), isChange, only, reject, close }: Props = $props();
   const id = $props.id();
 </script>
 
 <Dialog title={isChange ? t.rejection.ofChange : t.rejection.ofProposal} {close}>
   <form class="policy-form" onsubmit={(event) => (event.preventDefault(), reject())}>
-    <p>{isChange ? t.rejection.keepsApproved : t.authoring.returns}</p>
+    <p>{only ? `${only}. ${t.review.othersStay}` : isChange ? t.rejection.keepsApproved : t.authoring.returns}</p>
     <label for={id}>{t.rejection.reason}</label>
     <!-- svelte-ignore a11y_autofocus -->
     <textarea {id} rows="3" aria-describedby="{id}-hint" bind:value={reason} required autofocus {@attach (input) => input.setCustomValidity(reason.trim() === '' ? t.rejection.required : '')}></textarea>

@@ -1,26 +1,29 @@
 <!-- A policy's rejections, with their reasons. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
+  import type { Rejection } from '../lib/answers';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
-  import type { CalendarEvent, Policy } from '../lib/types';
+  import type { Policy } from '../lib/types';
   import { signer } from '../views/said';
-  import { adoptedOf } from './amendments';
-  import Differences from './Differences.svelte';
-  import { differences } from './differences';
 
-  /** `revise` has the buttons that open a rejected change in the editor. */
-  let { policy, isCanceled, revise }: { policy: Pick<Policy, 'rejected' | 'approved' | 'adopted' | 'state' | 'content'>; isCanceled: boolean; revise?: Snippet<[CalendarEvent]> } = $props();
-  const approved = $derived(adoptedOf(policy) ?? policy);
+  interface Props {
+    policy: Pick<Policy, 'rejected' | 'state'>;
+    isCanceled: boolean;
+    /** Whether an adopted version stayed in effect. */
+    isChange: boolean;
+    /** Shows a rejected change. */
+    details: Snippet<[Rejection]>;
+  }
+  let { policy, isCanceled, isChange, details }: Props = $props();
 </script>
 
-{#each policy.rejected ?? [] as { by, reason, content } (by.entry)}
-  {@const changes = differences(approved.content, content)}
+{#each policy.rejected ?? [] as rejection (rejection.by.entry)}
+  {@const { by, reason } = rejection}
   <div class="rejection">
-    <p><strong>{(changes.length > 0 ? t.rejection.changeRejectedBy : t.rejection.rejectedBy)(signer(by), atMoment(by.time))}</strong></p>
+    <p><strong>{(isChange ? t.rejection.changeRejectedBy : t.rejection.rejectedBy)(signer(by), atMoment(by.time))}</strong></p>
     <blockquote>{reason}</blockquote>
-    {#if changes.length > 0}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences {changes} /></details>{/if}
-    {@render revise?.(content)}
+    {#if isChange}{@render details(rejection)}{/if}
     {#if policy.state === 'rejected' && isCanceled}<p class="quiet">{t.rejection.isCanceled}</p>{/if}
   </div>
 {/each}

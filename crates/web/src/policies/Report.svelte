@@ -10,6 +10,8 @@
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';
   import { amendmentsOf } from './amendments';
+  import { differencesOf } from './differences';
+  import Differences from './Differences.svelte';
   import Duties from './Duties.svelte';
   import Periods from './Periods.svelte';
   import PolicyState from './PolicyState.svelte';
@@ -123,8 +125,13 @@
           {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
         {/if}
       </dl>
-      <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} />
-      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} {hasOneDueDate} policy={it.policy} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
+      <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} isChange={!['draft', 'cancelled'].includes(it.compliance?.standing ?? 'draft')}>
+        {#snippet details({ by })}
+          {@const effects = it.compliance?.refusals?.find((refusal) => refusal.by.entry === by.entry)?.effects}
+          {#if effects}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences changes={differencesOf(effects, it.policy, '')} /></details>{/if}
+        {/snippet}
+      </Rejections>
+      {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} {hasOneDueDate} report={it} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
       {#if !policy && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
       {:else if it.omitted_versions > 0}

@@ -4,6 +4,7 @@
   import { explain } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
+  import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
   import { contentOn } from './amendments';
@@ -29,7 +30,7 @@
       notices.tell(t.policies.proposed(title));
       close();
     } catch (error) {
-      problem = explain(error);
+      if (!(error instanceof Declined)) problem = explain(error);
     }
   }
 </script>

@@ -1,4 +1,4 @@
-<!-- Policies' effective dates and deadlines over a quarter or a year, in the order in which they come up. -->
+<!-- Policies' effective dates, amendments and deadlines over a quarter or a year, in the order in which they come up. -->
 <script lang="ts">
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
@@ -16,11 +16,12 @@
   const percent = (time: number) => Math.min(Math.max((100 * (time - from)) / (to - from), 0), 100);
   const isInRange = (date: string) => wall(date) >= from && wall(date) < to;
 
-  function keyDates({ start, end, implement_by, deadlines }: Row) {
+  function keyDates({ start, end, implement_by, deadlines, amendments = [], sign_off_days = [] }: Row) {
     const all = [
       { name: t.policies.first, date: start, kind: 'edge' },
       { name: t.policies.last, date: end, kind: 'edge' },
-      { name: t.terms.due, date: implement_by, kind: 'due' },
+      ...amendments.map((date) => ({ name: t.review.amended, date, kind: 'amendment' })),
+      ...[...new Set([implement_by, ...sign_off_days])].map((date) => ({ name: t.terms.due, date, kind: 'due' })),
       ...Object.entries(deadlines).map(([name, date]) => ({ name, date, kind: 'deadline' })),
     ];
     return all.flatMap(({ date, ...rest }) => (date && isInRange(date) ? { date, ...rest } : [])).sort((a, b) => a.date.localeCompare(b.date));
@@ -66,7 +67,7 @@
               <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} /></span>
               <div>
                 <div class="track" style:--now="{isInRange(day) ? percent(wall(day)) : -10}%">
-                  {#if right > left}<span class="bar-of {row.state}" style:left="{left}%" style:width="{right - left}%"></span>{/if}
+                  {#if right > left}<span class="bar-of" data-standing={row.standing} style:left="{left}%" style:width="{right - left}%"></span>{/if}
                   {#each dates.filter(({ kind }) => kind !== 'edge') as { name, date, kind }, index (index)}<span class="marker {kind}" style:left="{percent(wall(date))}%" title="{name}: {atWall(date, true)}"></span>{/each}
                 </div>
                 <p class="dates quiet">{#each dates as { name, date, kind }, index (index)}<span>{#if kind !== 'edge'}<span class="marker {kind}"></span>{/if}{name}: {atWall(date, true)}</span>{/each}</p>

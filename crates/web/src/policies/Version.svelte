@@ -1,5 +1,6 @@
 <!-- A numbered or proposed version of a policy, with the terms of any of its periods. -->
 <script lang="ts">
+  import { isPolicy } from '../calendar/effective';
   import type { NumberedVersion } from '../lib/answers';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
@@ -7,9 +8,8 @@
   import { atWall } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { adoptedOf, amendedDay, amendmentsOf, contentOn } from './amendments';
+  import Changes from './Changes.svelte';
   import { datesOf } from './dates';
-  import { differences } from './differences';
-  import Differences from './Differences.svelte';
   import { pathOf } from './requests';
   import Terms from './Terms.svelte';
   import { daysOf } from './text';
@@ -32,7 +32,7 @@
   <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
   <p class="days">{daysOf(content)}</p>
   <p class="note"><strong>{number === undefined ? t.reading.proposed : t.reading.version(number)}</strong> · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
-  {#if before && previous}<details class="changes"><summary>{t.reading.since(previous)}</summary><Differences changes={differences(before, version)} /></details>{/if}
+  {#if previous && isPolicy(version)}<details class="changes review"><summary><strong>{t.reading.since(previous)}</strong></summary><Changes {policy} query={{ from: previous, to: number }} /></details>{/if}
   {#if start && days.length > 1}
     <nav class="tabs" aria-label={t.policies.timeline}>
       {#each days as from (from)}

@@ -4,21 +4,29 @@
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { atMoment, atWall } from '../lib/time';
-  import type { Evidence, VersionReport } from '../lib/types';
+  import type { Evidence, PolicyReport, VersionReport } from '../lib/types';
   import { signer } from '../views/said';
+  import { numberedOf, standingSignOff } from './progress';
 
   /** `hasOneDueDate` is false if the sign-offs can answer different requests. */
-  let { version, policy, number, hasOneDueDate }: { version: VersionReport; policy: string; number: number | undefined; hasOneDueDate: boolean } = $props();
+  let { version, report, number, hasOneDueDate }: { version: VersionReport; report: PolicyReport; number: number | undefined; hasOneDueDate: boolean } = $props();
   const id = $props.id();
   const { by, totals, offices } = $derived(version);
+  /** By office, the sign-offs of earlier versions that count for this one too. */
+  const kept = $derived(new Map((version.current ? offices : []).flatMap(({ office, signed_off }) => {
+    const signOff = signed_off ? undefined : standingSignOff(report.compliance?.offices.find((other) => other.office === office));
+    return signOff ? [[office, signOff] as const] : [];
+  })));
+  const numberOf = (digest: string | null) => numberedOf(report).find((other) => other.version === digest)?.number;
   const isCutOff = $derived(offices.some((office) => [office.received, office.confirmed, office.signed_off].some((evidence) => evidence?.cut_off)));
 </script>
 
-{#snippet cell(evidence: Evidence | null, isOverdue = false)}
+{#snippet cell(evidence: Evidence | null, isOverdue = false, signed?: number)}
   <td>
     {#if evidence}
       <time datetime={new Date(evidence.time).toISOString()}>{atMoment(evidence.time)}</time>
       {#if evidence.person}({evidence.person}){/if}
+      {#if signed}<span class="badge">{t.reading.version(signed)}</span>{/if}
       {#if evidence.cut_off}<span class="badge bad">{t.evidence.cutOff}</span>{/if}
       {#if evidence.note}<blockquote>{evidence.note}</blockquote>{/if}
     {:else if isOverdue}
@@ -30,7 +38,7 @@
 {/snippet}
 
 <section class="evidence">
-  <h3 {id}><a href={href('policies', policy, ...(number ? [`v${number}`] : []))}>{t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
+  <h3 {id}><a href={href('policies', report.policy, ...(number ? [`v${number}`] : []))}>{t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
   <p class="quiet">
     <code>{version.version.slice(0, 8)}</code> ·
     {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}{hasOneDueDate && version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}
@@ -42,11 +50,12 @@
       </thead>
       <tbody>
         {#each offices as office (office.office)}
+          {@const earlier = kept.get(office.office)}
           <tr>
             <th scope="row">{office.name} {#if office.removed || office.auditor}<span class="quiet">{office.removed ? t.evidence.formerMember : t.network.roles.auditor}</span>{/if}</th>
             {@render cell(office.received)}
             {@render cell(office.confirmed)}
-            {@render cell(office.signed_off, office.overdue)}
+            {@render cell(earlier ? { ...earlier.by, cut_off: false } : office.signed_off, office.overdue, earlier && numberOf(earlier.version))}
           </tr>
         {/each}
       </tbody>
@@ -55,10 +64,11 @@
           <th scope="row">{t.evidence.total}</th>
           <td>{t.evidence.share(totals.received, totals.offices)}</td>
           <td>{totals.confirmed}</td>
-          <td>{t.evidence.share(totals.signed_off, offices.filter(({ auditor, removed }) => !auditor && !removed).length)}</td>
+          <td>{t.evidence.share(totals.signed_off + kept.size, offices.filter(({ auditor, removed }) => !auditor && !removed).length)}</td>
         </tr>
       </tfoot>
     </table>
   </div>
+  {#if kept.size > 0}<p class="quiet">{t.review.keptSignOffs}</p>{/if}
   {#if isCutOff}<p class="quiet">{t.evidence.cutOffMeans}</p>{/if}
 </section>

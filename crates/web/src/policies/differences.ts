@@ -1,14 +1,13 @@
-// Compares two versions of a policy by the terms that they give each day.
+// Formats the node's effects. The node decides what changed; this file only words it, and marks the words of a changed text.
 
 import { diffArrays } from 'diff';
-import { isSame } from '../lib/patch';
+import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
+import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, atWall, wall } from '../lib/time';
-import type { CalendarEvent } from '../lib/types';
-import { amendmentsOf, contentOn } from './amendments';
-import { datesOf } from './dates';
+import { atWall, isDay } from '../lib/time';
 import type { Attachment } from './documents';
-import { partsOf } from './text';
+import { listOf } from './schedule';
+import { partsOfTerm, termName, type Part } from './text';
 
 export interface Piece {
   text: string;
@@ -25,39 +24,71 @@ export interface Passage {
 export interface Difference {
   key: string;
   name: string;
+  /** Its offices and days, unless it holds for all. */
+  scope?: string;
   passages: Passage[];
 }
 
 /** Beyond this many changed words or lines, a passage counts as rewritten. */
 const maxEditLength = 1000;
 
-/** A difference that does not hold on all days has its days in its name. */
-export function differences(before: CalendarEvent, after: CalendarEvent): Difference[] {
-  const first = [datesOf(before).start, datesOf(after).start].sort()[0]!;
-  const days = ['', ...new Set([before, after].flatMap(amendmentsOf).map(([day]) => day).filter((day) => day > first))].sort();
-  const runs: { difference: Difference; from: string; next: string | undefined }[] = [];
-  for (const [index, from] of days.entries()) {
-    for (const difference of compare(contentOn(before, from), contentOn(after, from))) {
-      const run = runs.find((run) => run.next === from && isSame(run.difference, difference));
-      if (run) run.next = days[index + 1];
-      else runs.push({ difference, from, next: days[index + 1] });
-    }
-  }
-  return runs.map(({ difference, from, next }) => {
-    const last = next && dayBefore(next);
-    const period = last ? t.policies.days(atWall(from || first || last, true), atWall(last, true)) : from && t.timeline.from(atWall(from, true));
-    return period ? { ...difference, name: `${period}: ${difference.name}` } : difference;
+export const requestName = (request: string): string => (isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original);
+
+export const effectName = ({ kind, field }: Effect): string => (kind === 'term' ? termName(field) : kind === 'standing' ? t.systems.state : t.signOff.title);
+
+/** `policy` is the ID of the policy on the screen, and `first` its first day. */
+export function differencesOf(effects: Effect[], policy: string, first: string): Difference[] {
+  return joinLinks(effects).flatMap((effect) => {
+    const { kind, field, offices, from, until } = effect;
+    const days = until ? (from ? t.policies.days(atWall(from, true), atWall(until, true)) : t.today.until(atWall(until, true))) : from && t.timeline.from(atWall(from, true));
+    const scope = [effect.policy !== policy && effect.policy, offices && listOf(offices), kind === 'duty' ? requestName(field) : days].filter(Boolean).join(' · ');
+    const [before, after] = [0, 1].map((side) => partsOf(effect, side, from ?? first)) as [Part[], Part[]];
+    const marked = markParts(before, after);
+    // The node has the last word, even if both values read alike here.
+    return (marked.length > 0 ? marked : markParts(wordsOf(effect, 0), wordsOf(effect, 1))).map((difference) => ({ ...difference, scope }));
   });
 }
 
-/** Compares the terms on an amendment's day with those before it. */
-export const amendmentChanges = (content: CalendarEvent, day: string): Difference[] =>
-  compare(day > datesOf(content).start ? contentOn(content, dayBefore(day)) : content, contentOn(content, day));
+/** An approved event that is no policy has these instead of effects. */
+export const differencesOfTerms = (terms: ChangedTerm[]): Difference[] =>
+  terms.map(({ label, before, after }) => ({ key: label, name: termName(label), passages: [{ pieces: changedWords(before, after) }] }));
 
-const dayBefore = (day: string) => new Date(wall(day) - DAY).toISOString().slice(0, 10);
+/** The paragraphs that an amendment changes, as a timeline lists them. */
+export function differenceOfParagraphs(paragraphs: ChangedParagraph[]): Difference {
+  const passages = [...new Set(paragraphs.map(({ heading }) => heading))].map((heading) => {
+    const side = (added: boolean) => paragraphs.filter((one) => one.heading === heading && one.added === added).map(({ text }) => text).join('\n');
+    return { heading: heading ?? undefined, pieces: changedWords(side(false), side(true)) };
+  });
+  return { key: 'text', name: t.policies.text, passages };
+}
 
-function compare(before: CalendarEvent, after: CalendarEvent): Difference[] {
-  const [old, now] = [before, after].map((content) => new Map(partsOf(content).map((part) => [part.key, part])));
+function partsOf(effect: Effect, side: number, first: string): Part[] {
+  const { kind, field, values } = effect;
+  if (!values) return wordsOf(effect, side);
+  if (kind === 'term') return partsOfTerm(field, values[side], first);
+  const describeDuty = ({ state, due }: Duty) => `${t.timeline.duties[state]} · ${t.signOff.due(atWall(due, true))}`;
+  const value = values[side] === null ? '' : kind === 'standing' ? t.timeline.standings[values[side] as Standing] : describeDuty(values[side] as Duty);
+  return [{ key: kind, name: effectName(effect), value }];
+}
+
+/** The node's own wording of a value. */
+const wordsOf = (effect: Effect, side: number): Part[] => [{ key: effect.field === 'description' ? 'text' : effect.kind, name: effectName(effect), value: [effect.before, effect.after][side] ?? '' }];
+
+/** The node lists each member of a link, but an inline document is read as a whole. */
+function joinLinks(effects: Effect[]): Effect[] {
+  const joined: Effect[] = [];
+  for (const effect of effects) {
+    const [, field, member] = /^(Event links\/[^/]+)\/(.+)/.exec(effect.field) ?? [];
+    const last = joined.at(-1);
+    const others = last?.field === field ? joined.pop()?.values : undefined;
+    const values = member && effect.values?.map((value, side) => (value === null ? (others?.[side] ?? null) : { ...(isObject(others?.[side]) && others[side]), [member]: value }));
+    joined.push(field && values ? { ...effect, field, values } : effect);
+  }
+  return joined;
+}
+
+function markParts(before: Part[], after: Part[]): Difference[] {
+  const [old, now] = [before, after].map((parts) => new Map(parts.map((part) => [part.key, part])));
   return [...new Map([...old!, ...now!])].flatMap(([key, { name }]) => {
     const both = [old!.get(key), now!.get(key)];
     const readAlike = both[0]?.value === both[1]?.value;
@@ -67,8 +98,8 @@ function compare(before: CalendarEvent, after: CalendarEvent): Difference[] {
     if (key === 'text' || key === 'title') return { key, name, passages: changedParagraphs(was, is) };
     const added = was === is ? t.documents.replaced(is) : is;
     // Part of a date or an amount would be misleading.
-    const pieces: Piece[] = [{ text: was || t.policies.unset, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
-    return { key, name, passages: [{ pieces }] };
+    const pieces: Piece[] = [{ text: was, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
+    return { key, name, passages: [{ pieces: was ? pieces : pieces.slice(2) }] };
   });
 }
 
@@ -89,7 +120,7 @@ function changedParagraphs(before: string, after: string): Passage[] {
 
 function changedWords(before: string, after: string): Piece[] {
   // A number such as 1,200.50 is one word.
-  const wordsOf = (text: string): string[] => text.match(/\d+(?:[.,:]\d+)*|[\p{L}\p{M}]+|\s+|./gu) ?? [];
-  const pieces = diffArrays(wordsOf(before), wordsOf(after), { maxEditLength })?.map(({ value, added, removed }): Piece => ({ text: value.join(''), is: added ? 'added' : removed ? 'removed' : 'same' }));
+  const split = (text: string): string[] => text.match(/\d+(?:[.,:]\d+)*|[\p{L}\p{M}]+|\s+|./gu) ?? [];
+  const pieces = diffArrays(split(before), split(after), { maxEditLength })?.map(({ value, added, removed }): Piece => ({ text: value.join(''), is: added ? 'added' : removed ? 'removed' : 'same' }));
   return pieces ?? [{ text: before, is: 'removed' }, { text: '\n', is: 'same' }, { text: after, is: 'added' }];
 }

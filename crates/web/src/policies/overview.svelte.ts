@@ -1,5 +1,6 @@
 // Loads the policy-by-office overview. The first page appears at once, and the others are appended as they arrive.
 
+import { untrack } from 'svelte';
 import type { DraftSummary, Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
 import { explain, get, withQuery } from '../lib/api';
 import { onePage, reading, type Fetch } from '../lib/read.svelte';
@@ -20,6 +21,12 @@ export interface Progress {
 export interface Row extends Omit<OverviewPolicy, Lists> {
   /** By office key. */
   progress: Record<string, Progress>;
+}
+
+/** The day whose standings to show. Empty means today. `isAsKnown` also ignores everything that was written later. */
+export interface Viewpoint {
+  day: string;
+  isAsKnown: boolean;
 }
 
 interface Page {
@@ -45,9 +52,10 @@ function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
 /** Records the path, so that one date's answer is never shown under another date. */
 const withPath: Fetch = async (path, signal) => `[${JSON.stringify(path)},${await onePage(path, signal)}]`;
 
-/** Call in a component. An empty day means now. With `words`, it has only matching policies, and none while they are empty. */
-export function readOverview(day: () => string, words?: () => string) {
-  const path = $derived(withQuery('/v1/report/overview', { as_of: endOf(day()), words: words?.() }));
+/** Call in a component. With `words`, it has only matching policies, and none while they are empty. */
+export function readOverview(viewpoint: () => Viewpoint, words?: () => string) {
+  const query = () => ({ on: viewpoint().day, as_of: viewpoint().isAsKnown ? endOf(viewpoint().day) : '', words: words?.() });
+  const path = $derived(withQuery('/v1/report/overview', query()));
   let later = $state.raw<Page[]>([]);
   let problem = $state<string | null>(null);
   let attempts = $state(0);
@@ -58,11 +66,11 @@ export function readOverview(day: () => string, words?: () => string) {
   const cursor = $derived(read.askedAt > 0 && first?.next);
 
   $effect(() => {
-    void attempts;
+    void [attempts, path];
     [later, problem] = [[], null];
     const stop = new AbortController();
     const load = async (after: string) => {
-      const page = pageOf(await get<Overview>(withQuery('/v1/report/overview', { as_of: endOf(day()), words: words?.(), after }), stop.signal));
+      const page = pageOf(await get<Overview>(withQuery('/v1/report/overview', { ...untrack(query), after }), stop.signal));
       if (stop.signal.aborted) return;
       later = [...later, page];
       if (page.next) await load(page.next);

@@ -1,6 +1,7 @@
 // Describes, filters and exports offices' progress on policies.
 
-import type { Compliance, OverviewOffice, Standing } from '../lib/answers';
+import type { Compliance, OfficeDuties, OverviewOffice, PolicyReport, Standing, VersionReport } from '../lib/answers';
+import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { atWall, isDay } from '../lib/time';
 import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
@@ -48,6 +49,21 @@ export function approvalOf(state: Row['state'], standing: Standing | undefined):
 export const requestsOf = (compliance?: Compliance | null): string[] =>
   [...new Set(compliance?.offices.flatMap(({ duties }) => duties.map(({ request }) => request)))].sort((a, b) => Number(isDay(a)) - Number(isDay(b)) || a.localeCompare(b));
 
+/** The stages that need nobody's attention. */
+export const isWell = (stage: Stage): boolean => STAGES.indexOf(stage) > STAGES.indexOf('late');
+
+export type Numbered = VersionReport & { number: number };
+
+/** Oldest first. */
+export const numberedOf = (report?: PolicyReport): Numbered[] => (report?.compliance?.version_numbers ?? []).map((number, index) => ({ number, ...report!.versions[index]! }));
+
+export const ownDuties = (report?: PolicyReport) => report?.compliance?.offices.find(({ office }) => office === login.now?.office);
+export const owedBy = (office?: OfficeDuties) => office?.duties.filter(({ state }) => state === 'open' || state === 'overdue') ?? [];
+export const latestSignOff = (office?: OfficeDuties) => office?.sign_offs.filter(({ retracted }) => !retracted).at(-1);
+
+/** The office's latest sign-off, if it needs no other. A correction keeps it. */
+export const standingSignOff = (office?: OfficeDuties) => (owedBy(office).length > 0 || office?.duties.some(({ state }) => state === 'missed') ? undefined : latestSignOff(office));
+
 export const FILTERS = ['all', 'current', 'overdue', 'missing', 'unsigned', 'pending'] as const;
 export type Filter = (typeof FILTERS)[number];
 
@@ -68,9 +84,9 @@ export function matches(row: Row, filter: Filter, office: string): boolean {
   }
 }
 
-/** Overdue policies first, then those that await approval, and ended ones last; otherwise the latest effective date first. */
+/** Overdue policies first, then those that await approval, then those in effect, and ended ones last; otherwise the latest effective date first. */
 export function byUrgency(rows: Row[], office: string): Row[] {
-  const ranked = rows.map((row) => ({ row, rank: matches(row, 'overdue', office) ? -1 : matches(row, 'pending', office) ? 0 : OVER.includes(standingOf(row, office)) ? 2 : 1, start: row.start ?? '' }));
+  const ranked = rows.map((row) => ({ row, rank: matches(row, 'overdue', office) ? -1 : matches(row, 'pending', office) ? 0 : OVER.includes(standingOf(row, office)) ? 3 : standingOf(row, office) === 'in_force' ? 1 : 2, start: row.start ?? '' }));
   return ranked.sort((a, b) => a.rank - b.rank || Number(a.start < b.start) - Number(a.start > b.start)).map(({ row }) => row);
 }
 

@@ -4,6 +4,7 @@ import { change } from '../calendar/writes';
 import { ask, get, segment } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
 import { isSame } from '../lib/patch';
+import { accept, surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { amendmentsOf, contentOn } from './amendments';
@@ -11,7 +12,7 @@ import { updateAndCarry } from './carry';
 import { nameOf } from './documents';
 import { changedFields, changes, formOf, type Form } from './form';
 import { mergeForms, type Clash, type Side } from './merge';
-import { ifMatch, pathOf, send, showWarnings, type Written } from './requests';
+import { ifMatch, pathOf, type Written } from './requests';
 
 export interface Draft {
   /** The terms that the form started from. */
@@ -67,10 +68,11 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
     if (!draft.isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
       // A publication from the first day would be an amendment. Only a patch reaches the original terms.
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
-      const { body } = await ask<Written>('PATCH', `/v1/events/${segment(latest.uid)}`, { ...patch, 'fasti:policy': terms }, ifMatch(latest));
-      await updateAndCarry({ ...latest, etag: body.etag }, from, form, review);
+      const request = ['PATCH', `/v1/events/${segment(latest.uid)}`, { ...patch, 'fasti:policy': terms }, ifMatch(latest)] as const;
       // The carry reports on the text and the documents.
-      showWarnings(body.warnings?.filter((text) => !/overrides this change to "(Text|Documents)"/.test(text)));
+      await accept((await surprisesOf(...request)).filter((text) => !/overrides this change to "(Text|Documents)"/.test(text)));
+      const { body } = await ask<Written>(...request);
+      await updateAndCarry({ ...latest, etag: body.etag }, from, form, review);
       return [];
     }
     if (moved || Object.keys(fields).length > 0) {
@@ -82,7 +84,7 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
     patch = patch.links ? { links: patch.links, 'fasti:policy': review } : {};
   }
   if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch)).seen);
-  if (submits) await send(`${pathOf(latest)}/propose`, {}, ifMatch({ etag }));
+  if (submits) await writeChecked('POST', `${pathOf(latest)}/propose`, {}, ifMatch({ etag }));
   return [];
 }
 

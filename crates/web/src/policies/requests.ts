@@ -2,6 +2,7 @@
 
 import { Problem, ask, inTurn, segment } from '../lib/api';
 import { notices, type Notice } from '../lib/notices.svelte';
+import { Declined, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { JsonObject, Policy } from '../lib/types';
 
@@ -12,7 +13,7 @@ export const isStale = (error: unknown): boolean => error instanceof Problem && 
 export interface Written {
   uid: string;
   etag: string;
-  warnings?: string[];
+  pending?: boolean;
 }
 
 const warnings: Notice[] = [];
@@ -24,24 +25,19 @@ export function warn(text: string) {
   notices.show(warning);
 }
 
-/** Posts a request, and shows the node's warnings. */
-export async function send(path: string, request: object = {}, headers: Record<string, string> = {}) {
-  const { body } = await ask<Written>('POST', path, request, headers);
-  if (path === '/v1/publish') for (const warning of warnings.splice(0)) notices.dismiss(warning);
-  showWarnings(body.warnings);
-  return body;
-}
+/** Posts a request whose warnings the user has seen, or that cannot have any. */
+export const send = async <T = Written>(path: string, request: object = {}, headers: Record<string, string> = {}) => (await ask<T>('POST', path, request, headers)).body;
 
-export function showWarnings(texts: string[] = []) {
-  // The page already says that a change is pending, and advice about payload fields is for programs.
-  for (const text of texts.filter((text) => !/fasti:|^this change to .* is pending/.test(text))) {
-    warn(text.charAt(0).toUpperCase() + text.slice(1));
-  }
+/** Publishes, unless the user declines a warning. */
+export async function publish(request: object, headers: Record<string, string>) {
+  const { body } = await writeChecked<Written>('POST', '/v1/publish', request, headers);
+  for (const warning of warnings.splice(0)) notices.dismiss(warning);
+  return body;
 }
 
 /** Fails if the policy has changed since this version. */
 export const update = (policy: Policy, fields: JsonObject, type = 'policy_update') =>
-  send('/v1/publish', { type, payload: { ...fields, policy_id: policy.policy } }, ifMatch(policy));
+  publish({ type, payload: { ...fields, policy_id: policy.policy } }, ifMatch(policy));
 
 /** Returns whether the action succeeded. */
 export async function attempt(action: () => Promise<unknown>, done: string): Promise<boolean> {
@@ -50,7 +46,7 @@ export async function attempt(action: () => Promise<unknown>, done: string): Pro
     notices.tell(done);
     return true;
   } catch (error) {
-    notices.fail(isStale(error) ? t.policies.stale : error);
+    if (!(error instanceof Declined)) notices.fail(isStale(error) ? t.policies.stale : error);
     return false;
   }
 }

@@ -26,6 +26,19 @@ export interface Part {
 /** Members that map IDs, which mean nothing to a reader, to objects. */
 const COLLECTIONS = ['locations', 'virtualLocations', 'links', 'participants'];
 
+/** The fields that an amendment can set. */
+const DATED_TERMS: Record<string, [key: string, name: string, cleared?: string]> = {
+  title: ['title', t.policies.name],
+  description: ['text', t.policies.text],
+  'fasti:offices': ['offices', t.terms.audience, t.terms.allOffices],
+  'fasti:documents': ['files', t.documents.title],
+  'fasti:meeting': ['meeting', t.terms.meeting],
+  'fasti:implement_by': ['due', t.terms.due],
+  'fasti:suspended': ['stay', t.timeline.suspendedAt, t.timeline.noOffice],
+};
+
+const MOVES = 'fasti:moved_meetings';
+
 /** `budget_total` as "Budget total". */
 const spoken = (name: string): string => {
   const words = name.replace(/[_-]+/g, ' ').replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase();
@@ -68,7 +81,7 @@ export function deadlinesOf(content: CalendarEvent): { name: string; day: string
 
 /** The audience, meeting, deadlines and due date, by member. A member that is missing here is malformed, and is listed as it is. */
 function termsOf(content: CalendarEvent): Record<string, Part[]> {
-  const { offices, deadlines, implementBy, suspended, documents, replaces } = content['fasti:policy'] ?? {};
+  const { offices, deadlines, implementBy, suspended, documents, replaces, movedMeetings } = content['fasti:policy'] ?? {};
   const terms: Record<string, Part[]> = {};
   const part = (key: string, name: string, value: string | undefined, exact?: string) => (value ? [{ key, name, value, exact }] : []);
   if (Array.isArray(offices) && offices.every(isOffice)) terms.offices = part('offices', t.terms.audience, listOf(audienceOf(content).map(({ name }) => name).sort()));
@@ -89,6 +102,7 @@ function termsOf(content: CalendarEvent): Record<string, Part[]> {
   if (isObject(deadlines) && Object.keys(deadlines).length === days.length) {
     terms.deadlines = days.flatMap(({ name, day }) => part(`deadline/${name}`, t.terms.deadline(name), atWall(day, true)));
   }
+  if (isObject(movedMeetings)) terms.movedMeetings = Object.entries(movedMeetings).flatMap(([day, start]) => partsOfTerm(`${MOVES}/${day}`, start, day));
   if (isDay(implementBy)) terms.implementBy = part('due', t.terms.due, atWall(implementBy, true));
   if (typeof suspended === 'boolean') terms.suspended = part('stay', t.timeline.suspendedAt, suspended ? t.terms.allOffices : '');
   if (Array.isArray(suspended) && suspended.every(isOffice)) terms.suspended = part('stay', t.timeline.suspendedAt, listOf(suspended.map(({ name }) => name).sort()));
@@ -141,7 +155,7 @@ export function daysOf(content: CalendarEvent): string {
 }
 
 /** All terms, without amendments. */
-export function partsOf(content: CalendarEvent): Part[] {
+function partsOf(content: CalendarEvent): Part[] {
   const { start, end } = datesOf(content);
   return [
     { key: 'title', name: t.policies.name, value: content.title ?? '' },
@@ -159,22 +173,35 @@ export function partsOf(content: CalendarEvent): Part[] {
 /** The terms that an amendment sets or clears. */
 export function amendmentParts(content: CalendarEvent, { 'fasti:request': _request, ...fields }: JsonObject): Part[] {
   const blank = { 'fasti:policy': { start: datesOf(content).start } };
-  const known: Record<string, [key: string, name: string, cleared?: string]> = {
-    title: ['title', t.policies.name],
-    description: ['text', t.policies.text],
-    'fasti:offices': ['offices', t.terms.audience, t.terms.allOffices],
-    'fasti:documents': ['files', t.documents.title],
-    'fasti:meeting': ['meeting', t.terms.meeting],
-    'fasti:implement_by': ['due', t.terms.due],
-    'fasti:suspended': ['stay', t.timeline.suspendedAt, t.timeline.noOffice],
-  };
   return Object.entries(fields).flatMap(([field, value]) => {
-    const [key, name, cleared = t.policies.unset] = Object.hasOwn(known, field) ? known[field]! : [`payload/${field}`, spoken(field)];
+    const [key, name, cleared = t.policies.unset] = Object.hasOwn(DATED_TERMS, field) ? DATED_TERMS[field]! : [`payload/${field}`, spoken(field)];
     const parts = detailsOf(withFields(blank, { [field]: value }));
     // The details have neither the title nor the text, and omit the members that an object clears.
-    if (parts.length > 0 && Object.hasOwn(known, field)) return parts;
-    return { key, name, value: value === null || (Object.hasOwn(known, field) && typeof value !== 'string') ? cleared : worded(value) };
+    if (parts.length > 0 && Object.hasOwn(DATED_TERMS, field)) return parts;
+    return { key, name, value: value === null || (Object.hasOwn(DATED_TERMS, field) && typeof value !== 'string') ? cleared : worded(value) };
   });
+}
+
+/** The name of an effect's field. Members of the event that are no terms begin with "Event ". */
+export function termName(field: string): string {
+  const [name = '', ...rest] = field.replace(/^Event /, '').split('/');
+  const item = rest.join('/');
+  if (name === 'fasti:deadlines') return t.terms.deadline(item);
+  if (name === MOVES) return t.review.meetingOn(isDay(item) ? atWall(item, true) : item);
+  const names: Record<string, string> = { start_date: t.policies.first, end_date: t.policies.last, 'fasti:replaces': t.authoring.replaces, recurrenceRules: t.event.repeats };
+  return Object.hasOwn(DATED_TERMS, name) ? DATED_TERMS[name]![1] : Object.hasOwn(names, name) ? names[name]! : fieldName(name);
+}
+
+/** One value of an effect's field, as it reads on the policy's page. */
+export function partsOfTerm(field: string, value: unknown, first: string): Part[] {
+  const part = (text: string, key = field): Part[] => [{ key, name: termName(field), value: text }];
+  if (field === 'description' || field === 'title') return part(value === null ? '' : String(value), DATED_TERMS[field]![0]);
+  if (value === null) return field === 'fasti:offices' ? part(t.terms.allOffices, 'offices') : field.startsWith(MOVES) ? part(t.review.usualTime) : [];
+  if (Object.hasOwn(DATED_TERMS, field)) return detailsOf(withFields({ 'fasti:policy': { start: first } }, { [field]: value }));
+  if (field.startsWith('Event links/')) return detailsOf({ links: { link: value } } as CalendarEvent);
+  if (field === 'Event recurrenceRules' && Array.isArray(value)) return part(value.map((rule: JsonObject) => describeRule(ruleOf(rule), '', '')).join('; '));
+  if (typeof value === 'string' && isDay(value.slice(0, 10)) && /^.{10}(T\d\d:\d\d)?$/.test(value)) return part(atWall(value));
+  return part(field.startsWith('Event ') ? describeMember(field.slice('Event '.length), value) : worded(value));
 }
 
 /** The original values of the terms that any amendment sets. */

@@ -18,7 +18,7 @@
   const users = reading(() => login.isOperator && '/v1/users', (list: UserList) => list.users, () => false);
   let file = $state.raw<File | null>(null);
   const options = $state({ subject: 'events' as 'events' | 'policies', calendar: '', owner: '', dateOrder: '', overwrites: false });
-  const noChoices = () => ({ columns: {} as Record<string, string>, sheets: {} as Record<string, boolean>, includesHidden: false, moves: false, cancels: false, changedIds: '', amends: false, idPrefix: '', isSameList: false });
+  const noChoices = () => ({ columns: {} as Record<string, string>, sheets: {} as Record<string, boolean>, includesHidden: false, moves: false, cancels: false, changedIds: '', amends: false, idPrefix: '', headerRow: null as number | null, statuses: {} as Record<string, string>, isSameList: false });
   let choices = $state(noChoices());
   let listName = $state('');
   /** Outlives a preview, so that a control keeps the focus while the next one loads. */
@@ -31,6 +31,8 @@
   const result = $derived(imported ?? preview);
   /** A rare choice is offered once a message names its flag. */
   const isOffered = (flag: string) => !!preview && [...preview.problems, ...preview.warnings].some(({ reason }) => reason.includes(flag));
+
+  const statuses = $derived([...new Set([...Object.keys(choices.statuses), ...(preview?.warnings ?? []).flatMap(({ reason }) => /--status "(.*)=current"/.exec(reason)?.[1] ?? [])])]);
 
   /** The policies by standing, and the counts of changes that are not zero. */
   function counts({ standings = {}, into_force, out_of_force, pending, canceled, pending_cancellations }: ImportResult): [string, number][] {
@@ -45,7 +47,7 @@
     const query = {
       preview: String(isPreview),
       source: listName || source.name,
-      mapping: JSON.stringify({ columns: choices.columns, sheets: choices.sheets, id_prefix: choices.idPrefix || undefined }),
+      mapping: JSON.stringify({ columns: choices.columns, sheets: choices.sheets, id_prefix: choices.idPrefix || undefined, header_row: choices.headerRow ?? undefined, statuses: choices.statuses }),
       date_order: dateOrder,
       overwrite: String(overwrites),
       include_hidden: String(choices.includesHidden),
@@ -178,6 +180,14 @@
     </select>
   {/if}
   {#if file && !/\.(ics|ical|zip)$/i.test(file.name)}
+    <label for="{id}-header">{t.review.headerRow}</label>
+    <input id="{id}-header" type="number" min="0" placeholder={t.importing.automatic} value={choices.headerRow} onchange={({ currentTarget: { value } }) => (choices.headerRow = /^\d+$/.test(value) ? Number(value) : null)} />
+    {#each statuses as status, index (status)}
+      <label for="{id}-status-{index}">{t.importing.meanings.status}: {status}</label>
+      <select id="{id}-status-{index}" value={choices.statuses[status] ?? 'current'} onchange={({ currentTarget }) => (choices.statuses[status] = currentTarget.value)}>
+        {#each Object.entries({ current: t.importing.automatic, draft: t.timeline.standings.draft, ended: t.timeline.standings.ended, skip: t.importing.meanings.skip }) as [value, name] (value)}<option {value}>{name}</option>{/each}
+      </select>
+    {/each}
     <label for="{id}-order">{t.importing.dateOrder}</label>
     <select id="{id}-order" bind:value={options.dateOrder}>
       <option value="">{t.importing.automatic}</option>

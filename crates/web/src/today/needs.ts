@@ -5,6 +5,7 @@ import { ask, post, segment } from '../lib/api';
 import { undoably } from '../lib/notices.svelte';
 import { eventHref, href } from '../lib/route.svelte';
 import { login } from '../lib/session.svelte';
+import { surprisesOf } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atDay, atHour, atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
@@ -14,6 +15,8 @@ export interface Choice {
   label: string;
   /** A decision, which is sent after a confirmation. */
   act?: () => Promise<unknown>;
+  /** The warnings that the decision would have. */
+  preview?: () => Promise<string[]>;
   href?: string;
   /** An action that reports its own result and needs no confirmation. */
   run?: () => Promise<unknown>;
@@ -47,7 +50,9 @@ const when = (moment: string) => `${atDay(localAt(moment))}, ${atHour(localAt(mo
 
 export function needOf(conflict: Conflict): Need {
   const { id, title, path = '', resource = '', uid = '' } = conflict;
-  const keep = (label: string, value: unknown): Choice => ({ label, act: () => post(`/v1/conflicts/${segment(id)}/resolve`, { keep: value }) });
+  const resolve = `/v1/conflicts/${segment(id)}/resolve`;
+  const preview = (keep: unknown) => async () => (uid.startsWith('policy-') ? surprisesOf('POST', resolve, { keep }) : []);
+  const keep = (label: string, value: unknown): Choice => ({ label, act: () => post(resolve, { keep: value }), preview: preview(value) });
   /** The choice of this name, if it may be taken. */
   const named = (value: string, label: string) => conflict.choices.filter((it) => it.may && it.keep === value).map(() => keep(label, value));
   const where = uid.startsWith('policy-') ? href('policies', uid) : eventHref(uid, {});

@@ -65,8 +65,10 @@ export class Waiting {
   );
 
   /** Calls `leave` before the item's card disappears. */
-  async decide({ id, title }: Need, { label, act, run }: Choice, leave: () => void) {
-    if (act && !(await confirm({ title, text: t.today.deciding(label), action: t.frame.confirm }))) return;
+  async decide({ id, title }: Need, { label, act, preview, run }: Choice, leave: () => void) {
+    // If the dry run fails, the decision reports the same error.
+    const warnings = await preview?.().catch(() => []);
+    if (act && !(await confirm({ title, text: t.today.deciding(label), warnings, action: t.frame.confirm }))) return;
     leave();
     if (!act) return run?.();
     this.#decided.add(id);

@@ -1,0 +1,37 @@
+// Tries a write to a policy as a dry run first, and asks the user if the node warns of its effects.
+
+import { ask, type Answer } from './api';
+import { confirm } from './confirm.svelte';
+import { t } from './texts';
+import { atWall, isDay } from './time';
+
+type Request = [method: string, path: string, body?: object, headers?: Record<string, string>];
+
+/** The user canceled a write after its warnings. */
+export class Declined extends Error {
+  constructor() {
+    super(t.review.declined);
+  }
+}
+
+/** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending. */
+const readable = (warnings: string[]): string[] =>
+  warnings
+    .map((text) => text.replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti )[^;]*$/g, '').replaceAll(' -> ', ' → ').replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => (isDay(day) ? atWall(day, true) : day)))
+    .filter((text) => !/fasti:|^this change to .* is pending/.test(text))
+    .map((text) => text.charAt(0).toUpperCase() + text.slice(1));
+
+/** The warnings that a write would have. */
+export async function surprisesOf(...[method, path, body = {}, headers]: Request): Promise<string[]> {
+  return readable((await ask<{ warnings?: string[] }>(method, `${path}?dry_run=true`, body, headers)).body.warnings ?? []);
+}
+
+/** Throws `Declined` unless the user accepts the warnings, if there are any. */
+export async function accept(warnings: string[]) {
+  if (warnings.length > 0 && !(await confirm({ title: t.review.surprising, warnings, action: t.review.saveAnyway }))) throw new Declined();
+}
+
+export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
+  await accept(await surprisesOf(...request));
+  return ask<T>(...request);
+}

@@ -1,0 +1,66 @@
+// Converts pasted HTML, as from Word or Google Docs, to Markdown. This script loads with the first paste.
+
+import TurndownService from 'turndown';
+
+/** The Content-Security-Policy refuses styles even in a document that is only parsed, so they are kept under this name. */
+const STYLE = 'data-style';
+const styleOf = (element: Element) => element.getAttribute(STYLE) ?? '';
+const oneLine = (text: string) => text.replace(/\s+/g, ' ').trim();
+
+const converter = new TurndownService({ headingStyle: 'atx', bulletListMarker: '-', emDelimiter: '*', hr: '---' })
+  .remove(['script', 'title'])
+  .addRule('image', { filter: 'img', replacement: (_, image) => image.getAttribute('alt') ?? '' })
+  // Bookmarks, and the links of a table of contents, lead nowhere outside their document.
+  .addRule('anchor', { filter: (node) => node.nodeName === 'A' && !/^https?:/i.test(node.getAttribute('href') ?? ''), replacement: (content) => content })
+  // Google Docs wraps everything in a <b> of normal weight, and marks bold text with a style.
+  .addRule('weight', {
+    filter: (node) => /^(B|SPAN)$/.test(node.nodeName) && /(^|;)\s*font-weight/.test(styleOf(node)),
+    replacement: (content, node) => (/font-weight:\s*(bold|[6-9]00)/.test(styleOf(node)) && content.trim() ? `**${content}**` : content),
+  })
+  .addRule('title', { filter: (node) => node.classList.contains('MsoTitle'), replacement: (content) => `\n\n# ${oneLine(content)}\n\n` })
+  .addRule('wordList', { filter: (node) => node.nodeName === 'P' && node.hasAttribute('data-marker'), replacement: (content, node) => wordListItem(content, node) })
+  .addRule('table', { filter: 'table', replacement: (_, node) => table(node as HTMLTableElement) });
+
+/** Word has no list elements. Each item is a paragraph, with its level in a style and its marker as text. */
+function wordListItem(content: string, item: Element): string {
+  const marker = item.getAttribute('data-marker')!;
+  const levelOf = (one: Element | null) => (one?.hasAttribute('data-marker') ? Number(/level(\d)/.exec(styleOf(one))?.[1] ?? 1) : 0);
+  // Four spaces without a parent item would begin a block of code.
+  let depth = 0;
+  for (let level = levelOf(item), above = item.previousElementSibling; levelOf(above) > 0; above = above!.previousElementSibling) {
+    if (levelOf(above) < level) [level, depth] = [levelOf(above), depth + 1];
+  }
+  // Clauses are cited by their numbers, so one that Markdown lacks, such as "(a)" or "2.1", stays in the text.
+  const start = /^\d+[.)]$/.test(marker) ? marker : marker.length > 1 ? `- ${marker}` : '-';
+  return `${levelOf(item.previousElementSibling) ? '' : '\n\n'}${'    '.repeat(depth)}${start} ${oneLine(content)}\n`;
+}
+
+/** A Markdown table needs a header row, and has one line for each cell. */
+function table({ rows }: HTMLTableElement): string {
+  const cellsOf = (cell: HTMLTableCellElement) => [oneLine(converter.turndown(cell)).replaceAll('|', '\\|'), ...Array<string>(cell.colSpan - 1).fill('')];
+  const grid = [...rows].map((row) => [...row.cells].map((cell) => ({ cell, texts: cellsOf(cell) })));
+  const lines = grid.map((): string[] => []);
+  for (const [index, row] of grid.entries()) {
+    for (const { cell, texts } of row) {
+      let column = 0;
+      while (lines[index]![column] !== undefined) column += 1;
+      // A merged cell keeps its place in the rows below, so that their values stay in their columns.
+      for (const [below, line] of lines.slice(index, index + Math.max(1, cell.rowSpan)).entries()) texts.forEach((text, offset) => (line[column + offset] = below === 0 ? text : ''));
+    }
+  }
+  const columns = Array.from({ length: Math.max(0, ...lines.map((line) => line.length)) }, (_, column) => column);
+  lines.splice(1, 0, columns.map(() => '---'));
+  return `\n\n${lines.map((line) => `| ${columns.map((column) => line[column] ?? '').join(' | ')} |`).join('\n')}\n\n`;
+}
+
+export function markdownOf(html: string): string {
+  const inert = html.replace(/<style[^]*?<\/style>|<(link|base)\b[^>]*>/gi, '').replace(/<\w[^>]*>/g, (tag) => tag.replace(/\sstyle=/gi, ` ${STYLE}=`));
+  const { body } = new DOMParser().parseFromString(inert, 'text/html');
+  for (const marker of body.querySelectorAll(`[${STYLE}*="mso-list:Ignore"], p [${STYLE}*="mso-list: Ignore"]`)) {
+    const item = marker.closest('p');
+    if (!item) continue;
+    item.setAttribute('data-marker', oneLine(marker.textContent ?? ''));
+    marker.remove();
+  }
+  return converter.turndown(body).replaceAll('\u00a0', ' ').replace(/\n\s*\n/g, '\n\n').replace(/^(#+ .*)$/gm, (heading) => heading.replace(/ +/g, ' ').replaceAll('\\.', '.'));
+}

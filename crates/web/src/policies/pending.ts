@@ -1,0 +1,53 @@
+// Arranges a policy's pending changes and its history for a review.
+
+import type { HistoryEntry, PendingChange, Signature } from '../lib/answers';
+import { isDay } from '../lib/time';
+import { uniqueBy } from '../lib/unique';
+import { signer } from '../views/said';
+
+/** Pending changes that are decided together. */
+export interface Proposal {
+  /** The node's names for them. */
+  names: string[];
+  /** The earliest amendment among them. Empty for the original terms. */
+  day: string;
+  by: Signature[];
+}
+
+const dayOf = ({ name }: PendingChange) => (isDay(name.slice(0, 10)) ? name.slice(0, 10) : '');
+const editsOf = ({ by }: PendingChange) => by.map(({ entry }) => entry).join();
+const authorsOf = ({ by }: PendingChange) => by.map(signer).sort().join();
+
+/** One save stays whole, because it also changes later amendments. So does an amendment that its authors saved several times. */
+export function proposalsOf(changes: PendingChange[]): Proposal[] {
+  const belongTogether = (a: PendingChange, b: PendingChange) => editsOf(a) === editsOf(b) || (dayOf(a) !== '' && dayOf(a) === dayOf(b) && authorsOf(a) === authorsOf(b));
+  let groups: PendingChange[][] = [];
+  for (const change of changes) {
+    const related = groups.filter((group) => group.some((other) => belongTogether(change, other)));
+    groups = [...groups.filter((group) => !related.includes(group)), [...related.flat(), change]];
+  }
+  const proposals = groups.map((group) => {
+    const edits = group.flatMap(({ by }) => by).sort((a, b) => b.time - a.time).map((by) => ({ by, author: signer(by) }));
+    return { names: group.map(({ name }) => name), day: group.map(dayOf).sort()[0]!, by: uniqueBy(edits, 'author').map(({ by }) => by).reverse() };
+  });
+  return proposals.sort((a, b) => a.day.localeCompare(b.day));
+}
+
+/** The rejection that the open proposal answers, preferably the user's own, and the entry with the version that it refused. */
+export function lastReview(history: HistoryEntry[], isOwn: (by: Signature) => boolean): { rejection: HistoryEntry; entry: string } | undefined {
+  const isOpen = (rejection: HistoryEntry) => {
+    const later = history.slice(history.indexOf(rejection) + 1);
+    const next = later.findIndex(({ decision }) => decision === undefined);
+    return next >= 0 && later.slice(next).every(({ decision }) => decision !== 'approved');
+  };
+  const rejections = history.filter((entry) => entry.decision === 'rejected' && isOpen(entry));
+  const rejection = rejections.filter(isOwn).at(-1) ?? rejections.at(-1);
+  if (!rejection) return undefined;
+  // Rejecting a change first reverts it, with an edit of the same moment.
+  const refused = history.slice(0, history.indexOf(rejection)).filter((entry) => !isRevert(entry, rejection)).at(-1);
+  return refused && { rejection, entry: refused.entry };
+}
+
+/** Whether an entry is the edit that a rejection wrote. */
+export const isRevert = (entry: HistoryEntry, next: HistoryEntry | undefined): boolean =>
+  next?.decision === 'rejected' && entry.decision === undefined && signer(entry) === signer(next) && entry.time === next.time;
