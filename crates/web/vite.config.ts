@@ -6,7 +6,7 @@ const listLazyScripts: Plugin = {
   name: 'list-lazy-scripts',
   transformIndexHtml: (_, { bundle = {} }) =>
     Object.values(bundle)
-      .filter((file) => file.type === 'chunk' && file.isDynamicEntry)
+      .filter((file) => file.type === 'chunk' && !file.isEntry && file.name !== 'page')
       .map((file) => file.fileName)
       .sort()
       .map((name) => ({ tag: 'meta', attrs: { name: 'fasti-script', content: `/${name}` }, injectTo: 'head' })),
@@ -27,7 +27,8 @@ export default defineConfig({
       output: {
         // The entry only imports the group below, so Vite omits it.
         entryFileNames: 'assets/entry.js',
-        chunkFileNames: ({ name }) => `assets/${name.toLowerCase()}.js`,
+        // The policy views and the authors' forms share a script, which the bundler would name after any of its modules.
+        chunkFileNames: ({ name, moduleIds }) => `assets/${moduleIds.some((id) => id.endsWith('/policies/text.ts')) ? 'terms' : name.toLowerCase()}.js`,
         assetFileNames: 'assets/page[extname]',
         // The first load is one script, so it takes one round trip.
         codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] },

@@ -120,6 +120,12 @@ fn tasks_of_policy_authors() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn changes_are_reviewed_and_meetings_moved() {
+    tell("chromium", "review", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_of_a_compliance_officer() {
     tell("chromium", "overview", &["Core", "Denver", "Boston"]);
 }

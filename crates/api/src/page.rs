@@ -42,15 +42,18 @@ const INDEX: File = file!("index.html", "text/html; charset=utf-8");
 const WORKER: File = file!("assets/worker.js", "text/javascript; charset=utf-8");
 
 /// Scripts that the page loads on demand: translations, the Markdown parser, and views other than the calendar.
-const LAZY: [File; 8] = [
+const LAZY: [File; 11] = [
+    file!("assets/authoring.js", "text/javascript; charset=utf-8"),
     file!("assets/de.js", "text/javascript; charset=utf-8"),
     file!("assets/es.js", "text/javascript; charset=utf-8"),
     file!("assets/fr.js", "text/javascript; charset=utf-8"),
     file!("assets/markdown.js", "text/javascript; charset=utf-8"),
     file!("assets/network.js", "text/javascript; charset=utf-8"),
+    file!("assets/paste.js", "text/javascript; charset=utf-8"),
     file!("assets/policies.js", "text/javascript; charset=utf-8"),
     file!("assets/roomsview.js", "text/javascript; charset=utf-8"),
     file!("assets/settings.js", "text/javascript; charset=utf-8"),
+    file!("assets/terms.js", "text/javascript; charset=utf-8"),
 ];
 
 const ASSETS: [File; 5] = [

@@ -46,7 +46,7 @@ async function openReview(id: string) {
 
 async function approve(id: string) {
   await openReview(id);
-  await approver.button('Approve').click();
+  await approver.page.getByRole('button', { name: /^Approve( all)?$/ }).click();
   await approver.choose('Approve');
   await expect(approver.page.getByRole('heading', { name: 'Approvals' })).toBeFocused();
   await expect(author.page.locator('section.changes')).toBeHidden();

@@ -54,10 +54,11 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Denver']);
   await page.getByRole('combobox', { name: 'Office' }).selectOption('All offices');
 
-  await page.getByLabel('As of').fill(dayFromToday(-1));
+  await page.getByLabel('In effect on').fill(dayFromToday(-1));
+  await page.getByLabel('As known then').check();
   await page.reload();
   await expect(page.getByText('No policy had been published')).toBeVisible();
-  await page.getByLabel('As of').fill(dayFromToday(0));
+  await page.getByLabel('In effect on').fill(dayFromToday(0));
   await expect(cells(/Parks/).first()).toHaveText('No receipt');
   await Promise.all([core.cut(), denver.cut()]);
   await expect(cells(/Parks/).first()).toHaveText('Received', { timeout: 40_000 });

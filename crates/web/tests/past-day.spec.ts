@@ -26,7 +26,8 @@ test('the table and the report about a past day do not change afterward', async 
   for (const office of offices) await office.post('/v1/events', event('Lunch', 0, '12:00'));
   await expect(cells).toHaveText(['Received', 'Received', 'Received'], { timeout: 60_000 });
 
-  await page.getByLabel('As of').fill(dayFromToday(-1));
+  await page.getByLabel('In effect on').fill(dayFromToday(-1));
+  await page.getByLabel('As known then').check();
   await expect(cells).toHaveText(['No receipt', 'Received', 'Received']);
   await core.go(`report/${dayFromToday(-1)}`);
   const facts = page.getByRole('article', { name: 'Curfew' }).locator('.facts div');

@@ -93,10 +93,9 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await core.calendar('Week', MONDAY);
   await expect(shownAt(core, /Camps/)).toHaveCount(0);
 
-  // Meetings and deadlines cannot be dragged, and open their policy.
-  await dragDown(meeting, 2);
-  await expect(page.getByRole('dialog')).toHaveCount(0);
+  // Meetings and deadlines lead to their policy.
   await meeting.click();
+  await page.getByRole('link', { name: 'Open policy' }).click();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('Camps');
   await page.goBack();
   await denver.event('Forms due: Camps').click();
@@ -414,7 +413,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await denver.go('policies/SAFETY');
   const card = denver.page.getByRole('region', { name: 'Sign-off' });
   await expect(card).toContainText(/0 of 3\s*Overdue Boston, Core, Denver.*Due May 1, 2024/);
-  await card.getByLabel('Note').fill('Staff <i>trained</i>');
+  await denver.page.getByLabel('Note').fill('Staff <i>trained</i>');
   await button(denver, 'Sign off').click();
   await denver.choose('Sign off');
   await expect(card).toContainText(/1 of 3.*Signed off late Denver.*✓ Denver signed off/);

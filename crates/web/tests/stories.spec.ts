@@ -697,13 +697,13 @@ test('on a slow line the report says what it is of, while its day is typed as we
   });
   const tomorrow = dayFromToday(1);
   const [year, month, day] = tomorrow.split('-');
-  await page.getByLabel('As of').focus();
+  await page.getByLabel('As known on').focus();
   await page.keyboard.type(`${month}${day}${year}`, { delay: 120 });
   await expect(page.getByText(`${Number(day)}, ${year}, 11:59 PM (America/Denver)`)).toBeVisible();
   await expect(policy).toBeVisible();
   expect((await shown.jsonValue()).filter((text) => text.includes('No policy'))).toEqual([]);
 
-  await page.getByLabel('As of').fill('2001-01-01');
+  await page.getByLabel('As known on').fill('2001-01-01');
   await page.reload();
   await expect(page.getByText('No policy had been published')).toBeVisible();
   await expect(page.getByText('as of Jan 1, 2001')).toBeVisible();

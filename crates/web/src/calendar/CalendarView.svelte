@@ -152,7 +152,7 @@
   let isAdding = $state(false);
 
   let meeting = $state.raw<SavedEntry | null>(null);
-  const loadPolicies = () => import('../policies/Policies.svelte').catch(() => ((meeting = null), notices.fail(t.frame.loadFailed)));
+  const loadForms = () => import('../policies/authoring').catch(() => ((meeting = null), notices.fail(t.frame.loadFailed)));
 
   const actions: Actions = {
     open(entry) {
@@ -257,5 +257,5 @@
     <QuickAdd day={date} show={(day) => ((isAdding = false), go(near(day)))} begin={() => ((isAdding = false), beginNext())} isAlone />
   </Dialog>
 {/if}
-{#if meeting}{#await loadPolicies() then views}{#if views && meeting}<views.MeetingDialog entry={meeting} close={() => (meeting = null)} />{/if}{/await}{/if}
+{#if meeting}{#await loadForms() then forms}{#if forms && meeting}<forms.MeetingDialog entry={meeting} close={() => (meeting = null)} />{/if}{/await}{/if}
 {#if asked}<ScopeDialog {...asked} />{/if}

@@ -975,6 +975,21 @@ export interface components {
             /** @description The approval state. */
             state: components["schemas"]["PolicyState"];
         };
+        /** @description A sign-off request to this office. */
+        DueSignOff: {
+            /** @description The policy ID. */
+            policy: string;
+            /** @description The adopted title today. */
+            title: string;
+            /** @description `original`, or the day of the amendment that it is for. */
+            request: string;
+            /** @description This office's last day for signing off. */
+            due: string;
+            /** @description The state on the report's day. */
+            state: components["schemas"]["DutyState"];
+            /** @description The day of the first sign-off that answers it. */
+            signed: string | null;
+        };
         /** @description The state of one sign-off request at one office. */
         Duty: {
             /** @description `original`, or the day of the amendment that it is for. */
@@ -1216,6 +1231,11 @@ export interface components {
             pending: boolean;
             /** @description The effect in one line, such as `Erie, from 2027-03-01: suspended -> in force`. */
             text: string;
+            /**
+             * @description Only on request, and for up to 4 MiB in a list: the whole old and new value. A term has its form in a payload, and a
+             *     duty has `state`, `due` and `signed`.
+             */
+            values?: unknown[] | null;
         };
         /**
          * @description The part of a policy that an effect changes.
@@ -2684,6 +2704,10 @@ export interface components {
             deadlines: {
                 [key: string]: string;
             };
+            /** @description The days of the amendments. */
+            amendments: string[];
+            /** @description The due dates of all sign-off requests at the listed offices. */
+            sign_off_days: string[];
             applies_to: number[];
             received: number[];
             confirmed: number[];
@@ -3186,6 +3210,8 @@ export interface components {
              * @description The number of spans on all pages.
              */
             total: number;
+            /** @description Up to 1,000 of this office's sign-offs that are due in the range, on every page. Absent if there are none. */
+            sign_offs?: components["schemas"]["DueSignOff"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
@@ -4436,6 +4462,7 @@ export type DoctorStatus = components['schemas']['DoctorStatus'];
 export type DocumentList = components['schemas']['DocumentList'];
 export type DocumentStatus = components['schemas']['DocumentStatus'];
 export type DraftSummary = components['schemas']['DraftSummary'];
+export type DueSignOff = components['schemas']['DueSignOff'];
 export type Duty = components['schemas']['Duty'];
 export type DutyKind = components['schemas']['DutyKind'];
 export type DutyList = components['schemas']['DutyList'];

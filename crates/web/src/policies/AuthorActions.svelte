@@ -2,11 +2,11 @@
 <script lang="ts">
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
-  import { adoptedOf, amendedDay, amendmentsOf } from './amendments';
+  import { adoptedOf, amendedDay, amendmentsOf, isUnadopted } from './amendments';
   import { removeAmendment } from './carry';
   import { datesOf } from './dates';
   import NewPolicy from './NewPolicy.svelte';
-  import { canAmend, draftOf, isUnadopted, type Draft } from './proposal';
+  import { canAmend, draftOf, type Draft } from './proposal';
   import { attempt, update } from './requests';
   import StayDialog from './StayDialog.svelte';
 

@@ -8,10 +8,11 @@
   import { t } from '../lib/texts';
   import { isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
+  import { isUnadopted } from './amendments';
   import { formOf } from './form';
   import type { Clash, Side } from './merge';
   import PolicyFields from './PolicyFields.svelte';
-  import { canAmend, draftOf, firstDayOf, isUnadopted, save, type Draft } from './proposal';
+  import { canAmend, draftOf, firstDayOf, save, type Draft } from './proposal';
   import { isStale } from './requests';
 
   let { policy, draft = $bindable(), saved, cancel }: { policy: Policy; draft: Draft; saved: () => Promise<void>; cancel: () => void } = $props();

@@ -1,15 +1,11 @@
 <!-- The entry point of the policy views, which are loaded on demand. -->
-<script module lang="ts">
-  export { default as MeetingDialog } from './MeetingDialog.svelte';
-</script>
-
 <script lang="ts">
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { typed } from '../lib/typed.svelte';
   import { formOf } from './form';
-  import NewPolicy from './NewPolicy.svelte';
+  import { forms } from './forms.svelte';
   import Overview from './Overview.svelte';
   import PolicyPage from './PolicyPage.svelte';
   import Report from './Report.svelte';
@@ -27,6 +23,9 @@
     isAdding = login.mayEdit;
     route.replace('policies');
   });
+  $effect(() => {
+    if (login.mayEdit) void forms.load();
+  });
   const tabHref = (view: string) => (view === 'report' || list.length === 1 ? href(view) : href(view === 'policies' ? 'compliance' : view, ...list.slice(1)));
 </script>
 
@@ -42,5 +41,5 @@
   </header>
   {#if login.mayEdit && !isAdding && (unsaved.now.number || unsaved.now.form.title || unsaved.now.form.text)}<p class="note screen">{t.authoring.unsaved(t.policies.publish)}</p>{/if}
   {#if tab === 'report'}<Report />{:else}<Overview isTimeline={tab === 'timeline'} />{/if}
-  {#if isAdding}<NewPolicy close={() => (isAdding = false)} />{/if}
+  {#if isAdding && forms.loaded}<forms.loaded.NewPolicy close={() => (isAdding = false)} />{/if}
 {/if}

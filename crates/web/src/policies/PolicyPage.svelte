@@ -14,22 +14,19 @@
   import { atWall, isDay } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { CalendarEvent, Policy, Report } from '../lib/types';
-  import { adoptedOf, contentOn } from './amendments';
+  import { adoptedOf, contentOn, isUnadopted } from './amendments';
   import Approvals from './Approvals.svelte';
-  import AuthorActions from './AuthorActions.svelte';
-  import { removeAmendment } from './carry';
   import Changes from './Changes.svelte';
-  import Editor from './Editor.svelte';
   import { completed, formOf } from './form';
+  import { forms } from './forms.svelte';
   import History from './History.svelte';
   import PeriodBadge from './PeriodBadge.svelte';
   import Periods from './Periods.svelte';
   import { numberedOf, owedBy, ownDuties } from './progress';
-  import { isUnadopted, type Draft } from './proposal';
+  import type { Draft } from './proposal';
   import Reach from './Reach.svelte';
   import Rejections from './Rejections.svelte';
   import Review from './Review.svelte';
-  import { revisionsOf } from './revisions';
   import SignOff from './SignOff.svelte';
   import SignOffForm from './SignOffForm.svelte';
   import StandingBadge from './StandingBadge.svelte';
@@ -101,11 +98,11 @@
 
 {#snippet rejections(policy: Policy)}
   {#snippet revise(content: CalendarEvent)}
-    {@const revisions = login.mayEdit && !isUnadopted(policy) ? revisionsOf(policy, content) : []}
+    {@const revisions = login.mayEdit && !isUnadopted(policy) ? (forms.loaded?.revisionsOf(policy, content) ?? []) : []}
     <div class="buttons screen">
       {#each revisions as revision (revision.day)}
         {@const name = revision.day ? t.timeline.amendment(atWall(revision.day, true)) : t.timeline.original}
-        <button type="button" class="small" onclick={() => (revision.draft ? (draft.now = revision.draft) : removeAmendment(policy, revision.day))}>{t.authoring.revise}{revisions.length > 1 || policy.changed ? `: ${name}` : ''}</button>
+        <button type="button" class="small" onclick={() => (revision.draft ? (draft.now = revision.draft) : forms.loaded?.removeAmendment(policy, revision.day))}>{t.authoring.revise}{revisions.length > 1 || policy.changed ? `: ${name}` : ''}</button>
       {/each}
     </div>
   {/snippet}
@@ -140,7 +137,7 @@
       {:else if number !== undefined || (route.parts[2] === 'proposed' && policy.changed)}
         {#key number}<Version {policy} {number} {previous} day={picked} />{/key}
       {:else if draft.now}
-        <Editor {policy} bind:draft={draft.now} {saved} {cancel} />
+        {#if forms.loaded}<forms.loaded.Editor {policy} bind:draft={draft.now} {saved} {cancel} />{/if}
       {:else}
         {@const adopted = ((policy.changed && adoptedOf(policy)) || policy).content}
         {@const day = picked ?? terms?.on ?? ''}
@@ -149,7 +146,7 @@
         <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
         <p class="days">{daysOf(content)} <a class="screen" href={href('policies', id, 'history')}>{t.policies.history}</a></p>
         {#if directory.hasLevel2 && policy.may?.includes('sign-off') && owedBy(ownDuties(report.value)).length > 0}<SignOffForm {policy} {report} request={chosen} isFresh={read.askedAt > 0} />{/if}
-        {#if login.mayEdit && !request}<AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
+        {#if login.mayEdit && !request && forms.loaded}<forms.loaded.AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
         {#if isUnadopted(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
         {#if needsRevision}{@render rejections(policy)}{/if}
         {#if login.mayEdit && read.askedAt > 0 && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}

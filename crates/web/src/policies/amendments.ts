@@ -26,6 +26,9 @@ const KNOWN_TERM = /^fasti:(offices|meeting|implement_by|suspended|documents|req
 /** The version that applies while a change is pending. */
 export const adoptedOf = (policy: Pick<Policy, 'approved' | 'adopted'>) => policy.approved[0] ?? policy.adopted;
 
+/** Whether no version has been published or approved. */
+export const isUnadopted = ({ terms }: Policy): boolean => terms?.standing === 'draft';
+
 /** A version with the terms of a day, or of its first day if that is later. */
 export function contentOn(content: CalendarEvent, day: string): CalendarEvent {
   const { start } = datesOf(content);

@@ -7,7 +7,7 @@ import { isSame } from '../lib/patch';
 import { accept, surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
-import { amendmentsOf, contentOn } from './amendments';
+import { amendmentsOf, contentOn, isUnadopted } from './amendments';
 import { updateAndCarry } from './carry';
 import { nameOf } from './documents';
 import { changedFields, changes, formOf, type Form } from './form';
@@ -31,9 +31,6 @@ export function draftOf({ content, terms }: Policy, from?: string): Draft {
   const event = contentOn(content, from || (terms?.on ?? ''));
   return { seen: { event }, form: formOf(event), from, isAmendment: from !== undefined };
 }
-
-/** Whether no version has been published or approved. */
-export const isUnadopted = ({ terms }: Policy): boolean => terms?.standing === 'draft';
 
 /** An ordinary event can be approved too, but cannot be published or amended. */
 export const canAmend = ({ uid, policy, terms }: Policy): boolean => directory.hasLevel3 && Boolean(terms) && uid === `policy-${policy}`;

@@ -1,0 +1,8 @@
+// The forms with which authors change policies. They load on demand, so that reading a policy does not wait for them.
+
+export { default as AuthorActions } from './AuthorActions.svelte';
+export { removeAmendment } from './carry';
+export { default as Editor } from './Editor.svelte';
+export { default as MeetingDialog } from './MeetingDialog.svelte';
+export { default as NewPolicy } from './NewPolicy.svelte';
+export { revisionsOf } from './revisions';

@@ -1,0 +1,323 @@
+// Reviews and separate decisions, a director's sign-off, a policy's meeting in the calendar, the table's days, and pasted text.
+
+import { expect, test, type Locator } from '@playwright/test';
+import { look } from './look';
+import { Office, at, dayFromToday, event, nodes } from './office';
+
+const PICTURES = process.env.FASTI_PAGE_PICTURES;
+const MEETING = { time: '09:00', timeZone: 'America/Denver', duration: 'PT1H', rule: 'FREQ=WEEKLY;BYDAY=MO' };
+const rules = (meals: number, lodging: number) =>
+  `# Meals\n\nMeals are paid up to $${meals} a day. Keep each receipt, and file it within ten days of your return.\n\n# Travel\n\nBook the cheapest reasonable fare.\n\n# Lodging\n\nLodging is paid up to $${lodging} a night.`;
+
+let core: Office;
+
+test.beforeEach(async ({ browser }) => {
+  core = await Office.open(browser, nodes()[0]!);
+});
+test.afterEach(() => core.close());
+
+const publish = (policy_id: string, fields: object) => core.post('/v1/publish', { type: 'policy_start', payload: { policy_id, title: policy_id, start_date: '2020-01-01', ...fields } });
+const update = (policy_id: string, fields: object) => core.post('/v1/publish', { type: 'policy_update', payload: { policy_id, ...fields } });
+const termsOn = async (id: string, day: string) => (await core.get(`/v1/policies/${id}/terms?on=${day}`)).payload;
+const marks = (within: Locator) => within.locator('del, ins');
+
+/** The accessibility rules take several seconds, so each test has them check only its main view. */
+async function picture(office: Office, name: string, asksRules = false) {
+  if (!PICTURES && !asksRules) return;
+  const size = office.page.viewportSize()!;
+  await look(office.page, name, asksRules);
+  await office.page.setViewportSize(size);
+}
+
+test('an approver sees the changes since their review, and those made while they read', async () => {
+  const kim = await core.user('Kim', 'approver');
+  const { page } = kim;
+  await publish('DRAFT', { title: 'Travel', description: rules(50, 190), 'fasti:review': 'proposal' });
+  await kim.go('policies/DRAFT');
+  await kim.button('Reject…').click();
+  await page.getByLabel('Reason').fill('Meals cost more than that');
+  await kim.button('Reject').click();
+  await page.locator('.rejection').waitFor();
+  await kim.go('today');
+  await update('DRAFT', { description: rules(60, 190), 'fasti:review': 'proposal' });
+  await kim.go('policies/DRAFT');
+  const since = page.locator('details', { hasText: 'Changes since your last review' });
+  await expect(since.locator('del')).toHaveText(['50']);
+  await expect(since.locator('ins')).toHaveText(['60']);
+
+  await update('DRAFT', { description: rules(60, 900) });
+  await expect(marks(page.getByRole('region', { name: 'Changed while you were reading' }))).toHaveText(['190', '900']);
+  await expect(kim.button('Approve')).toBeDisabled();
+  await picture(kim, 'review-since');
+  await kim.button('I’ve reviewed the update').click();
+  await kim.button('Approve').click();
+  await kim.choose('Approve');
+  await expect(since).toBeHidden();
+
+  await page.getByRole('link', { name: 'History' }).click();
+  const edits = page.getByRole('list', { name: 'History' }).getByRole('listitem').filter({ hasText: 'edited it' });
+  for (const [index, expected] of [['190', '900'], ['50', '60']].entries()) {
+    await edits.nth(index).locator('summary').click();
+    await expect(marks(edits.nth(index))).toHaveText(expected);
+  }
+  await page.getByLabel('Older').selectOption({ index: (await page.getByLabel('Older').locator('option').count()) - 1 });
+  await page.reload();
+  await expect(marks(page.getByRole('region', { name: 'Compare versions' }))).toHaveText(['50', '60', '190', '900']);
+  await edits.first().locator('summary').click();
+  await picture(kim, 'review-history', true);
+
+  await publish('NEXT', { title: 'Travel', start_date: '2020-01-01', description: rules(60, 200), 'fasti:review': 'proposal', 'fasti:replaces': 'DRAFT' });
+  await kim.go('policies/NEXT');
+  await expect(marks(page.locator('section.changes'))).toHaveText(['900', '200']);
+  await kim.close();
+});
+
+test('two authors’ amendments are decided separately', async () => {
+  await publish('RATES', { title: 'Travel rates', description: rules(50, 190) });
+  await core.approve('RATES');
+  const [maria, ben, lee] = [await core.user('Maria'), await core.user('Ben'), await core.user('Lee', 'approver')];
+  for (const [author, from, old, wanted] of [[maria, '2080-01-01', '$50', '$60'], [ben, '2080-06-01', '$190', '$400']] as const) {
+    await author.go('policies/RATES');
+    await author.button('Amend').click();
+    await author.page.getByLabel('Changes apply from').fill(from);
+    const text = author.page.getByLabel('Text', { exact: true });
+    await text.fill((await text.inputValue()).replace(old, () => wanted));
+    await author.button('Save and request approval').click();
+    await author.page.locator('section.changes').waitFor();
+  }
+  await lee.go('policies/RATES');
+  const [january, june] = [lee.page.getByRole('group', { name: /Jan 1, 2080/ }), lee.page.getByRole('group', { name: /Jun 1, 2080/ })];
+  await expect(marks(january)).toHaveText(['50', '60']);
+  await expect(june).toContainText('Ben');
+  await picture(lee, 'review-separate', true);
+  await june.getByRole('button', { name: 'Reject this change…' }).click();
+  await lee.page.getByLabel('Reason').fill('$400 a night is too much');
+  await lee.button('Reject').click();
+  await expect(june).toBeHidden();
+  await expect.poll(async () => (await core.get('/v1/duties?user=Ben')).duties).toMatchObject([{ kind: 'revise' }]);
+  expect((await core.get('/v1/duties?user=Maria')).duties).toEqual([]);
+
+  await update('RATES', { 'fasti:deadlines': { Audit: '2080-03-01' } });
+  await lee.button('I’ve reviewed the update').click();
+  await january.getByRole('button', { name: 'Approve this change' }).click();
+  await lee.choose('Approve');
+  await expect(lee.page.locator('section.changes .difference')).toHaveText([/Deadline: Audit\s+Mar 1, 2080/]);
+  const terms = await termsOn('RATES', '2080-06-01');
+  expect([terms.description, terms['fasti:deadlines']]).toEqual([rules(60, 190), undefined]);
+  await Promise.all([maria, ben, lee].map((office) => office.close()));
+});
+
+test('surprising effects need a confirmation before a save and a decision', async () => {
+  await publish('LATE', { 'fasti:implement_by': '2020-06-01' });
+  const [dan, sue] = [await core.user('Dan'), await core.user('Sue', 'approver')];
+  await dan.go('policies/LATE');
+  await dan.button('Correct').click();
+  await dan.page.getByLabel('Sign-off due').fill('2080-06-01');
+  await dan.button('Save and request approval').click();
+  await expect(dan.page.getByRole('dialog')).toContainText(/clears a late, overdue or missed mark.*overdue since Jun 1, 2020 → open until Jun 1, 2080/);
+  await picture(dan, 'review-surprise');
+  await dan.choose('Cancel');
+  expect(await core.get('/v1/policies/LATE')).toMatchObject({ changed: false });
+  await dan.button('Save and request approval').click();
+  await dan.choose('Continue anyway');
+  await dan.page.locator('section.changes').waitFor();
+  await sue.go('policies/LATE');
+  await expect(marks(sue.page.locator('section.changes'))).toHaveText(['Jun 1, 2020', 'Jun 1, 2080', 'Overdue · Due Jun 1, 2020', 'Open · Due Jun 1, 2080']);
+  await sue.button('Approve').click();
+  await expect(sue.page.getByRole('dialog')).toContainText('clears a late, overdue or missed mark');
+  await Promise.all([dan.close(), sue.close()]);
+});
+
+test('a director sees the change and one button, and finds the due date in the calendar and the timeline', async () => {
+  const text = (limit: number) => Array.from({ length: 30 }, (_, index) => `## Section ${index + 1}\n\nLimit ${index + 1} is $${index < 12 ? limit : 50}. Staff keep each receipt and file it within ten days.`).join('\n\n');
+  const [from, due] = [dayFromToday(20), dayFromToday(10)];
+  await publish('LONG', { title: 'Purchasing', description: text(50), 'fasti:implement_by': dayFromToday(5) });
+  await core.post('/v1/policies/LONG/sign-off', {});
+  await update('LONG', { 'fasti:amendments': { '2021-01-01': { fee: 1 }, '2022-01-01': { fee: 2 }, [from]: { description: text(75), 'fasti:implement_by': due } } });
+  await core.logIn();
+  const { page } = core;
+  await core.calendar('Month', due);
+  await picture(core, 'review-calendar');
+  await core.go('timeline');
+  await expect(page.locator('.timeline li', { hasText: 'Purchasing' }).locator('.dates > span')).toHaveText([/^Sign-off due/, /^Sign-off due/, /^Amended/]);
+  await picture(core, 'review-timeline');
+  await core.calendar('Day', due);
+  await core.shown.getByRole('link', { name: 'Sign-off due: Purchasing' }).click();
+  for (const size of [{ width: 375, height: 667 }, { width: 1440, height: 900 }]) {
+    await page.setViewportSize(size);
+    await expect(page.getByRole('group', { name: 'What the amendment changes' }).locator('ins').first()).toBeInViewport({ ratio: 1 });
+    await expect(core.button('Sign off')).toBeInViewport({ ratio: 1 });
+    await core.button('Sign off').click({ trial: true });
+    expect(await page.evaluate(() => scrollY)).toBe(0);
+  }
+  await expect(core.button('Retract sign-off')).toBeHidden();
+  await picture(core, 'review-sign-off', true);
+  await core.button('Sign off').click();
+  await core.choose('Sign off');
+  await expect(core.button('Retract sign-off')).toBeVisible();
+
+  // A correction keeps the sign-off, and the report says so.
+  await update('LONG', { title: 'Purchases' });
+  await core.go('report/now/LONG');
+  const table = page.getByRole('table', { name: /current/ });
+  await expect(table.getByRole('row', { name: 'Core' }).getByRole('cell').last()).toContainText('Version 2');
+  await expect(table.getByRole('row', { name: 'Total' }).getByRole('cell').last()).toHaveText('1 of 2');
+  await page.keyboard.press('/');
+  await page.keyboard.type('purchases');
+  await expect(page.locator('.results li')).toHaveCount(1);
+});
+
+test('a policy’s meeting is dragged, skipped and given a local room', async ({ browser }) => {
+  const denver = await Office.open(browser, nodes()[1]!);
+  const { page } = denver;
+  const meeting = denver.event('Coaches');
+  async function drag(hours: number, scope: string) {
+    await meeting.scrollIntoViewIfNeeded();
+    const { x, y, width } = (await meeting.boundingBox())!;
+    await page.mouse.move(x + width / 2, y + 10);
+    await page.mouse.down();
+    await page.mouse.move(x + width / 2, y + 10 + 64 * hours, { steps: 4 });
+    await page.mouse.up();
+    await denver.choose(scope);
+  }
+  async function approve() {
+    await denver.dismiss('is pending approval');
+    await expect.poll(() => core.get('/v1/policies/MEET')).toMatchObject({ changed: true });
+    await core.approve('MEET');
+    await expect.poll(() => denver.get('/v1/policies/MEET')).toMatchObject({ changed: false });
+  }
+  await denver.post('/v1/resources', { name: 'Annex' });
+  // January 1, 2080 is a Monday.
+  await publish('MEET', { title: 'Coaches', start_date: '2080-01-01', end_date: '2080-03-31', 'fasti:meeting': MEETING });
+  await core.approve('MEET');
+  await denver.logIn();
+  await denver.calendar('Week', '2080-01-08');
+  await drag(2, 'This event');
+  await denver.notice('is pending approval').waitFor();
+  await denver.go('policies/MEET');
+  await expect(page.locator('section.changes .difference')).toHaveText([/Meeting of Jan 8, 2080\s+Usual time → Jan 8, 2080, 11:00.AM/]);
+  await approve();
+  await denver.calendar('Week', '2080-01-08');
+  await expect(meeting).toHaveAccessibleName(/11:00.AM/);
+
+  await denver.calendar('Week', '2080-02-05');
+  await drag(1, 'This and following events');
+  await approve();
+  expect([await termsOn('MEET', '2080-01-29'), await termsOn('MEET', '2080-02-12')]).toMatchObject([{ 'fasti:meeting': { time: '09:00' } }, { 'fasti:meeting': { time: '10:00' } }]);
+
+  // One skipped day is in the original terms, and the other in the amendment.
+  for (const day of ['2080-01-15', '2080-02-12']) {
+    await denver.calendar('Week', day);
+    await meeting.click();
+    await denver.choose('Skip this date');
+    await approve();
+    await expect(meeting).toHaveCount(0);
+  }
+  await denver.calendar('Week', '2080-02-19');
+  await meeting.click();
+  await page.getByLabel('Start date').fill('2080-02-20');
+  await denver.choose('Move meeting');
+  await approve();
+  await expect(meeting).toHaveAccessibleName(/Feb 20, 10:00/);
+
+  await publish('SOON', { title: 'Referees', start_date: dayFromToday(0), 'fasti:meeting': { ...MEETING, rule: 'FREQ=DAILY;COUNT=5' } });
+  await denver.calendar('Day', dayFromToday(2));
+  await denver.event('Referees').click();
+  await page.getByLabel('Room', { exact: true }).selectOption({ index: 1 });
+  await picture(denver, 'review-meeting', true);
+  await denver.choose('Save room');
+  await expect(denver.event('Referees')).toContainText('Annex');
+  expect(await denver.get('/v1/policies/SOON')).toMatchObject({ changed: false });
+  await denver.close();
+});
+
+test('a clash in a series is shown before saving, and marks only its own day', async () => {
+  const { page } = core;
+  const { id } = await core.post('/v1/resources', { name: 'Hall' });
+  await core.post('/v1/bookings', { resource: 'Hall', event: event('Choir', 9, '09:30') });
+  await core.logIn();
+  await core.calendar('Day', dayFromToday(2));
+  await page.getByLabel('Add an event').fill('Budget 9-10 weekly');
+  await core.button('More options').click();
+  await core.panel.getByLabel('Start date').fill(dayFromToday(2));
+  await core.panel.getByLabel('Room', { exact: true }).selectOption(id as string);
+  const day = new Date(`${at(9, '12:00')}Z`).toLocaleDateString('en-US', { weekday: 'short', month: 'short', day: 'numeric', timeZone: 'UTC' });
+  await expect(core.panel.getByRole('status').filter({ hasText: 'Hall' })).toHaveText(`Hall is taken on ${day}.`);
+  await picture(core, 'review-clash');
+  await core.save();
+  await core.calendar('Day', dayFromToday(9));
+  await expect(core.event('Budget')).toHaveAccessibleName(/^\[Room taken\] Budget, /);
+  await core.calendar('Day', dayFromToday(16));
+  await expect(core.event('Budget')).toHaveAccessibleName(/^Budget, /);
+});
+
+test('the table shows the policies in effect on a day, is quiet where all is well, and opens its evidence', async () => {
+  const { page } = core;
+  await publish('FUTURE', { title: 'Pool hours', start_date: '2080-01-08' });
+  await publish('PAST', { title: 'Snow routes', end_date: '2020-12-31' });
+  await publish('SIGNED', { title: 'First aid', 'fasti:implement_by': dayFromToday(9) });
+  await core.post('/v1/policies/SIGNED/sign-off', { note: 'Kits checked' });
+  await core.logIn();
+  await core.go('policies');
+  const row = (title: string) => page.getByRole('row', { name: title });
+  await expect(row('First aid').locator('td .symbol')).toHaveAccessibleName(/^Signed off/);
+  await picture(core, 'review-table');
+  await row('First aid').getByRole('button', { name: /^Signed off/ }).press('ArrowRight');
+  await expect(row('First aid').getByRole('button', { name: /^Awaiting sign-off/ })).toBeFocused();
+  await row('First aid').getByRole('button', { name: /^Signed off/ }).click();
+  await expect(page.getByRole('dialog').getByRole('region', { name: 'Core' })).toContainText(/Received.*[AP]M.*Signed off.*Kits checked/s);
+  await picture(core, 'review-evidence', true);
+  await core.choose('Close');
+
+  await page.getByLabel('In effect on').fill('2080-02-15');
+  await expect(row('Pool hours')).toContainText('In effect');
+  await page.getByLabel('In effect on').fill('2020-10-15');
+  await expect(row('Snow routes')).toContainText('In effect');
+  await page.getByLabel('As known then').check();
+  await page.reload();
+  await expect(page.getByText('No policy had been published')).toBeVisible();
+});
+
+test('text from Word keeps its headings, lists and tables', async () => {
+  const { page } = core;
+  // The markup of Word for Windows: lists are paragraphs, and their markers are text.
+  const item = (level: number, marker: string, text: string) =>
+    `<p class=MsoListParagraphCxSpMiddle style='text-indent:-.25in;mso-list:l0 level${level} lfo1'><![if !supportLists]><span style='mso-bidi-font-family:Calibri'><span style='mso-list:Ignore'>${marker}<span style='font:7.0pt "Times New Roman"'>&nbsp;&nbsp;\n</span></span></span><![endif]>${text}<o:p></o:p></p>\n\n`;
+  const cell = (text: string, more = '') => `<td width=312 ${more} style='border:solid'>\n<p class=MsoNormal>${text}<o:p></o:p></p>\n</td>`;
+  const html = `<html xmlns:o="urn:schemas-microsoft-com:office:office"><head><link rel=File-List href="clip_filelist.xml"><style><!-- p.MsoNormal {margin:0in;} --></style></head><body><!--StartFragment-->
+    <h1><a name="_Toc1">Fees</a><o:p></o:p></h1>${item(1, '3.', 'Adults <b>pay</b>.')}${item(2, '(a)', 'Seniors pay half.')}${item(1, '4.', 'Children are free.')}
+    <p class=MsoNormal>No refunds.<o:p></o:p></p><p class=MsoNormal><o:p>&nbsp;</o:p></p>${item(1, '·', 'Cash')}
+    <table class=MsoTableGrid><tr>${cell('Kind')}${cell('Fee')}</tr><tr>${cell('Day | night', 'rowspan=2')}${cell('$5')}</tr><tr>${cell('$7')}</tr></table><!--EndFragment--></body></html>`;
+  await core.logIn();
+  await core.go('policies');
+  await core.button('New policy').click();
+  await page.getByLabel('Text').fill('Preamble');
+  await page.getByLabel('Text').evaluate((area, html) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.setData('text/html', html);
+    clipboardData.setData('text/plain', 'Fees\r\n3.\tAdults pay.');
+    area.dispatchEvent(new ClipboardEvent('paste', { clipboardData, bubbles: true, cancelable: true }));
+  }, html);
+  await expect(page.getByLabel('Text')).toHaveValue(/^Preamble\n\n# Fees\n/);
+  await core.button('Preview').click();
+  const prose = page.locator('.prose');
+  await expect(prose.getByRole('heading')).toHaveText('Fees');
+  await expect(prose.locator('ol > li[value="3"] li')).toHaveText('(a) Seniors pay half.');
+  await expect(prose.locator('li[value="4"]')).toHaveText('Children are free.');
+  await expect(prose.locator('> p, > ul, strong')).toHaveText(['Preamble', 'pay', 'No refunds.', 'Cash']);
+  await expect(prose.locator('th, td')).toHaveText(['Kind', 'Fee', 'Day | night', '$5', '', '$7']);
+});
+
+test('an import takes a header row and the meanings of statuses', async () => {
+  const { page } = core;
+  await core.logIn();
+  await core.go('import');
+  await page.getByLabel('What to import').selectOption('policies');
+  await page.locator('input[type=file]').setInputFiles({ name: 'register.csv', mimeType: 'text/csv', buffer: Buffer.from('Number,Title,Start\nNumber,Title,Start,Status\nR-1,Dogs,2020-01-01,Parked\nR-2,Cats,2020-01-01,Active\n') });
+  await page.getByLabel('Row with the column names').fill('2');
+  await page.getByLabel('Row with the column names').blur();
+  await page.getByLabel('Status: Parked').selectOption('skip');
+  await core.button('Import now').click();
+  await page.getByText('Import complete').waitFor();
+  expect([(await core.api.get('/v1/policies/R-1')).status(), (await core.api.get('/v1/policies/R-2')).status()]).toEqual([404, 200]);
+});
