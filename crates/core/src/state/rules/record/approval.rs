@@ -154,7 +154,7 @@ pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
     let refused = selection::differences(&old, &new);
     let (changes, others): (Vec<_>, Vec<_>) =
         before.pending().changes.iter().partition(|change| refused.contains_key(&change.key));
-    let edits = changes.into_iter().flat_map(|change| change.edits.clone()).collect();
+    let edits = changes.into_iter().flat_map(|change| &change.edits - &change.carried).collect();
     let entries = pending::first_proposals(&before, &edits).into_iter().chain(edits);
     Refused { authors: authors(scope.log, entries), is_partial: !others.is_empty() }
 }

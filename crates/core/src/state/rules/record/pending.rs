@@ -37,6 +37,8 @@ pub(crate) struct Change {
     pub(crate) label: String,
     /// The unreviewed edits that wrote it.
     pub(crate) edits: BTreeSet<Index>,
+    /// Those of `edits` that wrote an earlier period, whose text or documents this part only repeats.
+    pub(crate) carried: BTreeSet<Index>,
 }
 
 impl Pending {
@@ -98,7 +100,7 @@ impl Pending {
             self.left_over.extend(&edits);
             edits.extend(later.iter().filter(wrote));
             let (name, label) = selection::describe(&key, &paths);
-            self.changes.push(Change { key, name, label, edits });
+            self.changes.push(Change { key, name, label, edits, carried: BTreeSet::new() });
         }
         self.add_carried_edits(record);
     }
@@ -120,7 +122,8 @@ impl Pending {
                 if change.key.split_once('/').is_some_and(|(_, name)| name == field) {
                     let own = Vec::from_iter(change.edits.iter().copied());
                     let is_known = |at: &&Index| record.scope.log.graph().is_ancestor(**at, &own);
-                    change.edits.extend(earlier.iter().filter(is_known));
+                    change.carried.extend(earlier.difference(&change.edits).filter(is_known));
+                    change.edits.extend(&change.carried);
                     earlier.extend(own);
                 }
             }
