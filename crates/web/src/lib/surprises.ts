@@ -5,7 +5,8 @@ import { confirm } from './confirm.svelte';
 import { t } from './texts';
 import { atWall, isDay } from './time';
 
-type Request = [method: string, path: string, body?: object, headers?: Record<string, string>];
+/** `expected` matches the warnings that say nothing new about this write. */
+type Request = [method: string, path: string, body?: object, headers?: Record<string, string>, expected?: RegExp];
 
 /** The user canceled a write after its warnings. */
 export class Declined extends Error {
@@ -22,16 +23,15 @@ const readable = (warnings: string[]): string[] =>
     .map((text) => text.charAt(0).toUpperCase() + text.slice(1));
 
 /** The warnings that a write would have. */
-export async function surprisesOf(...[method, path, body = {}, headers]: Request): Promise<string[]> {
-  return readable((await ask<{ warnings?: string[] }>(method, `${path}?dry_run=true`, body, headers)).body.warnings ?? []);
+export async function surprisesOf(...[method, path, body = {}, headers, expected]: Request): Promise<string[]> {
+  const { warnings = [] } = (await ask<{ warnings?: string[] }>(method, `${path}?dry_run=true`, body, headers)).body;
+  return readable(warnings.filter((text) => !expected?.test(text)));
 }
 
 /** Throws `Declined` unless the user accepts the warnings, if there are any. */
-export async function accept(warnings: string[]) {
-  if (warnings.length > 0 && !(await confirm({ title: t.review.surprising, warnings, action: t.review.saveAnyway }))) throw new Declined();
-}
-
 export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
-  await accept(await surprisesOf(...request));
-  return ask<T>(...request);
+  const warnings = await surprisesOf(...request);
+  if (warnings.length > 0 && !(await confirm({ title: t.review.surprising, warnings, action: t.review.saveAnyway }))) throw new Declined();
+  const [method, path, body, headers] = request;
+  return ask<T>(method, path, body, headers);
 }

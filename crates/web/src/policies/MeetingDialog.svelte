@@ -19,7 +19,7 @@
   import type { Policy } from '../lib/types';
   import { amendmentsOf, contentOn } from './amendments';
   import { meetingOf, roomOf } from './meeting';
-  import { ifMatch, pathOf, update, type Written } from './requests';
+  import { ifMatch, pathOf, type Written } from './requests';
 
   let props: { entry: SavedEntry; close: () => void } = $props();
   const { entry, close } = untrack(() => ({ ...props }));
@@ -55,10 +55,11 @@
     if (!stored) throw new Error(t.policies.stale);
     const meeting = { ...stored, except: [...new Set([...(stored.except ?? []), regular])].sort() };
     const from = amendmentsOf(policy.content).filter(([first, fields]) => first <= regular && fields['fasti:meeting']).at(-1)?.[0];
-    const written = from
-      ? await update(policy, { 'fasti:amendments': { [from]: { 'fasti:meeting': { ...meeting, room: roomOf(meeting)?.id } } } })
-      : (await writeChecked<Written>('PATCH', `/v1/events/${segment(policy.uid)}`, { 'fasti:policy': { meetings: [meeting] } }, ifMatch(policy))).body;
-    tellMeeting(occurrence, written.pending, t.review.skipped(shown.title, atDay(entry.start)));
+    const request: [string, string, object] = from
+      ? ['POST', '/v1/publish', { type: 'policy_update', payload: { policy_id: policy.policy, 'fasti:amendments': { [from]: { 'fasti:meeting': { ...meeting, room: roomOf(meeting)?.id } } } } }]
+      : ['PATCH', `/v1/events/${segment(policy.uid)}`, { 'fasti:policy': { meetings: [meeting] } }];
+    const { body } = await writeChecked<Written>(...request, ifMatch(policy), /overrides this change to "Meeting"/);
+    tellMeeting(occurrence, body.pending, t.review.skipped(shown.title, atDay(entry.start)));
   }
 
   async function book() {

@@ -55,7 +55,7 @@
                 {@const isSymbol = isDense || (isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing))}
                 <td>
                   <button type="button" data-stage={stage} class:symbol={isSymbol} tabindex={place === 0 ? 0 : -1} title="{column.name}: {words.join(', ')}" onkeydown={walk} onclick={() => (opened = { policy: row.policy, offices: [column] })}
-                    >{#if isSymbol}<span class="hidden">{words.join(', ')}</span>{:else}{words[0]}{#if words.length > 1}&#32;<span class="quiet">{words.slice(1).join(', ')}</span>{/if}{/if}</button>
+                    >{#if isSymbol}<span class="hidden">{words.join(', ')}</span>{:else}{words[0]} <span class="quiet">{words.slice(1).join(', ')}</span>{/if}</button>
                 </td>
               {/each}
             </tr>

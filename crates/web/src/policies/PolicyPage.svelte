@@ -109,7 +109,7 @@
   {#snippet change(title: string, entry: string | undefined)}
     {#if login.mayEdit && isPolicy(policy.content) && entry}<details class="screen"><summary>{title}</summary><Changes {policy} query={{ entry }} /></details>{/if}
   {/snippet}
-  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} isChange={!isUnadopted(policy) && (policy.state !== 'rejected' || (policy.terms?.standing ?? 'cancelled') !== 'cancelled')}>
+  <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} isChange={adoptedOf(policy) !== undefined || !['draft', 'cancelled'].includes(policy.terms?.standing ?? 'draft')}>
     {#snippet details({ by, content })}{@render change(t.rejection.showChange, by.entry)}{@render revise(content)}{/snippet}
   </Rejections>
   {#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content, by } (version)}
@@ -149,7 +149,7 @@
         {#if login.mayEdit && !request && forms.loaded}<forms.loaded.AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
         {#if isUnadopted(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
         {#if needsRevision}{@render rejections(policy)}{/if}
-        {#if login.mayEdit && read.askedAt > 0 && (policy.changed || (isUnadopted(policy) && directory.hasLevel2))}
+        {#if login.mayEdit && read.askedAt > 0 && (policy.changed || ((isUnadopted(policy) || policy.state === 'proposed') && directory.hasLevel2))}
           <Review {policy} history={history.value?.edits ?? []} {isRead} approve={(only) => approvals?.approve(only)} reject={(only) => approvals?.startRejecting(only)} />
         {/if}
         <button type="button" class="to-approvals screen" onclick={() => document.getElementById('signatures')?.focus()}>{t.reading.toApprovals} ↓</button>
@@ -170,7 +170,7 @@
     </article>
     <aside>
       {#if number === undefined}
-        <Approvals {policy} {isRead} isReadOnly={draft.now !== null} reviewed={acknowledge} bind:this={approvals} />
+        <Approvals {policy} {isRead} isReadOnly={draft.now !== null || request !== undefined} reviewed={acknowledge} bind:this={approvals} />
         {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} isFresh={read.askedAt > 0} />{/if}
         {#if report.value}<Reach {policy} />{/if}
         {#if !needsRevision && !draft.now && (duties.value || duties.problem)}{@render rejections(policy)}{/if}

@@ -1,10 +1,10 @@
 // Saves the policy form as a draft, or as a change that awaits approval.
 
 import { change } from '../calendar/writes';
-import { ask, get, segment } from '../lib/api';
+import { get, segment } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
 import { isSame } from '../lib/patch';
-import { accept, surprisesOf, writeChecked } from '../lib/surprises';
+import { writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { amendmentsOf, contentOn, isUnadopted } from './amendments';
@@ -65,10 +65,9 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
     if (!draft.isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
       // A publication from the first day would be an amendment. Only a patch reaches the original terms.
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
-      const request = ['PATCH', `/v1/events/${segment(latest.uid)}`, { ...patch, 'fasti:policy': terms }, ifMatch(latest)] as const;
       // The carry reports on the text and the documents.
-      await accept((await surprisesOf(...request)).filter((text) => !/overrides this change to "(Text|Documents)"/.test(text)));
-      const { body } = await ask<Written>(...request);
+      const carried = /overrides this change to "(Text|Documents)"/;
+      const { body } = await writeChecked<Written>('PATCH', `/v1/events/${segment(latest.uid)}`, { ...patch, 'fasti:policy': terms }, ifMatch(latest), carried);
       await updateAndCarry({ ...latest, etag: body.etag }, from, form, review);
       return [];
     }
