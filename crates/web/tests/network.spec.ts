@@ -28,7 +28,7 @@ test('an office sees its links, a failing system, a policy’s progress and its 
   await expect(cells('Denver')).toHaveText(['Online', 'Received', 'None', 'Core']);
   await expect(cells('Boston')).toHaveText([/Offline\s*Last contact: /, 'No receipt yet', 'None', 'Unknown']);
   await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/Core · CRM Failing.*refused.*Boston Offline/s);
-  await expect(syncState).toHaveText('In sync with 1 of 2 offices');
+  await expect(syncState).toHaveText('In sync with 1 of 2 others');
   await look(page, 'network-troubled', true);
 
   // Boston has an outdated copy, and no page may present it as current.

@@ -63,7 +63,7 @@ test('a visitor publishes, disconnects an office, edits on both sides and reconn
   await expect(page.getByText(/^Fasti keeps policies and calendars in sync/)).toBeVisible();
 
   await core.button('Publish a policy').click();
-  await expect(page.getByRole('definition')).toHaveText(['5 of 5', '4 of 4']);
+  await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
   await expect(page).toHaveURL(/network\/policy-DEMO/);
   await expect.poll(async () => (await seattle.api.get(`/v1/events/${page.url().split('/').pop()}`)).status()).toBe(200);
 
@@ -73,7 +73,7 @@ test('a visitor publishes, disconnects an office, edits on both sides and reconn
   const copies = page.getByRole('table', { name: 'The policy at two offices' }).locator('tbody td');
   await expect(copies).toHaveText(['Youth Sports Grants', 'Young Athletes Fund', '325,000', '300,000', /^Funds go to clubs/, 'Schools may apply too.']);
   expect([(await policyAt(core)).title, (await policyAt(seattle)).title]).toEqual(['Youth Sports Grants', 'Young Athletes Fund']);
-  await expect(page.getByRole('definition')).toHaveText(['4 of 5', '3 of 4']);
+  await expect(page.getByRole('definition')).toHaveText(['4 of 5 offices', '3 of 4 integrations']);
   if (folder) await page.screenshot({ path: `${folder}/network.png`, animations: 'disabled' });
   await look(page, 'network-demo', true);
 
@@ -81,7 +81,7 @@ test('a visitor publishes, disconnects an office, edits on both sides and reconn
   await expect(page.getByRole('link', { name: 'Resolve it' })).toBeVisible();
   expect(await policyAt(seattle)).toMatchObject({ description: 'Schools may apply too.', 'fasti:policy': { payload: { budget: 325_000 } } });
   expect(await policyAt(core)).toEqual(await policyAt(seattle));
-  await expect(page.getByRole('definition')).toHaveText(['5 of 5', '4 of 4']);
+  await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
 
   const { name, password } = await core.post('/v1/users', { name: 'Dana', role: 'approver' });
   const asDana = { authorization: `Basic ${Buffer.from(`${name}:${password}`).toString('base64')}` };

@@ -16,16 +16,18 @@
 
   const SYSTEMS_MAX = 2;
   const isNarrow = $derived(width < 560);
-  const card = $derived(isNarrow ? Math.min(128, width / 2.7) : 176);
+  const card = $derived(isNarrow ? Math.min(128, width / 2.6) : Math.min(200, width / 3.4));
   /** Half a card's height, and a margin. */
   const edge = $derived(offices.some(({ systems }) => systems.length > 1) ? 76 : 56);
-  const height = $derived(offices.length < 3 ? 4 * edge + 70 : 2 * edge + (offices.length > 5 ? 400 : 330));
+  const height = $derived(offices.length < 3 ? 4 * edge + 70 : 2 * edge + (offices.length > 5 ? 400 : isNarrow ? 270 : 340));
 
   const places = $derived.by(() => {
     const angles = offices.map((_, index) => (2 * Math.PI * index) / offices.length);
     const [right, bottom] = [Math.max(0.5, ...angles.map(Math.sin)), Math.max(...angles.map((angle) => 1 - Math.cos(angle)))];
     const reach = Math.min(width / 2 - card / 2 - 6, 290);
-    const place = (angle: number) => ({ x: width / 2 + (reach * Math.sin(angle)) / right, y: edge + (height - 2 * edge) * (bottom ? (1 - Math.cos(angle)) / bottom : 0.5) });
+    // A narrow map needs its corners, so its ellipse is closer to a rectangle.
+    const spread = (part: number) => (isNarrow ? Math.sin((part * Math.PI) / 2) : part);
+    const place = (angle: number) => ({ x: width / 2 + reach * spread(Math.sin(angle) / right), y: edge + (height - 2 * edge) * (bottom ? (1 - Math.cos(angle)) / bottom : 0.5) });
     return Object.fromEntries(offices.map(({ id }, index) => [id, place(angles[index]!)]));
   });
   const links = $derived(linksOf(offices).map((link) => ({ ...link, key: link.ends.map(({ id }) => id).join(), from: places[link.ends[0].id]!, to: places[link.ends[1].id]! })));
@@ -55,7 +57,7 @@
       class:troubled={hasProblem(office)}
       style:left="{x}px"
       style:top="{y}px"
-      style:width="{card}px"
+      style:width="{isNarrow && office.isSelf ? card + 32 : card}px"
       aria-pressed={selected === office.id}
       onclick={() => (selected = selected === office.id ? undefined : office.id)}
     >

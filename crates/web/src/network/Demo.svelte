@@ -67,7 +67,9 @@
   <p class="quiet" role="status">
     {#if hasEdited && !away && !FIELDS.some(differs)}{words.demo.merged} <a href={href('today')}>{words.demo.resolve}</a>{:else}{words.demo.hints[next]}{/if}
   </p>
-  {#if away || hasEdited}
+</section>
+{#if away || hasEdited}
+  <div class="card copies">
     <table aria-label={words.demo.copies}>
       <thead><tr><td></td>{#each sides as side (side.office)}<th scope="col">{side.name}</th>{/each}</tr></thead>
       <tbody>
@@ -76,5 +78,5 @@
         {/each}
       </tbody>
     </table>
-  {/if}
-</section>
+  </div>
+{/if}

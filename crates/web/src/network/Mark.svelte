@@ -4,7 +4,7 @@
 
   /** Paths around the origin, for a disk with a radius of 8. */
   export const GLYPHS: Record<Tone, string> = {
-    plain: 'M0 0h.01',
+    plain: 'M-3.8-1.5h7.6l-2.3-2.3M3.8 1.5h-7.6l2.3 2.3',
     good: 'M-3.6 .2l2.5 2.5l4.7-5.2',
     waiting: 'M0-3.8V.3l2.6 1.6',
     bad: 'M0-3.9v4.3M0 3.8v.01',

@@ -31,6 +31,7 @@
   /** Links, receipts and confirmations change without any entry. */
   const EVERY_MS = 1000;
   const PROBLEMS_MAX = 6;
+  const KINDS = ['own', 'peer', 'down', 'unknown'] as const;
 
   const uid = $derived(route.parts[1]);
   const watch = (chosen: string) => route.replace('network', ...(chosen ? [chosen] : []));
@@ -52,11 +53,11 @@
   let selected = $state<string>();
   const office = $derived(offices.find(({ id }) => id === selected));
   let width = $state(0);
-  const Drawing = $derived(offices.length <= (width < 720 ? 6 : 8) ? Cards : Ring);
-  const meters = $derived.by((): [label: string, count: number, of: number][] => {
-    if (reach) return [[words.receivedBy, reach.held_by, reach.offices.length], [words.confirmedBy, reach.confirmed_by, reach.systems]];
+  const Drawing = $derived(offices.length <= (width < 560 ? 5 : 6) ? Cards : Ring);
+  const meters = $derived.by((): [label: string, count: number, of: number, unit: string][] => {
+    if (reach) return [[words.receivedBy, reach.held_by, reach.offices.length, words.offices], [words.confirmedBy, reach.confirmed_by, reach.systems, words.systems]];
     const systems = offices.flatMap((office) => office.systems);
-    return [[words.online, online, offices.length], [words.working, systems.filter(({ tone }) => tone === 'plain').length, systems.length]];
+    return [[t.states.linked, online, offices.length, words.offices], [words.working, systems.filter(({ tone }) => tone === 'plain').length, systems.length, words.systems]];
   });
 </script>
 
@@ -75,15 +76,15 @@
         <header>
           <PolicyChoice {uid} {reach} choose={watch} />
           <dl>
-            {#each meters.filter(([, , of]) => of > 0) as [label, count, of] (label)}
-              <div class:whole={count === of} style:--part="{(100 * count) / of}%"><dt>{label}</dt><dd>{words.countOf(count, of)}</dd></div>
+            {#each meters.filter(([, , of]) => of > 0) as [label, count, of, unit] (label)}
+              <div style:--part="{(100 * count) / of}%"><dt>{label}</dt><dd>{words.countOf(count, of)} <span class="quiet">{unit}</span></dd></div>
             {/each}
           </dl>
         </header>
         {#if reach?.awaits_approval}<p class="note">{words.awaitsApproval}</p>{/if}
         <div class="drawing"><div bind:clientWidth={width}>{#if width > 0}<Drawing {offices} {width} version={reach?.entry} bind:selected />{/if}</div></div>
         <ul class="key" aria-hidden="true">
-          {#each Drawing === Cards ? (['own', 'peer', 'down', 'unknown'] as const) : (['own', 'peer', 'unknown'] as const) as kind (kind)}
+          {#each KINDS.filter((kind) => Drawing === Cards || kind !== 'down') as kind (kind)}
             <li><svg width="22" height="6"><path class="wire {kind}" class:reached={kind === 'own' && reach} d="M2 3h19" /></svg>{words.kinds[kind]}</li>
           {/each}
           {#if Drawing === Ring}

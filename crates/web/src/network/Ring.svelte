@@ -13,19 +13,22 @@
   }
   let { offices, width, version, selected = $bindable() }: Props = $props();
 
-  const [NAME_LENGTH_MAX, SYSTEMS_MAX] = [15, 2];
-  const size = $derived(Math.min(width, offices.length > 50 ? 760 : 600));
+  const SYSTEMS_MAX = 2;
+  const size = $derived(Math.min(width, offices.length > 50 ? 760 : 660));
+  const nameWidth = $derived(Math.min(128, size * 0.27));
+  const nameLength = $derived(Math.floor((nameWidth - 28) / 6.5));
   /** Names are left out where they would overlap. */
-  const hasNames = $derived(size >= 480 && (Math.PI * (size - 250)) / offices.length >= 11);
-  const radius = $derived(size / 2 - (hasNames ? 125 : 26));
+  const hasNames = $derived((Math.PI * (size - 2 * nameWidth)) / offices.length >= 11);
+  const radius = $derived(size / 2 - (hasNames ? nameWidth : 26));
   const spacing = $derived((2 * Math.PI * radius) / offices.length);
   const dot = $derived(Math.min(10, spacing * 0.39));
+  const band = $derived(Math.min(32, spacing));
 
   const degrees = $derived(Object.fromEntries(offices.map(({ id }, index) => [id, (360 * index) / offices.length - 90])));
   const point = ({ id }: OfficeView, scale: number) => [Math.cos, Math.sin].map((part) => scale * radius * part((degrees[id]! * Math.PI) / 180)).join(' ');
   // Thousands of unknown and missing links would hide the known ones, so an office's stub and mark stand for them.
   const links = $derived(linksOf(offices).filter(({ kind }) => kind === 'own' || kind === 'peer').reverse());
-  const shorten = (name: string) => ([...name].length > NAME_LENGTH_MAX ? `${[...name].slice(0, NAME_LENGTH_MAX - 1).join('')}…` : name);
+  const shorten = (name: string) => ([...name].length > nameLength ? `${[...name].slice(0, nameLength - 1).join('')}…` : name);
 </script>
 
 <svg class="ring" class:dense={links.length > 100} width={size} height={size} viewBox="{-size / 2} {-size / 2} {size} {size}" role="img" aria-label={words.map}>
@@ -51,10 +54,10 @@
       onclick={() => (selected = selected === office.id ? undefined : office.id)}
     >
       <title>{office.name}: {office.state}</title>
-      <rect class="target" x={-dot - 4} y={-spacing / 2} width={size / 2 - radius + dot} height={spacing} rx="4" />
+      <rect class="target" x={-band / 2} y={-band / 2} width={size / 2 - radius + dot} height={band} rx={band / 2} />
       {#if !office.peers}<path class="wire unknown" d="M{-dot - 3} 0h{-radius / 11}" />{/if}
       {#key version}
-        <g class="mark tone-{office.tone}" transform="rotate({-degrees[office.id]!}) scale({scale})"><circle r="8" /><path d={GLYPHS[office.tone]} /></g>
+        <g class="mark tone-{office.tone}" transform="rotate({-degrees[office.id]!}) scale({scale})"><circle r="8" />{#if scale > 0.6}<path d={GLYPHS[office.tone]} />{/if}</g>
         {#each systems as { name, tone }, index (name)}
           {@const side = tone === 'bad' ? 8 : 5}
           <rect class="plug tone-{tone}" x={dot + 8 + 7 * index - side / 2} y={-side / 2} width={side} height={side} rx="1" />

@@ -39,7 +39,7 @@ const en = {
   },
   sync: {
     synced: 'In sync',
-    partly: (online: number, all: number) => `In sync with ${online} of ${all} offices`,
+    partly: (online: number, all: number) => `In sync with ${online} of ${all} others`,
     partlyShort: (online: number, all: number) => `Sync ${online}/${all}`,
     syncing: 'Syncing',
     isolated: 'No contact',
