@@ -183,7 +183,7 @@ test('a policy is suspended, resumed and replaced', async () => {
   await periods.nth(1).getByRole('link').click();
   await author.button('Remove amendment').click();
   await author.choose('Remove amendment');
-  await expect(page.locator('.difference')).toHaveText([/Jan 1, 2021 to Dec 31, 2021: Suspended at\s+Denver → none/]);
+  await expect(page.locator('.difference')).toHaveText([/Suspended at Jan 1, 2021 to Dec 31, 2021\s+Denver → none/, /Status Denver · Jan 1, 2021 to Dec 31, 2021\s+Suspended → In effect/]);
 });
 
 test('the review predicts each office’s due date, and the table shows what is owed', async () => {

@@ -107,8 +107,8 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByLabel('All offices').check();
   await button(denver, 'Remove deadline 1').click();
   await button(denver, 'Save and request approval').click();
-  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031']);
-  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none']);
+  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Does not apply']);
+  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In effect']);
   await denver.calendar('Week', MONDAY);
   await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
   await button(kim, 'I’ve reviewed the update').click();
@@ -270,7 +270,7 @@ test('dragging or deleting an approved series is a pending change that can be un
   };
   await drag(2);
   await denver.go('policies/DRILL');
-  await expect(changesAt(denver).locator('ins')).toHaveText(['Mondays, 11 AM to 12 PM Mountain Time, starting Jun 2, 2031, until Jun 30, 2031']);
+  await expect(changesAt(denver).locator('ins')).toHaveText([/^Jun 2, 2031, 11:00.AM$/]);
   await core.dismiss('Your change to “Drill”');
   await drag(3);
   await core.undo('Your change to “Drill”');
@@ -474,7 +474,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await page.getByLabel('Start time').fill('10:00');
   await expect(page.getByLabel('Changes apply from')).toHaveValue(today);
   await save();
-  await expect(changesAt(denver)).toContainText(/From \w+ \d+, \d+: Recurring meeting\s+Mondays, 9 to 10.* → Mondays, 10 to 11.AM Mountain Time/);
+  await expect(changesAt(denver)).toContainText(/Recurring meeting From \w+ \d+, \d+\s+Mondays, 9 to 10.* → Mondays, 10 to 11.AM Mountain Time/);
   await look(page, 'policy-timeline', true);
   await approve();
   expect([await termsOn('2024-07-01'), await termsOn(today)]).toMatchObject([{ 'fasti:meeting': { time: '09:00' } }, { 'fasti:meeting': { time: '10:00' } }]);

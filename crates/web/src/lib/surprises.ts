@@ -15,11 +15,11 @@ export class Declined extends Error {
   }
 }
 
-/** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending. */
+/** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending, and that sign-offs stay. */
 const readable = (warnings: string[]): string[] =>
   warnings
     .map((text) => text.replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti )[^;]*$/g, '').replaceAll(' -> ', ' → ').replace(/\b\d{4}-\d\d-\d\d\b/g, (day) => (isDay(day) ? atWall(day, true) : day)))
-    .filter((text) => !/fasti:|^this change to .* is pending/.test(text))
+    .filter((text) => !/fasti:|^this change to .* is pending|^no new sign-off was requested/.test(text))
     .map((text) => text.charAt(0).toUpperCase() + text.slice(1));
 
 /** The warnings that a write would have. */
