@@ -24,7 +24,7 @@ pub(crate) mod responses;
 pub(crate) mod room_label;
 pub(crate) mod schedule;
 pub(crate) mod schedule_input;
-pub mod scheduling;
+pub(crate) mod scheduling;
 pub(crate) mod series_edit;
 pub(crate) mod series_move;
 pub(crate) mod status;

@@ -146,6 +146,14 @@ impl Receipt {
             || event_in(&self.text).is_ok_and(|event| Status::has_cancellation(&event))
     }
 
+    /// Whether the item may be a policy that an earlier release wrote as busy time. It is read and written again at a start.
+    fn is_busy_policy(&self, uid: &str) -> bool {
+        uid.starts_with("policy-")
+            && self.etag.is_some()
+            && !self.text.contains("TRANSP:TRANSPARENT")
+            && !self.is_canceled()
+    }
+
     fn next_trail(&self) -> Trail {
         let prints =
             guard::fingerprints(&self.text, self.etag.as_deref(), self.revision.as_deref());

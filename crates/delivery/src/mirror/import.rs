@@ -1,7 +1,6 @@
 //! Polls what was changed in a calendar elsewhere. The core takes it over, and keeps what was agreed in the same transaction. Where
 //! an import was interrupted nothing is lost: after a start all etags are compared.
 
-mod busy;
 mod deletions;
 mod held;
 mod items;
@@ -83,8 +82,6 @@ pub(crate) struct Importer {
     rereads: BTreeSet<String>,
     /// Marked copies that are yet to be imported, by href.
     found_copies: BTreeMap<String, FoundCopy>,
-    /// The UIDs of the policies whose copies may still block time.
-    busy_policies: BTreeSet<String>,
     burst: Burst,
     /// Whether only the burst's deletions are pending.
     is_waiting: bool,
@@ -116,7 +113,6 @@ impl Importer {
             listed: BTreeMap::new(),
             rereads: BTreeSet::new(),
             found_copies: BTreeMap::new(),
-            busy_policies: BTreeSet::new(),
             burst: Burst::default(),
             is_waiting: false,
             blocked: None,
@@ -165,8 +161,8 @@ impl Importer {
                 if receipt.is_held() {
                     held.insert(uid.to_owned());
                 }
-                if busy::may_be_busy_policy(uid, &receipt) {
-                    self.busy_policies.insert(uid.to_owned());
+                if receipt.is_busy_policy(uid) && !receipt.is_held() {
+                    self.rereads.insert(receipt.href.clone());
                 }
                 let Receipt { href, etag, .. } = receipt;
                 // Another event may have come in the place of one that was deleted.
@@ -241,7 +237,6 @@ impl Importer {
         }
         let turn = mirror.turn.write().await;
         self.take_gone(gone).await?;
-        self.free_policies().await?;
         drop(turn);
         self.save_token().await;
         Ok(())

@@ -287,8 +287,10 @@ pub(crate) fn ignore(
     if let Some(room) = room.filter(|_| edit.event.as_ref().is_none_or(Status::has_cancellation)) {
         tx.refresh_bookings();
         claims::release(tx, &edit.uid, &[room])?;
-    } else if changes::is_visible(tx, edit) {
-        restore(tx, &edit.uid, "only its owner can change a private event", role);
+    } else if let Verdict::Restore(reason) = verdict(Home::Private, role, Kind::Details)
+        && changes::is_visible(tx, edit)
+    {
+        restore(tx, &edit.uid, reason, role);
     }
     Ok(heads.into())
 }

@@ -124,6 +124,8 @@ impl Importer {
                 .is_some_and(|(last, _)| last.owner.is_former() || last.owner.invitee().is_some());
         let mut observed = mirror.observe(&receipt, &uid);
         observed.invited = invited;
+        observed.needs_delivery =
+            self.rereads.contains(&receipt.href) && receipt.is_busy_policy(&uid);
         let mut before = agreed.and_then(|(it, heads)| Some((self.last_version(&it).ok()?, heads)));
         // Another office that shares the calendar has written its placeholder over this office's details.
         let echo = echo.or_else(|| {

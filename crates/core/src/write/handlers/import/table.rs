@@ -12,6 +12,8 @@ pub(super) enum Home {
     Uncertain,
     /// Another organizer's meeting, or another office's private event.
     Organizer,
+    /// A user's private event, of which the calendar has only the stand-in.
+    Private,
     Policy,
     ApprovedPolicy,
     PolicyMeeting,
@@ -71,6 +73,7 @@ pub(super) fn verdict(home: Home, role: Role, kind: Kind) -> Verdict {
     use Verdict::*;
     match (home, role, kind) {
         (_, Role::Calendar | Role::Room, Personal) => KeepLocal,
+        (Private, ..) => Restore("only its owner can change a private event"),
 
         // `meeting_edits` restores the times that the terms cannot hold.
         (PolicyMeeting, Role::Calendar, Time) => Apply,
