@@ -171,12 +171,12 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   const denver = await Office.open(browser, nodes()[1]!);
   const { page } = denver;
   const meeting = denver.event('Coaches');
-  async function drag(hours: number, scope: string) {
+  async function drag(hours: number, scope: string, days = 0) {
     await meeting.scrollIntoViewIfNeeded();
     const { x, y, width } = (await meeting.boundingBox())!;
     await page.mouse.move(x + width / 2, y + 10);
     await page.mouse.down();
-    await page.mouse.move(x + width / 2, y + 10 + 64 * hours, { steps: 4 });
+    await page.mouse.move(x + width / 2 + days * width, y + 10 + 64 * hours, { steps: 4 });
     await page.mouse.up();
     await denver.choose(scope);
   }
@@ -219,6 +219,10 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await denver.choose('Move meeting');
   await approve();
   await expect(meeting).toHaveAccessibleName(/Feb 20, 10:00/);
+  await denver.calendar('Week', '2080-03-04');
+  await drag(1, 'All events', 1);
+  await approve();
+  await expect(meeting).toHaveAccessibleName(/Tue, Mar 5, 11:00/);
 
   await publish('SOON', { title: 'Referees', start_date: dayFromToday(0), 'fasti:meeting': { ...MEETING, rule: 'FREQ=DAILY;COUNT=5' } });
   await denver.calendar('Day', dayFromToday(2));
@@ -228,6 +232,10 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await denver.choose('Save room');
   await expect(denver.event('Referees')).toContainText('Annex');
   expect(await denver.get('/v1/policies/SOON')).toMatchObject({ changed: false });
+  await denver.event('Referees').click();
+  await page.getByLabel('Start time').fill('13:00');
+  await denver.choose('Move meeting');
+  await expect(denver.event('Referees')).toHaveAccessibleName(/1:00.PM.*Annex/);
   await denver.close();
 });
 

@@ -1,6 +1,6 @@
 // Moves a policy's meetings. The node turns an edit of their series into a change to the policy's terms.
 
-import { get, post, segment } from '../lib/api';
+import { Problem, ask, get, segment } from '../lib/api';
 import { notices } from '../lib/notices.svelte';
 import { writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
@@ -22,7 +22,12 @@ export async function moveMeeting(occurrence: Occurrence, span: Span, scope: Sco
   const patch = moveTo(series, occurrence, span, scope);
   // The terms set the last meeting's day.
   if (patch.recurrenceRules) patch.recurrenceRules = (patch.recurrenceRules as JsonObject[]).map((rule, index) => ({ ...rule, until: master.recurrenceRules![index]!.until }));
-  if (!splits) return tellMeeting(occurrence, (await writeChecked<{ pending?: boolean }>('PATCH', path, patch)).body.pending, done);
-  await post(`${path}/split`, { recurrence_id, uid: newUid(), patch });
+  const condition = { 'if-match': `"${occurrence.etag}"` };
+  try {
+    if (!splits) return tellMeeting(occurrence, (await writeChecked<{ pending?: boolean }>('PATCH', path, patch, condition)).body.pending, done);
+    await ask('POST', `${path}/split`, { recurrence_id, uid: newUid(), patch }, condition);
+  } catch (error) {
+    throw error instanceof Problem && error.isStale ? new Error(t.policies.stale) : error;
+  }
   tellMeeting(occurrence, (await get<Policy>(`/v1/policies/${segment(parentOf(master)!)}`)).changed, done);
 }

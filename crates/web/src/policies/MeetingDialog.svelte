@@ -64,7 +64,7 @@
 
   async function book() {
     const { bookings, undo } = await changeRoom(occurrence.uid, booked, room);
-    notices.tell(bookings.some(({ state }) => state === 'displaced') ? t.add.addedBut(shown.title, directory.roomName(room)) : t.event.saved(shown.title), undo);
+    notices.tell(bookings.some(({ state }) => state === 'displaced') ? t.event.bookingLost(directory.roomName(room)) : t.event.saved(shown.title), undo);
   }
 </script>
 

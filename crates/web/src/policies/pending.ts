@@ -19,7 +19,7 @@ const editsOf = ({ by }: PendingChange) => by.map(({ entry }) => entry).join();
 const authorsOf = ({ by }: PendingChange) => by.map(signer).sort().join();
 
 /** One save stays whole, because it also changes later amendments. So does an amendment that its authors saved several times. */
-export function proposalsOf(changes: PendingChange[]): Proposal[] {
+export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
   const belongTogether = (a: PendingChange, b: PendingChange) => editsOf(a) === editsOf(b) || (dayOf(a) !== '' && dayOf(a) === dayOf(b) && authorsOf(a) === authorsOf(b));
   let groups: PendingChange[][] = [];
   for (const change of changes) {
