@@ -56,7 +56,7 @@
 
 <p class="quiet">{policy.policy}</p>
 <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{policy.title}</h1>
-<p class="days">{t.policies.history} · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
+<p class="days">{t.policies.history} <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
 {#if isPolicy(policy.content)}
   <section class="review" aria-labelledby={id}>
     <header><h2 {id}>{t.review.compare}</h2></header>
