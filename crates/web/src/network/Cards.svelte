@@ -16,7 +16,7 @@
 
   const SYSTEMS_MAX = 2;
   const isNarrow = $derived(width < 560);
-  const card = $derived(isNarrow ? Math.min(128, width / 2.6) : Math.min(200, width / 3.4));
+  const card = $derived(isNarrow ? Math.min(118, width / 2.7) : Math.min(200, width / 3.4));
   /** Half a card's height, and a margin. */
   const edge = $derived(offices.some(({ systems }) => systems.length > 1) ? 76 : 56);
   const height = $derived(offices.length < 3 ? 4 * edge + 70 : 2 * edge + (offices.length > 5 ? 400 : isNarrow ? 270 : 340));
@@ -42,7 +42,9 @@
         {#if kind === 'own' && ends.every(({ holds }) => holds)}
           {#key version}<path class="wire arrived" pathLength="1" {d} />{/key}
         {:else if kind === 'down'}
-          <g class="break" transform="translate({(from.x + to.x) / 2} {(from.y + to.y) / 2})"><circle r="10" /><path d="M-3.5-3.5l7 7M3.5-3.5l-7 7" /></g>
+          <!-- The middle of a long link can be behind another card. -->
+          {@const part = to.y - from.y > height / 2 ? 0.68 : 0.46}
+          <g class="break" transform="translate({from.x + part * (to.x - from.x)} {from.y + part * (to.y - from.y)})"><circle r="10" /><path d="M-3.5-3.5l7 7M3.5-3.5l-7 7" /></g>
         {/if}
       </g>
     {/each}
@@ -57,7 +59,7 @@
       class:troubled={hasProblem(office)}
       style:left="{x}px"
       style:top="{y}px"
-      style:width="{isNarrow && office.isSelf ? card + 32 : card}px"
+      style:width="{isNarrow && office.isSelf ? card + 42 : card}px"
       aria-pressed={selected === office.id}
       onclick={() => (selected = selected === office.id ? undefined : office.id)}
     >

@@ -56,7 +56,7 @@
   const Drawing = $derived(offices.length <= (width < 560 ? 5 : 6) ? Cards : Ring);
   const meters = $derived.by((): [label: string, count: number, of: number, unit: string][] => {
     if (reach) return [[words.receivedBy, reach.held_by, reach.offices.length, words.offices], [words.confirmedBy, reach.confirmed_by, reach.systems, words.systems]];
-    const systems = offices.flatMap((office) => office.systems);
+    const systems = offices.flatMap((office) => office.systems).filter(({ tone }) => tone !== 'unknown');
     return [[t.states.linked, online, offices.length, words.offices], [words.working, systems.filter(({ tone }) => tone === 'plain').length, systems.length, words.systems]];
   });
 </script>

@@ -16,7 +16,7 @@
   const SYSTEMS_MAX = 2;
   const size = $derived(Math.min(width, offices.length > 50 ? 760 : 660));
   const nameWidth = $derived(Math.min(128, size * 0.27));
-  const nameLength = $derived(Math.floor((nameWidth - 28) / 6.5));
+  const nameLength = $derived(Math.floor((nameWidth - 30) / 6.5));
   /** Names are left out where they would overlap. */
   const hasNames = $derived((Math.PI * (size - 2 * nameWidth)) / offices.length >= 11);
   const radius = $derived(size / 2 - (hasNames ? nameWidth : 26));
