@@ -49,7 +49,7 @@ pub use self::row::Mailing;
 use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 use crate::base::codec::exactly;
-use crate::base::disk::{Disk, DiskError, Pages, Table, Write, key_text, read};
+use crate::base::disk::{Disk, DiskError, Pages, Table, key_text, read};
 use crate::base::ids::LogId;
 use crate::base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use crate::model::Appended;
@@ -114,8 +114,6 @@ pub(crate) struct Outbox {
     review_after: Option<String>,
     /// The events whose delivery or import ended in this step.
     exchanged: BTreeSet<(SubscriptionId, String)>,
-    /// Whether this step removed a subscription whose state may name an erased person.
-    has_dropped_text: bool,
 }
 
 impl Outbox {
@@ -129,7 +127,6 @@ impl Outbox {
         let mut outbox = Self {
             review_after: None,
             exchanged: BTreeSet::new(),
-            has_dropped_text: false,
             rechecks: BTreeSet::new(),
             pages,
             lines: subscriptions(disk)?.into_iter().map(|it| (it.id, Line::new(it))).collect(),
@@ -329,10 +326,5 @@ impl Outbox {
 
     pub(crate) fn pages_mut(&mut self) -> &mut Pages {
         &mut self.pages
-    }
-
-    /// The rows to commit.
-    pub(crate) fn take_writes(&mut self) -> Result<Vec<Write>, DiskError> {
-        self.pages.take()
     }
 }

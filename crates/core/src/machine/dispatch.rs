@@ -402,9 +402,12 @@ impl Dispatcher<'_> {
                 self.outbox.save_refresh_token(&request.configured, &request.latest);
                 Ok(())
             }),
-            Command::Unsubscribe(request) => {
-                request.reply(|request| self.outbox.unsubscribe(&request.system))
-            }
+            Command::Unsubscribe(request) => request.reply(|request| {
+                if self.outbox.unsubscribe(&request.system)? {
+                    self.calendars.cleanup_mut().note_destroyed();
+                }
+                Ok(())
+            }),
             Command::Subscriptions(query) => query.reply(|_| Ok(self.outbox.subscriptions())),
             Command::SyncLoops(query) => {
                 query.reply(|_| Ok(self.loops.policies(cx, now.monotonic)))

@@ -56,12 +56,11 @@ impl Publisher<'_> {
             || history::was_erased(tx.log(), tx.calendars(), &uid)
                 && !self.outbox.has_confirmed(token.subscription, &uid);
         let loaded = token.load(tx.log(), tx.calendars(), self.outbox.pages(), &uid);
-        let mut result = loaded.and_then(|(salt, bases)| {
+        let mut result = loaded.and_then(|(salt, bases, copies)| {
             let (before, origin) = (&bases[1], (salt, token.version));
             let (mut written, held, is_unexpected) =
                 write_back::write_back(tx, request, origin, bases.each_ref())?;
             held.iter().for_each(|held| token.store_held(self.outbox.pages_mut(), held));
-            let copies = token.copies(self.outbox.pages());
             let mut ignored = copies.map(|copies| copies.edited(salt, request)).unwrap_or_default();
             let subscribed = self.outbox.expected_record(tx, token.subscription, &uid, salt);
             differs = held.zip(subscribed).is_some_and(|(held, subscribed)| {

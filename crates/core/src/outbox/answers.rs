@@ -132,14 +132,14 @@ impl Outbox {
         Ok(view(&self.lines[&id]))
     }
 
-    pub(crate) fn unsubscribe(&mut self, system: &str) -> Result<(), CommandError> {
+    /// Returns whether the subscription's state had users' text.
+    pub(crate) fn unsubscribe(&mut self, system: &str) -> Result<bool, CommandError> {
         let id = self.find(system)?;
+        let kind = self.lines[&id].subscription.target.kind();
         if let Some(line) = self.lines.remove(&id) {
             // Its outstanding deliveries may have held back confirmations.
             self.rechecks.extend(line.slots.into_keys());
             self.release_refresh_token(&line.subscription.target);
-            self.has_dropped_text |=
-                line.subscription.target.kind().is_some_and(TargetKind::stores_text);
         }
         progress::delete(&mut self.pages, id);
         origin::delete(&mut self.pages, id);
@@ -147,7 +147,7 @@ impl Outbox {
             self.pages.remove_all(table, &key(id, ""));
         }
         (self.changed, self.news) = (true, true);
-        Ok(())
+        Ok(kind.is_some_and(TargetKind::stores_text))
     }
 
     /// Owes a system the event that it spoke of, if it wants that.
@@ -186,7 +186,7 @@ impl Outbox {
             if is_synced && current.is_absent(subscription.as_ref().into()) {
                 return true;
             }
-            let facts = current.facts(&subscription.filter);
+            let facts = current.facts(subscription.as_ref().into());
             (!subscription.filter.approved || facts.approved || facts.gone)
                 && !calendars.projection().is_draft(uid)
                 && !current.is_unadopted(subscription.as_ref().into())

@@ -10,6 +10,7 @@ use super::origin::{self, Origin};
 use super::plan::plan;
 use super::row::Row;
 use super::{Outbox, StepContext, bases, delivery, revision};
+use crate::base::disk::Table;
 use crate::base::mutation::{Mutation, is};
 use crate::base::time::{MILLISECOND, Now};
 use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
@@ -105,8 +106,10 @@ impl Outbox {
                         continue;
                     }
                 }
-                if let Some(base) = bases::issue(&current, &subscription, &mut delivery) {
-                    base.store(&mut self.pages);
+                if let Some((key, base)) = bases::issue(&current, &subscription, &mut delivery)
+                    && self.pages.read(Table::Meta, &key).is_none()
+                {
+                    self.pages.put(Table::Meta, &key, base);
                 }
                 let notes = calendars.people().pages();
                 if let Some(note) = editor.and_then(|editor| copies::note(notes, editor, &uid)) {

@@ -34,18 +34,12 @@ pub(crate) struct Token {
     pub(crate) version: u64,
 }
 
-/// The row that a delivery's token refers to.
-pub(super) struct Issued {
-    token: Token,
-    row: Vec<u8>,
-}
-
-/// Gives a policy's delivery to a program its base. The caller stores the result before it sends the delivery.
+/// Gives a policy's delivery to a program its base. Returns the key and the row to store before it is sent.
 pub(super) fn issue(
     current: &Current<'_>,
     subscription: &Subscription,
     delivery: &mut Delivery,
-) -> Option<Issued> {
+) -> Option<(Vec<u8>, Vec<u8>)> {
     if delivery.policy.is_none() || subscription.target.is_calendar() {
         return None;
     }
@@ -69,16 +63,7 @@ pub(super) fn issue(
             fields.insert(BASE.into(), text.as_str().into());
         }
     }
-    Some(Issued { token, row: row? })
-}
-
-impl Issued {
-    pub(super) fn store(self, pages: &mut Pages) {
-        let key = [ROWS, &self.token.row].concat();
-        if pages.read(Table::Meta, &key).is_none() {
-            pages.put(Table::Meta, &key, self.row);
-        }
-    }
+    Some(([ROWS, &token.row].concat(), row?))
 }
 
 impl Token {
@@ -95,14 +80,14 @@ impl Token {
         })
     }
 
-    /// The delivered record, and the system's record after its write-backs.
+    /// The delivered record, the system's record after its write-backs, and the read-only copies if the row has them.
     pub(crate) fn load(
         self,
         log: &Replica,
         calendars: &CalendarState,
         pages: &Pages,
         uid: &str,
-    ) -> Result<(Salt, [Base; 2]), CommandError> {
+    ) -> Result<(Salt, [Base; 2], Option<Copies>), CommandError> {
         let (graph, about) = (log.graph(), calendars.documents().about(uid));
         let read = || {
             let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
@@ -122,7 +107,7 @@ impl Token {
                     held
                 },
             );
-            Some((Salt(graph.body(at)?.salt), [delivered, held]))
+            Some((Salt(graph.body(at)?.salt), [delivered, held], postcard::from_bytes(rest).ok()))
         };
         read().ok_or_else(|| {
             let problem = match history::was_erased(log, calendars, uid) {
@@ -131,13 +116,6 @@ impl Token {
             };
             invalid(BASE, format!("{problem}. Nothing was changed; repeat the edit on a newer delivery"))
         })
-    }
-
-    /// `None` if the row ends after the record.
-    pub(crate) fn copies(self, pages: &Pages) -> Option<Copies> {
-        let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
-        let (_, _, copies): (EntryHash, Base, Copies) = postcard::from_bytes(&row).ok()?;
-        Some(copies)
     }
 
     pub(crate) fn store_held(self, pages: &mut Pages, held: &Base) {

@@ -87,7 +87,7 @@ impl<'a> Concern<'a> {
         }
         let interest = Interest::anywhere(filter);
         let changed = current.changed_at(filter);
-        if changed >= system.since && filter.matches(&current.facts(interest)) {
+        if changed >= system.since && current.matches(filter) {
             return Coverage::Newest;
         }
         if !current.tracks_history(filter) {

@@ -47,9 +47,8 @@ pub(super) struct Current<'a> {
     /// The state that the event would have if it were not canceled.
     finality: DeliveryState,
     pub(super) awaits_booking: bool,
-    /// The resources that it has booked, and those among them that it released.
+    /// The resources that it has booked, even if it released them since.
     rooms: Vec<ResourceId>,
-    rooms_left: Vec<ResourceId>,
     /// The event has no accepted edit: it was erased, or its author was removed.
     gone: bool,
     /// The office that edited it last.
@@ -98,12 +97,9 @@ impl<'a> Current<'a> {
         if !amendments::all(event.object()).is_empty() {
             event = Event::new(amendments::on(event.object(), calendars.today()));
         }
-        let mut statements = calendars
-            .approvals()
-            .policy(&source)
-            .into_iter()
-            .flat_map(|policy| policy.all.values());
-        let was_approved = statements.any(|statement| matches!(statement.what, What::Approved(_)));
+        let was_approved = calendars.approvals().policy(&source).is_some_and(|policy| {
+            policy.all.values().any(|statement| matches!(statement.what, What::Approved(_)))
+        });
         let last = calendars.documents().latest(log.graph(), &source).pop();
         let (office, changed) = last
             .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
@@ -113,12 +109,6 @@ impl<'a> Current<'a> {
         let state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
-        let rooms: Vec<ResourceId> = calendars.bookings().of_event(uid).collect();
-        let rooms_left = rooms
-            .iter()
-            .copied()
-            .filter(|room| !calendars.bookings().is_booked(room, uid))
-            .collect();
         Self {
             log,
             calendars,
@@ -127,8 +117,7 @@ impl<'a> Current<'a> {
             effective: OnceCell::new(),
             tombstone: OnceCell::new(),
             restricted,
-            rooms,
-            rooms_left,
+            rooms: calendars.bookings().of_event(uid).collect(),
             event,
             state,
             finality,
@@ -146,8 +135,7 @@ impl<'a> Current<'a> {
         }
     }
 
-    pub(super) fn facts<'b>(&self, interest: impl Into<Interest<'b>>) -> Facts<'_> {
-        let interest = interest.into();
+    pub(super) fn facts(&self, interest: Interest<'_>) -> Facts<'_> {
         // A stand-in does not name its calendar.
         let is_private = self.restricted.is_some() || self.is_kept_from_token(interest);
         let event = if is_private { &self.event } else { self.event_for(interest) };
@@ -162,6 +150,11 @@ impl<'a> Current<'a> {
             gone: self.gone,
             rooms: &self.rooms,
         }
+    }
+
+    /// Whether a filter of any office selects the newest version.
+    pub(super) fn matches(&self, filter: &Filter) -> bool {
+        filter.matches(&self.facts(Interest::anywhere(filter)))
     }
 
     /// The office that last edited the version that a filter selects. An approved version has no pending or rejected edit.
@@ -300,7 +293,7 @@ impl<'a> Current<'a> {
         let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
         let is_canceled = is_canceled(event) || interest.filter.approved && !self.has_approval();
         // A calendar keeps the days on which the policy did bind.
-        let follows_days = is_canceled || interest.is_local && !interest.is_calendar;
+        let follows_days = is_canceled || interest.subscription.is_some() && !interest.is_calendar;
         let (office, today) = (self.log.origin(), self.calendars.today());
         let timeline = self.followed(interest).filter(|_| follows_days);
         match timeline.map(|timeline| timeline.nearest_standing(&office, today)) {
@@ -462,15 +455,15 @@ impl<'a> Current<'a> {
             false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
         };
         self.is_unadopted(interest)
-            || interest.is_local
+            || interest.subscription.is_some()
                 && self.source == self.uid
                 && self.timeline(interest).is_some_and(is_outside)
     }
 
     /// A room's calendar sees an event as canceled when the event releases the room.
     pub(super) fn state_for(&self, interest: Interest<'_>) -> DeliveryState {
-        let filter = interest.filter;
-        let has_left = filter.room.is_some_and(|room| self.rooms_left.contains(&room));
+        let room = interest.filter.room.filter(|room| self.rooms.contains(room));
+        let has_left = room.is_some_and(|id| !self.calendars.bookings().is_booked(&id, &self.uid));
         if has_left || self.is_ended(interest) || is_canceled(self.event_for(interest)) {
             DeliveryState::Cancelled
         } else {

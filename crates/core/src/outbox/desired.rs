@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 
 use super::current::Current;
 use super::interest::Interest;
-use super::revision;
+use super::revision::revision;
 use super::row::Sent;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::{Filter, Subscription};
@@ -85,7 +85,7 @@ impl Desired<'_> {
     pub(super) fn revision(&self) -> Option<[u8; 32]> {
         let Self { current, interest, .. } = self;
         let is_compared = interest.is_plain || current.has_versions();
-        *self.revision.get_or_init(|| is_compared.then(|| revision::revision(current, *interest)))
+        *self.revision.get_or_init(|| is_compared.then(|| revision(current, *interest, false)))
     }
 
     /// What may have arrived once this state is queued after another.

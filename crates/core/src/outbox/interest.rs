@@ -9,7 +9,6 @@ pub(super) struct Interest<'a> {
     pub(super) is_plain: bool,
     pub(super) is_calendar: bool,
     pub(super) omits_proposals: bool,
-    pub(super) is_local: bool,
     /// `None` if only the filter is known.
     pub(super) subscription: Option<&'a Subscription>,
 }
@@ -22,30 +21,22 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
             is_plain: subscription.target.format() == Format::Plain,
             is_calendar: subscription.target.is_calendar(),
             omits_proposals: subscription.target.omits_proposals(),
-            is_local: true,
             subscription: Some(subscription),
         }
     }
 }
 
-impl<'a> From<&'a Filter> for Interest<'a> {
-    fn from(filter: &'a Filter) -> Self {
+impl<'a> Interest<'a> {
+    /// For a system of any office, to which this office's place in the audience does not matter.
+    pub(super) fn anywhere(filter: &'a Filter) -> Self {
         Self {
             filter,
             shows_effective: false,
             is_plain: false,
             is_calendar: false,
             omits_proposals: false,
-            is_local: true,
             subscription: None,
         }
-    }
-}
-
-impl<'a> Interest<'a> {
-    /// For another office's system, to which this office's place in the audience does not matter.
-    pub(super) fn anywhere(filter: &'a Filter) -> Self {
-        Self { is_local: false, ..filter.into() }
     }
 
     pub(super) fn gets_working_copy(self) -> bool {

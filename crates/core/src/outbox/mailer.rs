@@ -188,8 +188,7 @@ impl Mailers {
         let hidden_by = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
         let keys = hidden_by.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
         let has_mailer = self.0.iter().any(|candidate| {
-            keys.contains(&candidate.office)
-                && candidate.filter.matches(&current.facts(&candidate.filter))
+            keys.contains(&candidate.office) && current.matches(&candidate.filter)
         });
         if has_mailer { Turn::Skip } else { Turn::Unmailed }
     }
@@ -198,7 +197,7 @@ impl Mailers {
 impl Candidate {
     fn is_eligible(&self, current: &Current<'_>) -> bool {
         (self.office == current.log.office() || !current.calendars.private().contains(&current.uid))
-            && self.filter.matches(&current.facts(&self.filter))
+            && current.matches(&self.filter)
     }
 }
 

@@ -30,10 +30,9 @@ impl Outbox {
         self.exchanged.insert((id, uid.to_owned()));
     }
 
-    /// Removes the content of erased events from the receipts that this step touched. Returns whether the step
-    /// removed any content, if only with its subscription.
+    /// Removes the content of erased events from the receipts that this step touched. Returns whether there was any.
     pub(crate) fn erase_content(&mut self, is_erased: impl Fn(&str) -> bool) -> bool {
-        let mut has_removed = std::mem::take(&mut self.has_dropped_text);
+        let mut has_removed = false;
         for (id, uid) in std::mem::take(&mut self.exchanged) {
             // A cancellation that is still queued needs the content.
             if let Some(line) = self.lines.get(&id).filter(|line| !line.slots.contains_key(&uid))

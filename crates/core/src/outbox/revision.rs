@@ -1,6 +1,6 @@
 //! The digests and facts by which a row tells whether a system's copy is current.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use super::current::Current;
@@ -65,24 +65,12 @@ pub(super) fn entries(current: &Current<'_>, interest: Interest<'_>) -> Vec<Inde
 
 /// Changes with the content, the approval and the conflict that a system sees. It stays the same when the event
 /// settles, and when a publication changes no field.
-pub(super) fn revision(current: &Current<'_>, interest: Interest<'_>) -> [u8; 32] {
-    let span = |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
-    let days = (interest.is_plain && interest.shows_effective)
-        .then(|| span(current.event_for(interest)))
-        .filter(|days| *days != span(current.terms_for(interest)));
-    let booking = current.awaits_booking && interest.filter.approved && !interest.is_plain;
-    revision_with(current, interest, [days, booking.then(|| json!("booking"))])
-}
-
-/// The revision that a release up to store format 8 recorded for this state.
-pub(super) fn format_8_revision(current: &Current<'_>, interest: Interest<'_>) -> [u8; 32] {
-    revision_with(current, interest, [None, None])
-}
-
-fn revision_with(
+///
+/// With `as_format_8`, it is the revision that a release up to that store format recorded.
+pub(super) fn revision(
     current: &Current<'_>,
     interest: Interest<'_>,
-    further: [Option<Value>; 2],
+    as_format_8: bool,
 ) -> [u8; 32] {
     // Tentative and settled count as one state.
     let state = current.state_for(interest).max(DeliveryState::Settled);
@@ -112,7 +100,13 @@ fn revision_with(
     };
     // The further parts are absent in the usual case, so that stored revisions stay comparable.
     let rooms = Some(room_notes(current, interest)).filter(|rooms| !rooms.is_empty());
-    let further = rooms.map(|rooms| json!(rooms)).into_iter().chain(further.into_iter().flatten());
+    let span = |event: &Event| json!(["start", "duration"].map(|name| event.object().get(name)));
+    let days = (interest.is_plain && interest.shows_effective)
+        .then(|| span(current.event_for(interest)))
+        .filter(|days| *days != span(current.terms_for(interest)));
+    let booking = current.awaits_booking && interest.filter.approved && !interest.is_plain;
+    let newer = days.into_iter().chain(booking.then(|| json!("booking"))).filter(|_| !as_format_8);
+    let further = rooms.map(|rooms| json!(rooms)).into_iter().chain(newer);
     let revision = further.fold(revision, |revision, part| json!([revision, part]));
     Sha256::digest(revision.to_string()).into()
 }

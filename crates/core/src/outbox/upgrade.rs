@@ -72,8 +72,8 @@ impl Outbox {
         let mut row = Row::load(&self.pages, id, uid);
         let (subscription, target) = (&*line.subscription, &line.subscription.target);
         let interest = subscription.into();
-        if row.sent.revision == Some(revision::format_8_revision(current, interest)) {
-            row.sent.revision = Some(revision::revision(current, interest));
+        if row.sent.revision == Some(revision::revision(current, interest, true)) {
+            row.sent.revision = desired(subscription, current).revision();
             row.store(&mut self.pages, id, uid);
         }
         let Some(last) = row.confirmed.clone().filter(|_| row.holding.is_none()) else { return };
