@@ -310,6 +310,11 @@ fn an_event_names_the_times_that_it_cannot_set() {
     let mut read = json(&node, "GET /v1/events/a", "").json();
     read["title"] = json!("Lunch");
     assert_eq!(write("PUT /v1/events/a", &read)["warnings"], Value::Null);
+
+    write("PATCH /v1/events/a", &json!({ "recurrenceRules": [{ "frequency": "daily" }] }));
+    let split = json!({ "recurrence_id": "2090-01-03T09:00:00", "patch": { "created": old } });
+    let got = json(&node, "POST /v1/events/a/split", &split.to_string());
+    assert!(warnings(&got).contains("patch/created"), "{}", got.text);
 }
 
 #[test]

@@ -121,10 +121,13 @@ impl Places {
 
     /// Also finds the members that the route ignores.
     fn check_json(&self, bytes: &[u8], unread: &OnceLock<Vec<String>>) -> Result<(), Problem> {
-        if ignored::is_lenient(&self.body) {
-            let members = ignored::members(bytes).into_iter();
-            unread.get_or_init(|| members.filter(|name| !reads(&self.body, name)).collect());
+        let mut names =
+            if ignored::is_lenient(&self.body) { ignored::members(bytes) } else { Vec::new() };
+        names.retain(|name| !reads(&self.body, name));
+        for event in ["event", "patch"].into_iter().filter(|name| reads(&self.body, name)) {
+            names.extend(ignored::derived_times(bytes, event));
         }
+        unread.get_or_init(|| names);
         // The handler reports a malformed body.
         let found = serde_json::Deserializer::from_slice(bytes).deserialize_any(InJson(&self.body));
         self.refuse(found.unwrap_or_default(), "body")

@@ -33,6 +33,13 @@ pub(super) fn members(body: &[u8]) -> Vec<String> {
     }
 }
 
+/// The times that Fasti derives, if a body's member with an event or its patch sets them.
+pub(super) fn derived_times(body: &[u8], member: &str) -> Vec<String> {
+    let body: Value = serde_json::from_slice(body).unwrap_or_default();
+    let given = ["created", "updated"].into_iter().filter(|name| !body[member][name].is_null());
+    given.map(|name| format!("{member}/{name}")).collect()
+}
+
 /// Adds the warning to a successful response: to its member `warnings` if it `has_member`, and otherwise as a header.
 pub(super) async fn warn(response: Response, names: &[String], has_member: bool) -> Response {
     if names.is_empty() || !response.status().is_success() {
