@@ -77,7 +77,7 @@ test('web addresses in a policy are links, and other schemes stay text', async (
   const description = 'Read https://example.org/a_(b)?c=1. (Also https://example.org/d) but not javascript:alert(1)';
   await core.post('/v1/publish', publication('LINKS', { description, form: 'https://example.org/form' }));
   await core.go('policies/LINKS');
-  const links = core.page.getByRole('article').getByRole('link');
+  const links = core.page.locator('article :is(.parts, .prose)').getByRole('link');
   await expect(links).toHaveText(['https://example.org/form', 'https://example.org/a_(b)?c=1', 'https://example.org/d']);
   await expect(links.nth(1)).toHaveAttribute('href', 'https://example.org/a_(b)?c=1');
   await expect(core.page.getByRole('article')).toContainText(description);
