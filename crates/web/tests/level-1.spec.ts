@@ -34,6 +34,6 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await page.getByLabel('Attach file').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('Name:') });
   await core.button('Remove: form.txt').waitFor();
   await page.getByRole('button', { name: 'Save and request approval' }).click();
-  await expect(page.getByRole('region', { name: 'Changes since approval' })).toContainText(/Still editable.*form.txt/s);
+  await expect(page.getByRole('region', { name: 'Changes since approval' })).toContainText(/form.txt.*Still editable/s);
   await core.close();
 });
