@@ -225,7 +225,7 @@ fn timeline(tour: &mut Tour) {
     tour.get("/v1/policies/YSP-2025/review");
     tour.get("/v1/policies/YSP-2025/compare");
     let office = common::user::User::office(&tour.node);
-    office.add("lee", "editor").ok("POST /v1/policies/YSP-2025/retract", Value::Null);
+    office.add("ravi", "editor").ok("POST /v1/policies/YSP-2025/retract", Value::Null);
     tour.ask("POST /v1/policies/YSP-2025/reinstate", Value::Null);
     tour.ask("POST /v1/policies/YSP-2025/retract", Value::Null);
     tour.ask("POST /v1/policies/YSP-2025/revoke", Value::Null);

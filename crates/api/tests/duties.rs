@@ -326,7 +326,8 @@ fn an_office_gets_no_approval_that_it_cannot_give() {
     assert_eq!([office.duties(), kim.duties()], ["approve P", "approve P"]);
 
     let members = office.ok("GET /v1/members", Value::Null);
-    let key = members["members"][0]["office"].as_str().unwrap();
+    let mut members = members["members"].as_array().unwrap().iter();
+    let key = members.find(|member| member["self"] == true).unwrap()["office"].as_str().unwrap();
     office.ok(&format!("PATCH /v1/members/{key}"), json!({ "approver": false }));
     assert_eq!([office.duties(), kim.duties()], ["", ""]);
 }

@@ -87,7 +87,7 @@ fn staff_change_no_policy_and_no_other_users_event() {
     let office = User::office(&node);
     let (sam, bob) = (office.add("sam", "staff"), office.add("bob", "editor"));
     office.ok("POST /v1/resources", json!({ "name": "Hall" }));
-    let terms = json!({ "time": "07:00", "timeZone": "Etc/UTC", "rule": "FREQ=WEEKLY;BYDAY=MO" });
+    let terms = json!({ "time": "07:00", "duration": "PT1H", "timeZone": "Etc/UTC", "rule": "FREQ=WEEKLY;BYDAY=MO" });
     office.publish("P", json!({ "start_date": day(-9), "fasti:meeting": terms }));
     bob.ok("POST /v1/bookings", json!({ "resource": "Hall", "uid": "P" }));
     bob.ok(
