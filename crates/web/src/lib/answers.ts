@@ -80,6 +80,11 @@ export interface components {
              * @default false
              */
             reuse_addresses: boolean;
+            /**
+             * Format: int64
+             * @description The time at which the user is disabled automatically (Unix milliseconds). The default is never.
+             */
+            expires?: number | null;
         };
         AddedFeed: {
             id: string;
@@ -107,6 +112,11 @@ export interface components {
              */
             expires: number | null;
             expired: boolean;
+            /**
+             * Format: int64
+             * @description The time of the last request (Unix milliseconds). Null if none was recorded.
+             */
+            last_used: number | null;
             /** @description The secret for `Authorization: Bearer`. */
             token: string;
         };
@@ -132,6 +142,8 @@ export interface components {
             occurrences: components["schemas"]["Occurrence"][];
             /** @description Whether occurrences may have been omitted. If so, each event gets a fair share. */
             more: boolean;
+            /** @description Only for staff: the UIDs of the events that they may change. */
+            editable?: string[] | null;
         };
         /** @description A version of a policy, and its signatures. */
         Approval: {
@@ -294,7 +306,7 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The result for each field of a write-back, or of a publication with a time. Absent for other writes. */
+            /** @description The result for each field of a saved event, a write-back, or a publication with a time or an ETag. Absent for other writes. */
             outcomes?: components["schemas"]["FieldOutcome"][];
             /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
             dry_run?: boolean;
@@ -511,12 +523,12 @@ export interface components {
             ahead: number;
             /**
              * Format: int64
-             * @description The number of peers compared.
+             * @description The number of offices compared, directly or through a hub.
              */
             offices: number;
             /** @description Whether the offset exceeds five minutes. */
             off: boolean;
-            /** @description Whether writes are refused until the clock is corrected. This takes at least three peers. */
+            /** @description Whether writes are refused until the clock is corrected. This takes three peers, or a hub that agrees with three others. */
             stops: boolean;
         };
         /** @description A CloudEvent 1.0. Additional attributes are ignored. */
@@ -917,6 +929,21 @@ export interface components {
              */
             end: string;
         };
+        /** @description An office that follows a revoked key, and rejects the admin that revoked it. */
+        Dispute: {
+            /** @description The office's key. If this node does not know that key, the key that admitted it. */
+            office: components["schemas"]["Id"];
+            /** @description The office's name. */
+            name: string;
+            /** @description The key that is revoked here. */
+            revoked_key: components["schemas"]["Id"];
+            /** @description The name of that key's office. */
+            revoked_name: string;
+            /** @description The key that revoked it. */
+            rejected_key: components["schemas"]["Id"];
+            /** @description The name of that key's office. */
+            rejected_name: string;
+        };
         /** @description The result of one check. */
         DoctorCheck: {
             /** @description A stable identifier, such as `single_admin`. */
@@ -963,6 +990,18 @@ export interface components {
             missing: number;
             /** @description The newest 20 of them, if the caller may see their policies. */
             missing_documents: components["schemas"]["MissingDocument"][];
+            /**
+             * Format: int64
+             * @description The total size of the documents that this office lacks.
+             */
+            missing_bytes: number;
+            /**
+             * Format: int64
+             * @description The part of that which has arrived.
+             */
+            received_bytes: number;
+            /** @description Whether one of them is arriving now. */
+            receiving: boolean;
             /** @description The other offices that lacked documents when they last reported to this node. */
             offices: components["schemas"]["OfficeShortfall"][];
         };
@@ -1005,7 +1044,7 @@ export interface components {
          * @description The action that a duty asks for.
          *
          *     - `approve`: Approve or reject a proposal or a pending change.
-         *     - `revise`: Revise a rejected proposal, or dismiss the duty.
+         *     - `revise`: Revise rejected work, reinstate retracted or discarded work, or dismiss the duty.
          *     - `sign_off`: Record that this office has implemented a policy.
          *     - `resolve`: Resolve a conflict.
          *     - `repair`: Fix a failing integration.
@@ -1126,6 +1165,11 @@ export interface components {
             reuse_addresses: boolean;
             /** @description Disabling revokes all of the user's credentials and refuses single sign-on. Enabling restores no credentials. */
             disabled?: boolean | null;
+            /**
+             * Format: int64
+             * @description The time at which the user is disabled automatically (Unix milliseconds). Null removes it.
+             */
+            expires?: number | null;
             /** @description Whether the user is responsible for the office's sign-offs. Requires at least the role editor. */
             responsible?: boolean | null;
         };
@@ -1141,6 +1185,11 @@ export interface components {
             self: boolean;
             /** @description Whether it is reachable, directly or through a peer. True for this node. */
             connected: boolean;
+            /**
+             * @description Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
+             * @default false
+             */
+            up_to_date: boolean;
             /** @description Whether it has acknowledged every entry that this node holds. */
             acknowledged: boolean;
             /**
@@ -1150,15 +1199,31 @@ export interface components {
             behind: number;
             /**
              * Format: int64
-             * @description The time of the last direct or indirect contact (Unix milliseconds). Null if there was none since startup.
+             * @description The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
+             *     it can be a minute too early.
              */
             last_seen: number | null;
+            /**
+             * @description Whether two running nodes use this key. Only those nodes and the offices that they link to can tell.
+             * @default false
+             */
+            duplicate: boolean;
+            /**
+             * @description Whether this is an office's new key, which its node uses from the next restart.
+             * @default false
+             */
+            unused_key: boolean;
             /** @description Its advertised addresses. */
             addresses: string[];
             /** @description Its advertised program version. */
             version: string | null;
             /** @description The version of its time zone database, such as `2025b`. Null if it does not report one. */
             tzdb: string | null;
+            /**
+             * Format: int64
+             * @description How far its clock is ahead of this node's, in milliseconds. Null unless it is a direct peer and that exceeds five minutes.
+             */
+            clock_ahead: number | null;
             /** @description Whether another office joined with the same ticket during a partition. An admin should check both. */
             shared_ticket: boolean;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
@@ -1181,7 +1246,18 @@ export interface components {
             calendar_addresses: string[];
             /** @description Whether the user shares an address with another user, because an earlier release confused their names. */
             ambiguous: boolean;
+            /** @description Whether an operator disabled the user, or the account has expired. */
             disabled: boolean;
+            /**
+             * Format: int64
+             * @description The time at which the account expires (Unix milliseconds). Null if it never does.
+             */
+            expires: number | null;
+            /**
+             * Format: int64
+             * @description The time of the user's last request (Unix milliseconds). Null if none was recorded.
+             */
+            last_used: number | null;
             /** @description Whether the user is responsible for the office's sign-offs. */
             responsible: boolean;
             /**
@@ -1208,6 +1284,8 @@ export interface components {
             revoked: components["schemas"]["UserCredential"][];
             /** @description Messages to show to the operator. */
             warnings: string[];
+            /** @description After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working. */
+            set_up: components["schemas"]["SetUp"][];
         };
         /** @description A change to one term, standing or duty of a policy. */
         Effect: {
@@ -1256,6 +1334,15 @@ export interface components {
              */
             omitted_effects?: number;
         };
+        /**
+         * @description How another user ended a draft, a proposal or a pending change without a decision.
+         *
+         *     - `retracted`: The content remains, but is no longer proposed.
+         *     - `draft_discarded`: The draft was canceled.
+         *     - `change_discarded`: The pending change was reverted.
+         * @enum {string}
+         */
+        Ended: "retracted" | "draft_discarded" | "change_discarded";
         EraseEventsBody: {
             /** @description The UIDs of 1 to 256 events. */
             events: string[];
@@ -1347,6 +1434,16 @@ export interface components {
              */
             held: number;
         };
+        /**
+         * @description What a plan does to an event.
+         *
+         *     - `erase`: The event is destroyed with its history.
+         *     - `erase_history`: The event remains, without its history.
+         *     - `erase_person`: The event remains, without the person and its history.
+         *     - `keep`: Nothing is erased.
+         * @enum {string}
+         */
+        ErasureAction: "erase" | "erase_history" | "erase_person" | "keep";
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ErasureList: {
             /** @description Erasures of events, oldest first. */
@@ -1364,7 +1461,7 @@ export interface components {
             approvals: string[];
             /**
              * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-             *     `expires_soon`, `approved`, `text` or `unavailable`.
+             *     `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
              */
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
@@ -1623,7 +1720,7 @@ export interface components {
         };
         /** @description The result of a change to one field. */
         FieldOutcome: {
-            /** @description Its path in the payload, such as `limits/meals`. `fasti:status` stands for a cancellation or reinstatement. */
+            /** @description Its path in the payload or the event, such as `limits/meals`. `fasti:status` stands for a cancellation or reinstatement. */
             field: string;
             /** @description What happened to the change. */
             outcome: components["schemas"]["OutcomeKind"];
@@ -2265,7 +2362,7 @@ export interface components {
         Level: number;
         /** @description A file that is part of a policy. */
         ListedDocument: {
-            /** @description The file name: 1 to 255 bytes, without slashes or control characters. */
+            /** @description The file name: 1 to 255 bytes, without slashes, control characters or direction overrides. */
             name: string;
             /** @description The SHA-256 of the content. */
             sha256: components["schemas"]["Id"];
@@ -2407,6 +2504,11 @@ export interface components {
             self: boolean;
             /** @description Whether it is reachable, directly or through a peer. True for this node. */
             connected: boolean;
+            /**
+             * @description Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
+             * @default false
+             */
+            up_to_date: boolean;
             /** @description Whether it has acknowledged every entry that this node holds. */
             acknowledged: boolean;
             /**
@@ -2416,15 +2518,31 @@ export interface components {
             behind: number;
             /**
              * Format: int64
-             * @description The time of the last direct or indirect contact (Unix milliseconds). Null if there was none since startup.
+             * @description The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
+             *     it can be a minute too early.
              */
             last_seen: number | null;
+            /**
+             * @description Whether two running nodes use this key. Only those nodes and the offices that they link to can tell.
+             * @default false
+             */
+            duplicate: boolean;
+            /**
+             * @description Whether this is an office's new key, which its node uses from the next restart.
+             * @default false
+             */
+            unused_key: boolean;
             /** @description Its advertised addresses. */
             addresses: string[];
             /** @description Its advertised program version. */
             version: string | null;
             /** @description The version of its time zone database, such as `2025b`. Null if it does not report one. */
             tzdb: string | null;
+            /**
+             * Format: int64
+             * @description How far its clock is ahead of this node's, in milliseconds. Null unless it is a direct peer and that exceeds five minutes.
+             */
+            clock_ahead: number | null;
             /** @description Whether another office joined with the same ticket during a partition. An admin should check both. */
             shared_ticket: boolean;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
@@ -2460,7 +2578,7 @@ export interface components {
         };
         /** @description A file that is part of a policy. */
         MissingDocument: {
-            /** @description The file name: 1 to 255 bytes, without slashes or control characters. */
+            /** @description The file name: 1 to 255 bytes, without slashes, control characters or direction overrides. */
             name: string;
             /** @description The SHA-256 of the content. */
             sha256: components["schemas"]["Id"];
@@ -2622,6 +2740,13 @@ export interface components {
             /** @description Its program version, if it has advertised one. */
             version: string | null;
         };
+        /** @description The offices with which one office has a direct link. */
+        OfficeLinks: {
+            /** @description The office's public key. */
+            office: components["schemas"]["Id"];
+            /** @description The other ends of its links. */
+            peers: components["schemas"]["Id"][];
+        };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         OfficeList: {
             offices: components["schemas"]["Office"][];
@@ -2660,7 +2785,7 @@ export interface components {
         /**
          * @description What happened to a change.
          *
-         *     - `applied`: The policy has the value.
+         *     - `applied`: The policy or event has the value.
          *     - `pending`: The value awaits approval.
          *     - `conflict`: The value replaced a change that its sender had not seen.
          *     - `not_applied`: The value was not written.
@@ -2766,6 +2891,11 @@ export interface components {
              * @description The creation time (Unix milliseconds).
              */
             added: number;
+            /**
+             * Format: int64
+             * @description The time of the last request (Unix milliseconds). Null if none was recorded.
+             */
+            last_used: number | null;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PasswordList: {
@@ -2908,13 +3038,29 @@ export interface components {
         /**
          * @description A user's role. Each role includes the lower ones, within the limits of the office's roles.
          *
-         *     - `reader`: Reads everything.
-         *     - `editor`: Edits events, books resources and proposes policies.
+         *     - `reader`: Reads everything except drafts.
+         *     - `staff`: Books resources, and manages their own events and meetings.
+         *     - `editor`: Edits any event, and publishes and proposes policies.
          *     - `approver`: Approves policies.
          *     - `operator`: Manages users, members and subscriptions.
          * @enum {string}
          */
-        PersonRole: "reader" | "editor" | "approver" | "operator";
+        PersonRole: "reader" | "staff" | "editor" | "approver" | "operator";
+        /**
+         * @description The format of a plan.
+         *
+         *     - `json`: For programs.
+         *     - `csv`: For spreadsheets.
+         * @enum {string}
+         */
+        PlanFormat: "json" | "csv";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        PlanPage: {
+            /** @description Sorted by UID. */
+            events: components["schemas"]["PlannedEvent"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
+            next?: string;
+        };
         /**
          * @description The kind of a planned change.
          *
@@ -2938,6 +3084,24 @@ export interface components {
             has_attendees: boolean;
             /** @description Why the event is skipped. */
             problem: string | null;
+        };
+        /** @description One event in a plan. */
+        PlannedEvent: {
+            /** @description The event's UID. */
+            uid: string;
+            /** @description The title, as the caller sees it. Empty for another user's confidential event. */
+            title: string;
+            /**
+             * Format: date
+             * @description The day on which it starts or is due, in its own time zone. For a series, that of the first occurrence.
+             */
+            date: string | null;
+            /** @description The calendar's ID. Null for a calendar's own properties, a resource, or an event that cannot be read. */
+            calendar: string | null;
+            /** @description What happens to it. */
+            action: components["schemas"]["ErasureAction"];
+            /** @description Why it is kept, as in a plan's `kept`. With `erase_person`, it is `text` if the event still names the person. */
+            reason: string | null;
         };
         /** @description A policy, its approval, and its terms for this office today, or for the office and day that a list names. */
         Policy: {
@@ -2993,7 +3157,7 @@ export interface components {
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {
-            /** @description The file name: 1 to 255 bytes, without slashes or control characters. */
+            /** @description The file name: 1 to 255 bytes, without slashes, control characters or direction overrides. */
             name: string;
             /** @description The SHA-256 of the content. */
             sha256: components["schemas"]["Id"];
@@ -3408,13 +3572,15 @@ export interface components {
             /** @description The names of the token's subscriptions, which are now paused. */
             paused: string[];
         };
-        /** @description The credentials that a request ended. */
+        /** @description The result of a change to a user. */
         RemovedUser: {
             name: string;
             id: string;
             revoked: components["schemas"]["UserCredential"][];
             /** @description Messages to show to the operator. */
             warnings: string[];
+            /** @description After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working. */
+            set_up: components["schemas"]["SetUp"][];
         };
         ReplaceKeyBody: {
             /** @description The line that `fasti key replace` printed at the office. */
@@ -3547,7 +3713,7 @@ export interface components {
             approvals: string[];
             /**
              * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-             *     `expires_soon`, `approved`, `text` or `unavailable`.
+             *     `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
              */
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
@@ -3643,6 +3809,14 @@ export interface components {
              */
             panic: boolean;
         };
+        /** @description A token, subscription or user that a departing user set up. */
+        SetUp: {
+            /** @description `token`, `subscription` or `user`. */
+            kind: string;
+            name: string;
+            /** @description A token's scope, a subscription's destination or a user's role. */
+            detail: string;
+        };
         /**
          * @description The side whose versions are kept.
          *
@@ -3651,7 +3825,7 @@ export interface components {
          * @enum {string}
          */
         Side: "fasti" | "remote";
-        /** @description A sign-off, and the requests that it answers. */
+        /** @description A sign-off, and the requests that remain. */
         SignOff: {
             /** @description The publisher's policy ID, or the event's UID. */
             policy: string;
@@ -3669,6 +3843,8 @@ export interface components {
             answered: components["schemas"]["SignOffRequest"][];
             /** @description The requests that this office has not answered. */
             open: components["schemas"]["SignOffRequest"][];
+            /** @description Names the version's documents that this office does not have. */
+            warnings?: string[];
         };
         SignOffPolicyBody: {
             /** @description The digest of the version that was implemented. The default is the version in force. */
@@ -3813,6 +3989,18 @@ export interface components {
             clock: components["schemas"]["Clock"] | null;
             /** @description The directly connected offices. */
             peers: components["schemas"]["Id"][];
+            /**
+             * @description Whether the network has other offices and none is reachable. This node's data may then be outdated.
+             * @default false
+             */
+            isolated: boolean;
+            /**
+             * Format: int64
+             * @description The time of the last contact with any other office (Unix milliseconds). Null if none is recorded.
+             */
+            last_contact: number | null;
+            /** @description The offices that follow a key that is revoked here, as after a takeover with a stolen admin key. */
+            disputes: components["schemas"]["Dispute"][];
             /** @description All members. */
             members: components["schemas"]["Member"][];
             /**
@@ -3862,6 +4050,10 @@ export interface components {
             documents?: components["schemas"]["DocumentStatus"];
             /** @description Present if the request names a policy. */
             policy?: components["schemas"]["Reach"];
+            /** @description Present if the request asks for it. */
+            topology?: components["schemas"]["Topology"];
+            /** @description Present, and true, only on a node that `fasti demo` started. */
+            demo?: boolean;
         };
         /** @description A subscription and its delivery status. */
         Subscription: {
@@ -4092,6 +4284,11 @@ export interface components {
              */
             expires: number | null;
             expired: boolean;
+            /**
+             * Format: int64
+             * @description The time of the last request (Unix milliseconds). Null if none was recorded.
+             */
+            last_used: number | null;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         TokenList: {
@@ -4110,6 +4307,15 @@ export interface components {
          * @enum {string}
          */
         TokenScope: "read" | "metrics" | "integration" | "publisher";
+        /** @description The links that this node knows of. */
+        Topology: {
+            /** @description The links of this office, and then those that its peers report. Links between two other offices are unknown. */
+            links: components["schemas"]["OfficeLinks"][];
+            /** @description The last dial error of each office that has not connected since, by public key. */
+            dial_errors: {
+                [key: string]: string;
+            };
+        };
         /** @description An approval that needed no second user, because the four-eyes rule was off. */
         UncheckedApproval: {
             /** @description The approval. */
@@ -4145,7 +4351,7 @@ export interface components {
         };
         UndoBody: {
             /**
-             * @description The user whose edits to undo. The default is the caller. An empty string means all API tokens and this office's
+             * @description The user whose edits to undo, or `token:NAME` for a named token. The default is the caller. An empty string means all API tokens and this office's
              *     external systems.
              */
             person?: string | null;
@@ -4191,7 +4397,7 @@ export interface components {
             kept: components["schemas"]["KeptField"][];
             /** @description The error, if the undo failed for this event. */
             problem: string | null;
-            /** @description The effect of a withdrawal on the policy, in words. */
+            /** @description The effect on the policy's proposals and approvals, in words. */
             effect: string | null;
         };
         /** @description A user of this node. */
@@ -4209,7 +4415,18 @@ export interface components {
             calendar_addresses: string[];
             /** @description Whether the user shares an address with another user, because an earlier release confused their names. */
             ambiguous: boolean;
+            /** @description Whether an operator disabled the user, or the account has expired. */
             disabled: boolean;
+            /**
+             * Format: int64
+             * @description The time at which the account expires (Unix milliseconds). Null if it never does.
+             */
+            expires: number | null;
+            /**
+             * Format: int64
+             * @description The time of the user's last request (Unix milliseconds). Null if none was recorded.
+             */
+            last_used: number | null;
             /** @description Whether the user is responsible for the office's sign-offs. */
             responsible: boolean;
             /**
@@ -4246,6 +4463,11 @@ export interface components {
              * @description The creation time (Unix milliseconds), if it is known.
              */
             added: number | null;
+            /**
+             * Format: int64
+             * @description For an app password: the time of its last use (Unix milliseconds), if one was recorded.
+             */
+            last_used: number | null;
         };
         /** @description Something that a user must act on. */
         UserDuty: {
@@ -4261,10 +4483,12 @@ export interface components {
             summary: string;
             /** @description The item's URL in the web UI, relative to the node's address. */
             link: string;
-            /** @description The user and office that proposed or rejected the policy. */
+            /** @description The user and office that proposed the policy, or rejected, retracted or discarded the work. */
             by: string | null;
-            /** @description The reason for a rejection. Null if the change was discarded without a decision. */
+            /** @description The reason for a rejection. Null if the work ended without a decision. */
             reason: string | null;
+            /** @description How the work ended without a decision. `POST /v1/policies/{id}/reinstate` undoes that. */
+            ended: components["schemas"]["Ended"] | null;
             /** @description The sign-off request: `original`, or the day of an amendment. */
             request: string | null;
             /** @description The last day for a sign-off. */
@@ -4290,7 +4514,7 @@ export interface components {
             approvals: string[];
             /**
              * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-             *     `expires_soon`, `approved`, `text` or `unavailable`.
+             *     `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
              */
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
@@ -4375,7 +4599,7 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The result for each field of a write-back, or of a publication with a time. Absent for other writes. */
+            /** @description The result for each field of a saved event, a write-back, or a publication with a time or an ETag. Absent for other writes. */
             outcomes?: components["schemas"]["FieldOutcome"][];
             /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
             dry_run?: boolean;
@@ -4457,6 +4681,7 @@ export type DeliveryStatus = components['schemas']['DeliveryStatus'];
 export type Diagnosis = components['schemas']['Diagnosis'];
 export type Direction = components['schemas']['Direction'];
 export type DisplacingBooking = components['schemas']['DisplacingBooking'];
+export type Dispute = components['schemas']['Dispute'];
 export type DoctorCheck = components['schemas']['DoctorCheck'];
 export type DoctorStatus = components['schemas']['DoctorStatus'];
 export type DocumentList = components['schemas']['DocumentList'];
@@ -4478,10 +4703,12 @@ export type EditedUser = components['schemas']['EditedUser'];
 export type Effect = components['schemas']['Effect'];
 export type EffectKind = components['schemas']['EffectKind'];
 export type Effects = components['schemas']['Effects'];
+export type Ended = components['schemas']['Ended'];
 export type EraseEventsBody = components['schemas']['EraseEventsBody'];
 export type ErasePersonBody = components['schemas']['ErasePersonBody'];
 export type Erased = components['schemas']['Erased'];
 export type Erasure = components['schemas']['Erasure'];
+export type ErasureAction = components['schemas']['ErasureAction'];
 export type ErasureList = components['schemas']['ErasureList'];
 export type ErasurePlanWithWarnings = components['schemas']['ErasurePlanWithWarnings'];
 export type ErasureState = components['schemas']['ErasureState'];
@@ -4553,6 +4780,7 @@ export type OfficeDuties = components['schemas']['OfficeDuties'];
 export type OfficeEvidence = components['schemas']['OfficeEvidence'];
 export type OfficeKey = components['schemas']['OfficeKey'];
 export type OfficeLevel = components['schemas']['OfficeLevel'];
+export type OfficeLinks = components['schemas']['OfficeLinks'];
 export type OfficeList = components['schemas']['OfficeList'];
 export type OfficeReach = components['schemas']['OfficeReach'];
 export type OfficeShortfall = components['schemas']['OfficeShortfall'];
@@ -4573,8 +4801,11 @@ export type PersonOutcome = components['schemas']['PersonOutcome'];
 export type PersonRecord = components['schemas']['PersonRecord'];
 export type PersonRecords = components['schemas']['PersonRecords'];
 export type PersonRole = components['schemas']['PersonRole'];
+export type PlanFormat = components['schemas']['PlanFormat'];
+export type PlanPage = components['schemas']['PlanPage'];
 export type PlannedAction = components['schemas']['PlannedAction'];
 export type PlannedChange = components['schemas']['PlannedChange'];
+export type PlannedEvent = components['schemas']['PlannedEvent'];
 export type Policy = components['schemas']['Policy'];
 export type PolicyDocument = components['schemas']['PolicyDocument'];
 export type PolicyEvent = components['schemas']['PolicyEvent'];
@@ -4629,6 +4860,7 @@ export type SearchResults = components['schemas']['SearchResults'];
 export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];
 export type SetFaultsBody = components['schemas']['SetFaultsBody'];
+export type SetUp = components['schemas']['SetUp'];
 export type Side = components['schemas']['Side'];
 export type SignOff = components['schemas']['SignOff'];
 export type SignOffPolicyBody = components['schemas']['SignOffPolicyBody'];
@@ -4654,6 +4886,7 @@ export type TicketSummary = components['schemas']['TicketSummary'];
 export type Token = components['schemas']['Token'];
 export type TokenList = components['schemas']['TokenList'];
 export type TokenScope = components['schemas']['TokenScope'];
+export type Topology = components['schemas']['Topology'];
 export type UncheckedApproval = components['schemas']['UncheckedApproval'];
 export type Unconfirmed = components['schemas']['Unconfirmed'];
 export type UnconfirmedList = components['schemas']['UnconfirmedList'];
