@@ -36,7 +36,7 @@ test('the demo’s week', async ({ browser }) => {
   if (folder) await core.page.screenshot({ path: `${folder}/today.png`, clip: { x: 0, y: 0, width: 1280, height: 560 } });
   await core.go('policies');
   // Every office signed off on this one, and all but the core platform have a working integration.
-  await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off Confirmed by integrations' })).toHaveCount(4);
+  await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off, Confirmed by integrations' })).toHaveCount(4);
   await expect(core.page.getByRole('rowheader')).toHaveCount(8);
   if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
   await core.go('policies/PARK');
@@ -54,7 +54,7 @@ test('the demo’s week', async ({ browser }) => {
 });
 
 test('a visitor publishes, disconnects an office, edits on both sides and reconnects', async ({ browser }) => {
-  const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 730 } });
+  const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 758 } });
   const seattle = await Office.open(browser, nodeIn('seattle'));
   const { page } = core;
   const policyAt = (office: Office) => office.get('/v1/events/policy-YSP-2024');

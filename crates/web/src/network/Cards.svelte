@@ -19,7 +19,7 @@
   const card = $derived(isNarrow ? Math.min(118, width / 2.7) : Math.min(200, width / 3.4));
   /** Half a card's height, and a margin. */
   const edge = $derived(offices.some(({ systems }) => systems.length > 1) ? 76 : 56);
-  const height = $derived(offices.length < 3 ? 4 * edge + 70 : 2 * edge + (offices.length > 5 ? 400 : isNarrow ? 270 : 340));
+  const height = $derived(offices.length < 3 ? 4 * edge + 70 : 2 * edge + (offices.length > 5 ? 400 : isNarrow || offices.length === 3 ? 270 : 340));
 
   const places = $derived.by(() => {
     const angles = offices.map((_, index) => (2 * Math.PI * index) / offices.length);

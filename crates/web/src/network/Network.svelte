@@ -38,8 +38,8 @@
   const read = reading(() => withQuery('/v1/status', { topology: 'true', policy: uid }), (answer: Status) => answer, () => true, EVERY_MS);
   const status = $derived(read.value);
   const reach = $derived(status?.policy);
-  const isFailingHere = $derived(status?.systems.some(({ office, state, dead }) => office === status.office && (state !== 'active' || dead > 0)));
-  const subscriptions = reading(() => isFailingHere && '/v1/subscriptions', (list: { subscriptions: Subscription[] }) => list.subscriptions, () => false, 3 * EVERY_MS);
+  const mayHaveErrors = $derived(status?.systems.some(({ office, state, pending, dead }) => office === status.office && (state !== 'active' || pending + dead > 0)));
+  const subscriptions = reading(() => mayHaveErrors && '/v1/subscriptions', (list: { subscriptions: Subscription[] }) => list.subscriptions, () => false, 3 * EVERY_MS);
 
   const offices = $derived(status ? officesOf(status, subscriptions.value ?? []) : []);
   const online = $derived(offices.filter((office) => office.isOnline).length);
@@ -57,7 +57,7 @@
   const meters = $derived.by((): [label: string, count: number, of: number, unit: string][] => {
     if (reach) return [[words.receivedBy, reach.held_by, reach.offices.length, words.offices], [words.confirmedBy, reach.confirmed_by, reach.systems, words.systems]];
     const systems = offices.flatMap((office) => office.systems).filter(({ tone }) => tone !== 'unknown');
-    return [[t.states.linked, online, offices.length, words.offices], [words.working, systems.filter(({ tone }) => tone === 'plain').length, systems.length, words.systems]];
+    return [[t.states.linked, online, offices.length, words.offices], [words.working, systems.filter(({ tone }) => tone !== 'bad').length, systems.length, words.systems]];
   });
 </script>
 

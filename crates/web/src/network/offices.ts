@@ -2,8 +2,10 @@
 
 import type { Member, Reach, Status, Subscription, System } from '../lib/answers';
 import { t } from '../lib/texts';
-import { atMoment } from '../lib/time';
+import { MINUTE, atMoment } from '../lib/time';
 import { words } from '../texts/network';
+
+const BEHIND_AFTER = 5 * MINUTE;
 
 /** A color, which always comes with a text or a shape. */
 export type Tone = 'plain' | 'good' | 'waiting' | 'bad' | 'unknown';
@@ -45,7 +47,7 @@ export function officesOf(status: Status, subscriptions: Subscription[]): Office
   return members.map((member) => {
     const holds = status.policy?.offices.find(({ office }) => office === member.office)?.holds;
     const systems = status.systems.filter(({ office }) => office === member.office);
-    const errorOf = ({ name }: System) => (member.self ? (subscriptions.find((own) => own.name === name)?.problem ?? '') : words.reasonAt(member.name));
+    const errorOf = ({ name }: System) => (member.self && subscriptions.find((own) => own.name === name)?.problem) || '';
     return {
       id: member.office,
       name: member.name,
@@ -78,18 +80,28 @@ function reasonsOf(member: Member, status: Status): string[] {
   return [contact(member.last_seen), ...behind, ...(error ? [words.dialError(error)] : [])];
 }
 
+/** The state `failing` takes 16 attempts, which is hours for a single change. An error or an old delivery shows a fault sooner. */
+function faultOf({ state, pending, dead, unconfirmed_since }: System, member: Member, error: string) {
+  if (state === 'failing' || state === 'gone') return state;
+  if (dead > 0) return 'dead';
+  if (state === 'paused' || pending === 0 || !member.connected) return undefined;
+  if (error) return 'failing';
+  return unconfirmed_since !== null && Date.now() - unconfirmed_since > BEHIND_AFTER ? 'behind' : undefined;
+}
+
 function systemOf(system: System, member: Member, reach: Reach | undefined, error: string): SystemView {
   const view = (tone: Tone, state: string, reason = '') => ({ name: system.name, tone, state, reason });
   const progress = reach?.offices.find(({ office }) => office === system.office)?.systems.find(({ name }) => name === system.name)?.status;
-  if (system.state === 'failing' || system.state === 'gone' || system.dead > 0) {
+  const fault = faultOf(system, member, error);
+  if (fault) {
     const counts = [system.pending > 0 && t.systems.pending(system.pending), system.dead > 0 && t.systems.dead(system.dead)];
-    return view('bad', t.states[system.state === 'active' ? 'dead' : system.state], [...counts, error].filter(Boolean).join(' · '));
+    return view('bad', t.states[fault], [...counts, member.self ? error : words.reasonAt(member.name)].filter(Boolean).join(' · '));
   }
   // A confirmation stays true while its office is offline. Any other report may be outdated.
   if (progress === 'confirmed') return view('good', words.confirmed);
   if (!member.connected || progress === 'unknown') return view('unknown', t.sync.unknown);
   if (system.state === 'paused') return view('waiting', t.states.paused);
-  if (progress === 'pending') return view('waiting', words.pending);
+  if (progress === 'pending' || (!reach && system.pending > 0)) return view('waiting', words.pending);
   return reach ? view('unknown', words.notSubscribed) : view('plain', t.states.active);
 }
 
