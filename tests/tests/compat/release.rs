@@ -23,7 +23,10 @@ impl Release {
 
     /// Every release, and each store format whose data was recorded before a release had it.
     pub(crate) fn with_data() -> impl Iterator<Item = Self> {
-        Self::all()
+        let files = fs::read_dir(releases()).unwrap().map(|file| file.unwrap().file_name());
+        let names =
+            files.filter_map(|file| Some(file.to_str()?.strip_suffix(".tar.gz")?.to_owned()));
+        Self::all().chain(names.filter(|name| name.starts_with("format-")).map(Self))
     }
 
     /// Fasti 0.1, the only release without feature level 2, a journal and a Python client.
