@@ -191,7 +191,10 @@ test('the review predicts each office’s due date, and the table shows what is 
   await publish('OWED', { description: 'Lock the gazebo.', 'fasti:offices': ['Denver'], 'fasti:implement_by': dayFromToday(-5) });
   await author.button('Correct').click();
   await page.getByLabel('Boston', { exact: true }).check();
-  await submit();
+  await author.button('Save and request approval').click();
+  await expect(page.getByRole('dialog')).toContainText('on past days');
+  await author.choose('Continue anyway');
+  await page.locator('section.changes').waitFor();
   await openReview('OWED');
   await expect(review().locator('p', { hasText: 'must sign off' })).toHaveText([/^\s*Boston .*terms\s*$/s, /Denver .*Already overdue/s]);
   const { sign_offs } = await core.get('/v1/policies/OWED/review');

@@ -107,8 +107,8 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByLabel('All offices').check();
   await button(denver, 'Remove deadline 1').click();
   await button(denver, 'Save and request approval').click();
-  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Does not apply']);
-  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In effect']);
+  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Does not apply', 'Does not apply', 'Not required · Due Mar 15, 2031']);
+  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In effect', 'Ended', 'Open · Due Mar 15, 2031']);
   await denver.calendar('Week', MONDAY);
   await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
   await button(kim, 'I’ve reviewed the update').click();

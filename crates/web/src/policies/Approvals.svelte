@@ -17,7 +17,6 @@
   import type { JsonObject, Policy } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
-  import { requestName } from './differences';
   import { proposalsOf, type Proposal } from './pending';
   import PolicyState from './PolicyState.svelte';
   import RejectDialog from './RejectDialog.svelte';
@@ -66,7 +65,7 @@
   export async function approve(only?: Proposal) {
     const { title } = policy;
     const request = [`${path}/approve`, { only: only?.names }, ifMatch(policy)] as const;
-    const text = only ? `${requestName(only.day)}. ${t.review.othersStay} ${t.authoring.approves}` : t.authoring.approves;
+    const text = only ? `${only.title}. ${t.review.othersStay} ${t.authoring.approves}` : t.authoring.approves;
     if (await isConfirmed({ title, text, action: t.policies.sign }, ...request)) await decide(() => send(...request), t.policies.signed(title));
   }
 
@@ -127,4 +126,4 @@
     </div>
   {/if}
 </section>
-{#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only && requestName(rejecting.only.day)} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = null)} />{/if}
+{#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only?.title} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = null)} />{/if}

@@ -64,7 +64,7 @@
     {#if adopted && proposals.length > 1}
       {#each proposals as proposal, index (proposal.names.join())}
         <div class="proposal" role="group" aria-labelledby="{id}-{index}">
-          <h3 id="{id}-{index}">{requestName(proposal.day)} <span class="quiet">{authors(proposal.by)}</span></h3>
+          <h3 id="{id}-{index}">{proposal.title} <span class="quiet">{isCancellation && proposal.names.includes('fasti:status') ? t.policies.cancellationBy(authors(proposal.by)) : authors(proposal.by)}</span></h3>
           <Changes {policy} query={{ only: JSON.stringify(proposal.names) }} shows={isNoNewDuty} />
           {#if policy.may?.includes('reject')}
             <div class="buttons">

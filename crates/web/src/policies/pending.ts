@@ -4,6 +4,8 @@ import type { HistoryEntry, PendingChange, Signature } from '../lib/answers';
 import { isDay } from '../lib/time';
 import { uniqueBy } from '../lib/unique';
 import { signer } from '../views/said';
+import { requestName } from './differences';
+import { termName } from './text';
 
 /** Pending changes that are decided together. */
 export interface Proposal {
@@ -11,6 +13,8 @@ export interface Proposal {
   names: string[];
   /** The earliest amendment among them. Empty for the original terms. */
   day: string;
+  /** The amendment, or the changed fields of the original terms. */
+  title: string;
   by: Signature[];
 }
 
@@ -28,7 +32,10 @@ export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
   }
   const proposals = groups.map((group) => {
     const edits = group.flatMap(({ by }) => by).sort((a, b) => b.time - a.time).map((by) => ({ by, author: signer(by) }));
-    return { names: group.map(({ name }) => name), day: group.map(dayOf).sort()[0]!, by: uniqueBy(edits, 'author').map(({ by }) => by).reverse() };
+    const day = group.map(dayOf).sort()[0]!;
+    // Only the node has names for the parts that are no single term.
+    const fields = group.filter((change) => dayOf(change) === '').map(({ name, label }) => (/^fasti:(status|dates|event)/.test(name) ? label : termName(name)));
+    return { names: group.map(({ name }) => name), day, title: day ? requestName(day) : fields.join(', '), by: uniqueBy(edits, 'author').map(({ by }) => by).reverse() };
   });
   return proposals.sort((a, b) => a.day.localeCompare(b.day));
 }
