@@ -109,7 +109,7 @@ test('an author gets a discarded draft back, and staff manage only their own eve
   await expect(duty).toContainText('discarded your draft');
   await duty.getByRole('button', { name: 'Undo' }).click();
   await expect(duty).toBeHidden();
-  expect((await core.get('/v1/policies/LAYOFFS')).content.status).toBeUndefined();
+  expect((await core.get('/v1/policies/LAYOFFS')).content.status).toBe('confirmed');
   await ann.close();
 
   await core.go('users');
