@@ -471,6 +471,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await denver.choose('Publish now');
   await expect(page.locator('.document article')).toContainText('Half of the equipment is paid.');
   await page.getByRole('button', { name: 'Request approval', exact: true }).click();
+  await denver.choose('Continue anyway');
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
   await expect(page.getByText('Waiting for an approver at Core')).toBeVisible();
   await expect(page.getByRole('button', { name: 'Approve', exact: true })).toBeHidden();
