@@ -103,7 +103,14 @@ fn an_integration_lists_its_attempts() {
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn the_network_view_shows_links_and_outages() {
-    tell("chromium", "network", &["Core", "Denver", "Boston"]);
+    let offices = ["Core", "Denver", "Boston"];
+    run_with_nodes(tests("network").args(["--grep-invert", "100 offices"]), &offices);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_a_map_of_100_offices() {
+    run_with_nodes(tests("network").args(["--grep", "100 offices"]), &["Core"]);
 }
 
 #[test]

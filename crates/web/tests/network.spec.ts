@@ -74,6 +74,6 @@ test('the map of 100 offices names each one without overlap, and singles out the
   expect(starts).toHaveLength(100);
   const gaps = starts.map(([x, y], index) => Math.hypot(x - starts.at(index - 1)![0], y - starts.at(index - 1)![1]));
   expect(Math.min(...gaps), 'pixels between neighboring names').toBeGreaterThan(12);
-  await look(page, 'network-100');
+  await look(page, 'network-100', true);
   await core.close();
 });

@@ -1,13 +1,14 @@
-<!-- Everything that the map shows, as a table. -->
+<!-- Everything that the map shows, as a table, with the troubled offices at the top. -->
 <script lang="ts">
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { words } from '../texts/network';
   import Mark from './Mark.svelte';
-  import type { OfficeView } from './offices';
+  import { hasProblem, type OfficeView } from './offices';
 
   let { offices, policy }: { offices: OfficeView[]; policy: string | undefined } = $props();
   const names = $derived(new Map(offices.map(({ id, name }) => [id, name])));
+  const rows = $derived(offices.toSorted((a, b) => Number(b.isSelf) - Number(a.isSelf) || Number(hasProblem(b)) - Number(hasProblem(a))));
 
   function linksOf({ id, peers }: OfficeView): string {
     if (!peers) return t.sync.unknown;
@@ -28,7 +29,7 @@
       </tr>
     </thead>
     <tbody>
-      {#each offices as office (office.id)}
+      {#each rows as office (office.id)}
         <tr>
           <th scope="row">{office.name}{#if office.isSelf}<span class="quiet">{t.states.self}</span>{/if}</th>
           <td>
