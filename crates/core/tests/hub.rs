@@ -22,6 +22,9 @@ fn network(branches: u8) -> (World, Vec<OfficeId>) {
     }
     world.publish(hub, "A", "2024-04-01");
     world.settle();
+    // An office advertises its features together with its addresses.
+    all.iter().for_each(|office| world.input(*office, Input::Listening(Vec::new())));
+    world.settle();
     (world, all)
 }
 
