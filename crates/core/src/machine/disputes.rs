@@ -49,9 +49,13 @@ impl Disputes {
         let office = |key: &OfficeId| log.roster().identity(key).first_key();
         // A full list may lack revocations that the peer has.
         let is_complete = (1..REVOCATIONS_MAX).contains(&theirs.len());
+        let own = revocations(log);
         let found = revoked(log).filter(|_| is_complete).find(|(key, admin)| {
-            theirs.contains(&Revocation { key: *admin, by: office(key) })
-                && !theirs.contains(&Revocation { key: *key, by: office(admin) })
+            let (victim, revoker) = (office(key), office(admin));
+            let is_reverse =
+                |other: &Revocation| other.by == victim && office(&other.key) == revoker;
+            !theirs.contains(&Revocation { key: *key, by: revoker })
+                && theirs.difference(&own).any(is_reverse)
         });
         self.0.remove(&peer);
         if let Some((revoked_key, rejected_key)) = found {
