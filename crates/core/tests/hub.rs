@@ -87,7 +87,8 @@ fn an_older_branch_gets_no_report_on_its_clock() {
     set_clock(&mut world, all[4], DAYS_400);
     world.settle();
     assert_eq!(world.status(all[0]).clock_differences().len(), 1);
-    assert!(!world.bytes.contains_key("clocks"));
+    // It only claims to be older, so a report would block its writes.
+    assert!(world.status(all[4]).clock.is_some_and(|clock| clock.off && !clock.stops));
 }
 
 #[test]
