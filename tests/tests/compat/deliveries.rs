@@ -40,12 +40,15 @@ fn expected(release: &Release, system: &str) -> Vec<&'static str> {
         "CRM" => vec!["policy-PENDING"],
         _ => vec!["policy-CONFIRMED", "policy-PENDING"],
     };
-    // Fasti 0.2 left these systems with a wrong status.
     expected.extend(match (release.0.as_str(), system) {
+        // Fasti 0.2 left these systems with a wrong status.
         ("0347fd25", "Approved") => Some("policy-SUPERSEDED"),
         ("0347fd25", "Plain") => Some("policy-WITHDRAWN"),
+        // A limit in `docs/upgrading.md`: the event of a displaced booking.
+        ("5b6e864", "CRM") => Some("ba8e7a6f-59dc-4691-b1d4-4da116eab4ca"),
         _ => None,
     });
+    expected.sort_unstable();
     expected
 }
 
@@ -109,7 +112,9 @@ fn the_previous_releases_stays_and_removed_deadlines_are_not_sent_again() {
     node.stop().unwrap();
     node.upgrade_to(&fasti());
     node.start().unwrap();
-    publish(node, "policy_update", &json!({ "policy_id": "A" }));
     publish(node, "policy_update", &json!({ "policy_id": "B", "title": "Filing" }));
-    assert_eq!([queued(node, "Plain"), queued(node, "ERP")], [["policy-B"]; 2]);
+    assert_eq!(queued(node, "ERP"), ["policy-B"]);
+    // ERP would get the stay's marker, whose time of update follows every publication.
+    publish(node, "policy_update", &json!({ "policy_id": "A" }));
+    assert_eq!(queued(node, "Plain"), ["policy-B"]);
 }
