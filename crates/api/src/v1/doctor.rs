@@ -20,7 +20,11 @@ use crate::Client;
 use crate::doctor::{self, Check, Facts};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
+use crate::services::BackgroundFacts;
 use crate::state::{AppState, ServerState};
+
+/// How often waiting work checks whether the disk has stalled.
+const STALL_POLL: Duration = Duration::from_millis(500);
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Diagnosis {
@@ -41,6 +45,23 @@ pub(super) async fn checks(app: &AppState) -> Vec<Check> {
     office.handle = Client::new(&app.node, Viewer::Office);
     let checks = unless_stalled(app, run_checks(&office)).await;
     checks.unwrap_or_else(|facts| vec![doctor::database(&facts)])
+}
+
+/// Abandons work that needs the core once the core is stuck in a write.
+pub(super) async fn unless_stalled<T>(
+    app: &AppState,
+    work: impl Future<Output = T>,
+) -> Result<T, BackgroundFacts> {
+    let mut work = std::pin::pin!(work);
+    loop {
+        let facts = app.handle.services().health.background();
+        if facts.stalled.is_some() {
+            return Err(facts);
+        }
+        if let Ok(result) = tokio::time::timeout(STALL_POLL, &mut work).await {
+            return Ok(result);
+        }
+    }
 }
 
 async fn run_checks(app: &AppState) -> Vec<Check> {
