@@ -151,6 +151,11 @@ fn the_manuals_example_works_with_keycloaks_defaults() {
     assert_eq!(office.sign_in(&long_name, json!({ "groups": ["/staff"] })), "editor");
     assert!(office.users().contains(&format!("\"urn_x{}\"", "é".repeat(29))));
 
+    // A client without the scope or a mapper gets no groups, which must not remove the account.
+    office.provider.set_scopes(realm, "openid profile email");
+    office.refuses("kim", json!({}), "refused the scope");
+    assert!(office.users().contains("\"kim\""));
+
     office.provider.set_scopes(realm, "openid");
     office.refuses("kim", json!({}), "Invalid scopes");
 }

@@ -108,13 +108,19 @@ async fn arrived(
         let detail = "this sign-in has expired, was already completed, or was started in another browser; try again";
         Problem::new(StatusCode::BAD_REQUEST, "sign-on-lost", detail)
     };
-    let (departure, _) = departure(app, headers).ok_or_else(lost)?;
+    let (departure, asked_for_groups) = departure(app, headers).ok_or_else(lost)?;
     let (Some(code), Some(state)) = (said.code, said.state) else { return Err(lost()) };
     if state != departure.state {
         return Err(lost());
     }
     let who = provider.identify_for(&app.sign_on, back(app, headers)?, code, departure);
     let who = who.await.map_err(unreachable)?;
+    // Groups that could not be requested are no evidence that the user left them, so the account stays.
+    let has_no_groups = who.groups.is_empty() && !who.groups_unknown;
+    if has_no_groups && !asked_for_groups && !app.sign_on.roles.is_empty() {
+        let detail = "the identity provider refused the scope `groups`; ask the node's operator to assign it to this client, or to add a group mapper. Groups received: none";
+        return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
+    }
     let proof = Proof::Subject(who.subject.clone());
     let (person, _) = app.sign_on.admit(&app.people, who).await?;
     let whose = Whose::Person { name: person.name.clone(), proof };
