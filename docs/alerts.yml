@@ -11,7 +11,8 @@ groups:
           description: "Check `journalctl -u fasti`. This office's users cannot use the calendar; other offices are not affected."
       - alert: FastiCheckFails
         # Every check of `fasti doctor`. To accept a warning, exclude it, as in fasti_check_status{check!="single_admin"}.
-        expr: fasti_check_status > 0
+        # The severity is the recent maximum, because a label that alternates would restart the five minutes each time.
+        expr: max_over_time(fasti_check_status[30m]) and fasti_check_status > 0
         for: 5m
         labels:
           severity: '{{ if ge $value 2.0 }}critical{{ else }}warning{{ end }}'

@@ -87,12 +87,20 @@ fn one_rule_alerts_on_every_check_with_its_severity() {
             },
         })
     };
-    let alerts = [alert("certificate", "warning"), alert("duplicate_nodes", "critical")];
+    let alerts = [
+        alert("certificate", "warning"),
+        alert("duplicate_nodes", "critical"),
+        alert("peers", "critical"),
+    ];
+    let alternating = json!({
+        "series": "fasti_check_status{check=\"peers\",instance=\"erie\"}",
+        "values": "2 1 2 1 2 1 2 1",
+    });
     let test = json!({
         "rule_files": [docs().join("alerts.yml")],
         "tests": [{
             "interval": "1m",
-            "input_series": [series("disk", 0), series("certificate", 1), series("duplicate_nodes", 2)],
+            "input_series": [series("disk", 0), series("certificate", 1), series("duplicate_nodes", 2), alternating],
             "alert_rule_test": [{ "eval_time": "6m", "alertname": "FastiCheckFails", "exp_alerts": alerts }],
         }],
     });
