@@ -50,7 +50,9 @@ impl Disputes {
         // A full list may lack revocations that the peer has.
         let is_complete = (1..REVOCATIONS_MAX).contains(&theirs.len());
         let own = revocations(log);
-        let found = revoked(log).filter(|_| is_complete).find(|(key, admin)| {
+        // The list is only a claim, and a key that was never an admin could not have removed anyone.
+        let mut admins = revoked(log).filter(|(key, _)| is_complete && log.roster().was_admin(key));
+        let found = admins.find(|(key, admin)| {
             let (victim, revoker) = (office(key), office(admin));
             let is_reverse =
                 |other: &Revocation| other.by == victim && office(&other.key) == revoker;

@@ -145,6 +145,11 @@ impl Roster {
         self.roles.get(office).is_some_and(Roles::was_demoted)
     }
 
+    /// Whether a key was ever granted the admin role.
+    pub(crate) fn was_admin(&self, key: &OfficeId) -> bool {
+        self.roles.get(key).is_some_and(|roles| roles.best_admin_rank().is_some())
+    }
+
     pub(crate) fn has_admin(&self) -> bool {
         self.members.values().any(|member| member.roles.contains(&Role::Admin))
     }
