@@ -175,7 +175,7 @@ impl DocumentInventory {
             let Some(hash) = hash_in_name(&path) else { continue };
             let marker = path.with_extension(UPLOAD);
             let is_unused = match has_valid_reference.get(&hash) {
-                Some(_) if is_partial(&path) => self.files.size(hash).is_some(),
+                Some(is_valid) if is_partial(&path) => !is_valid || self.files.size(hash).is_some(),
                 Some(is_valid) => *is_valid && path == marker,
                 None => !is_recent(&marker),
             };
