@@ -40,6 +40,9 @@ pub(super) fn drop_decided_notes(
 
 /// The displaced events that want the same resources as these.
 pub(super) fn waiting(calendars: &CalendarState, rebooked: &BTreeSet<String>) -> BTreeSet<String> {
+    if rebooked.is_empty() {
+        return BTreeSet::new();
+    }
     let (bookings, since) = (calendars.bookings(), room_status::start_of_today(calendars));
     let resources = BTreeSet::from_iter(rebooked.iter().flat_map(|uid| bookings.of_event(uid)));
     let registers = resources.iter().filter_map(|id| bookings.register(id));
