@@ -285,6 +285,23 @@ fn authors_learn_of_ended_work_and_either_user_can_undo_the_ending() {
 }
 
 #[test]
+fn an_author_cannot_approve_their_change_after_another_user_brings_it_back() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let [ann, kim] = ["ann", "kim"].map(|name| office.add(name, "approver"));
+    let bob = office.add("bob", "editor");
+    office.publish("P", json!({ "start_date": "2020-01-01", "fee": 1 }));
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+    ann.publish("P", json!({ "fee": 2, "fasti:review": "proposal" }));
+    discard_change(&bob);
+    bob.ok("POST /v1/policies/P/reinstate", json!({}));
+
+    let refusal = ann.send("POST /v1/policies/P/approve", json!({}));
+    assert!(refusal.text.contains("four-eyes"), "{}", refusal.text);
+    kim.ok("POST /v1/policies/P/approve", json!({}));
+}
+
+#[test]
 fn a_discard_stays_listed_while_others_work_and_each_author_reinstates_their_own_change() {
     let node = TestNode::start();
     let office = User::office(&node);

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use super::adoption::{Basis, Scope, matching};
 use super::meetings;
-use super::record::PolicyRecord;
 use super::record::pending::{self, Change, Pending};
+use super::record::{PolicyRecord, discards};
 use crate::base::actor::{Actor, is_user_name};
 use crate::base::error::{CommandError, Who, only};
 use crate::events::address;
+use crate::policy::selection;
 use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 
@@ -66,6 +67,12 @@ fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTr
         // A first approval also signs the published terms.
         found.extend(record.published_edits().into_iter().filter(is_open));
     }
+    let is_selected = |key: &str| {
+        selected
+            .is_none_or(|changes| changes.iter().any(|change| selection::covers(key, &change.key)))
+    };
+    let returned = discards::returned(record).into_iter().filter(|(_, key)| is_selected(key));
+    found.extend(returned.map(|(at, _)| at));
     found
 }
 

@@ -5,7 +5,7 @@
 
 pub(crate) mod approval;
 mod audience;
-mod discards;
+pub(crate) mod discards;
 pub(crate) mod endings;
 pub(crate) mod pending;
 pub(crate) mod sign_offs;

@@ -1,4 +1,4 @@
-//! Finds a policy's discarded edits and proposals. They await no decision, and make no one an author of a later change.
+//! Finds a policy's discarded edits and proposals. They await no decision, and make no one an author until they return.
 //!
 //! A discard is an ordinary edit, so it is recognized by its result: the working copy equals the adopted content again.
 
@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 
 use super::PolicyRecord;
 use crate::base::error::Object;
-use crate::events::event::{self, Leaf};
+use crate::events::event::{self, Flat, Leaf};
 use crate::events::responses;
-use crate::policy::{amendments, marks, text};
+use crate::policy::{amendments, marks, selection, text};
 use crate::replication::log::graph::Index;
 use crate::state::approvals::{Ignoring, What, content, is_same_substance};
 use crate::state::calendars::documents::edit_of;
@@ -45,6 +45,34 @@ pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<In
     let discards = earlier.iter().rev().copied().filter(|at| published.contains(at));
     let discards = discards.filter(follows_pending).take(CANDIDATES_MAX).filter(changes_nothing);
     earlier.iter().copied().filter(is_pending).chain(discards).collect()
+}
+
+/// The discarded edits of each part that has a discarded value again, as after an undo, with that part's key.
+pub(crate) fn returned(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
+    let discarded = &record.pending().discarded;
+    let Some(adopted) = record.protected().filter(|_| !discarded.is_empty()) else {
+        return Vec::new();
+    };
+    let [adopted, working] = [adopted, record.working().event.object()]
+        .map(|object| (object, event::flatten(object).unwrap_or_default()));
+    let has = |(object, fields): &(&Object, Flat), path: &String, leaf: &Option<Leaf>| {
+        fields.get(path) == leaf.as_ref()
+            || matches!(leaf, Some(Leaf::Text(written)) if text::of(object) == Some(written.as_str()))
+    };
+    let (mut writes, mut keys) = (Vec::new(), BTreeSet::new());
+    for at in discarded {
+        let fields =
+            edit_of(record.scope.log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
+        for (path, leaf) in fields.filter(|(path, leaf)| !has(&adopted, path, leaf)) {
+            let Some(key) = selection::key_of(&path) else { continue };
+            if has(&working, &path, &leaf) {
+                keys.insert(key.clone());
+            }
+            writes.push((*at, key));
+        }
+    }
+    writes.retain(|(_, key)| keys.contains(key));
+    writes
 }
 
 /// The undecided proposals of a change that is no longer pending.
