@@ -76,6 +76,26 @@ fn the_recorded_home_outlasts_the_events_history() {
 }
 
 #[test]
+fn erasing_an_event_removes_the_notes_that_name_it() {
+    let mut offices = Offices::new();
+    let [ann, bob] = [ANN, BOB].map(|url| offices.subscribe(1, url, "{}", Filter::default()));
+    let lunch =
+        json!({"@type": "Event", "uid": "e", "title": "Lunch", "start": "2030-01-02T12:00:00"});
+    let lunch = lunch.as_object();
+    import(&mut offices, (ann, "e"), [None, lunch], observation(None));
+    import(&mut offices, (bob, "e"), [lunch, None], observation(Some(Provenance::Copy)));
+    let notes = |offices: &Offices| {
+        edit_notes(&*offices.world.offices[&offices.all[1]].disk.0, BOB).unwrap().len()
+    };
+    assert_eq!(notes(&offices), 1);
+
+    offices.world.ask(offices.all[0], Erase { uids: ["e".into()].into(), keep: false }).unwrap();
+    offices.world.settle();
+    offices.world.pass(60_000);
+    assert_eq!(notes(&offices), 0);
+}
+
+#[test]
 fn canceling_a_policys_copy_is_held_like_deleting_it() {
     for is_deleted in [false, true] {
         let mut offices = Offices::new();

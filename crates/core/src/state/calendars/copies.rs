@@ -12,6 +12,7 @@ use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, read, scan};
 use crate::base::person::Tag;
 use crate::events::edit_note::EditNote;
 use crate::model::systems::SubscriptionId;
+use crate::policy::parts;
 
 const NOTES: &[u8] = b"note/";
 /// Beyond this, an editor's oldest note is dropped.
@@ -79,6 +80,19 @@ pub(crate) fn set_note(pages: &mut Pages, editor: Tag, uid: &str, new: Option<&E
         pages.remove(Table::Meta, &note_key(editor, &oldest.uid));
     }
     pages.put_as(Table::Meta, &note_key(editor, uid), new);
+}
+
+/// Removes all editors' notes on an event, and on a policy's meetings and markers.
+pub(super) fn purge_notes(pages: &mut Pages, uid: &str) {
+    let family = parts::family(uid);
+    let keys = pages.collect(Table::Meta, NOTES, |key, _| {
+        let (_, noted) = key.split_at_checked(size_of::<Tag>())?;
+        let is_part = !parts::is_part(uid) && noted.starts_with(family.as_bytes());
+        (is_part || noted == uid.as_bytes()).then(|| [NOTES, key].concat())
+    });
+    for key in keys {
+        pages.remove(Table::Meta, &key);
+    }
 }
 
 /// All editors' notes on edits that await approval.

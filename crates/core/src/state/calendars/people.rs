@@ -184,6 +184,7 @@ impl PeopleIndex {
     /// Removes all data about an event that is gone for good. That it was secret remains, to keep its UID hidden.
     pub(crate) fn purge(&mut self, uid: &str) {
         self.purge_personal(uid);
+        copies::purge_notes(&mut self.pages, uid);
         self.update(uid, |people| {
             if people.is_secret != Some(true) {
                 *people = EventPeople::default();
