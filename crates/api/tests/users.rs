@@ -143,3 +143,56 @@ fn a_refused_edit_changes_nothing() {
     }
     assert_eq!(ok(&node, "GET /v1/users", ""), before);
 }
+
+#[test]
+fn a_hand_over_covers_every_upcoming_event_that_the_user_created() {
+    let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
+    let send = |name, request: &str, body: &Value| {
+        let got = through_proxy(&node, name, request, &body.to_string());
+        assert!(got.status < 300, "{request}: {}", got.text);
+        got.json()
+    };
+    for name in ["dana", "sam"] {
+        through_proxy(&node, name, "GET /v1/me", "");
+        ok(&node, &format!("PATCH /v1/users/{name}"), r#"{"role":"staff"}"#);
+    }
+    ok(&node, "POST /v1/resources", r#"{"name":"Room 1"}"#);
+    // A series is booked only for its next occurrences.
+    let now = jiff::Timestamp::now();
+    let start_in = |days: i64| {
+        let time = now + jiff::SignedDuration::from_hours(24 * days);
+        time.strftime("%Y-%m-%dT09:00:00").to_string()
+    };
+    for (uid, days, field, value) in [
+        ("solo", 7, "recurrenceRules", json!([{ "frequency": "weekly", "count": 4 }])),
+        ("visit", 7, "replyTo", json!({ "imip": "mailto:pat@partner.example" })),
+        ("past", -7, "description", json!("Ended")),
+    ] {
+        let start = start_in(days);
+        let mut event = json!({ "uid": uid, "title": uid, "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
+        event[field] = value;
+        send("dana", "POST /v1/events", &event);
+    }
+    send("dana", "POST /v1/bookings", &json!({ "resource": "Room 1", "uid": "solo" }));
+    let is_taken = |days| {
+        let event = json!({ "title": "Rival", "start": start_in(days), "timeZone": "Etc/UTC", "duration": "PT1H" });
+        let booking =
+            send("sam", "POST /v1/bookings", &json!({ "resource": "Room 1", "event": event }));
+        booking.to_string().contains("an earlier booking has this time")
+    };
+
+    let disabled = ok(&node, "PATCH /v1/users/dana", r#"{"disabled":true}"#);
+    assert!(disabled["warnings"].to_string().contains("this user: 2"), "{disabled}");
+    assert_eq!(through_proxy(&node, "sam", "DELETE /v1/events/solo", "").status, 403);
+    let hand_over =
+        || ok(&node, "POST /v1/users/dana/hand-over", r#"{"to":"sam"}"#)["events"].take();
+    let events = hand_over();
+    assert_eq!([&events[0]["uid"], &events[0]["outcome"]], ["solo", "transferred"], "{events}");
+    assert_eq!([&events[1]["uid"], &events[1]["outcome"]], ["visit", "kept"], "{events}");
+    assert!(events[1]["reason"].as_str().unwrap().contains("an editor can"), "{events}");
+    assert_eq!(hand_over(), json!([events[1]]));
+
+    assert!(is_taken(14));
+    assert!(through_proxy(&node, "sam", "DELETE /v1/events/solo", "").status < 300);
+    assert!(!is_taken(21));
+}

@@ -77,7 +77,7 @@ pub(super) async fn depart(app: &AppState, user: &User, held: Vec<Credential>) -
     let left = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
     if let Some(count) = left.ok().map(|events| events.len()).filter(|count| *count > 0) {
         let id = user.account.id();
-        warnings.push(format!("upcoming meetings and private events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
+        warnings.push(format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
     }
     Offboarding { revocations, set_up }
 }

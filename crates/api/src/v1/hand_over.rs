@@ -49,7 +49,7 @@ pub(crate) struct HandedOver {
 }
 
 pub(crate) const HAND_OVER: Doc = Doc::new("handOver", "Give a user's meetings to another user")
-    .details("Replaces the organizer of each meeting that has not ended. Responses and rooms stay. The user may be disabled or removed. Repeating the request is safe.")
+    .details("Replaces the organizer of each meeting that has not ended, and sets one on the user's public events that have none. Responses and rooms stay. The user may be disabled or removed. Repeating the request is safe.")
     .errors(&[404, 422]);
 
 pub(crate) async fn hand_over(

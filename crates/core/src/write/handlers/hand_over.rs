@@ -1,4 +1,4 @@
-//! The command that gives a departing user's meeting or private event to another user.
+//! The command that gives a departing user's event to another user.
 
 use fasti_calendar::ical::participant_id;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ use crate::events::people::Search;
 use crate::events::place::{REMOVED, is_calendar};
 use crate::model::{HandOver, HandOverOutcome, HandedEvent, PrivateHandOver};
 use crate::query::views;
-use crate::state::rules::meetings;
+use crate::state::rules::{meetings, staff};
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
 
@@ -29,22 +29,25 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
     let end = event.series().ok().and_then(|series| series.last_second());
     let is_live =
         !is_calendar(uid) && !event.is_canceled() && end.is_none_or(|end| end >= tx.time() / 1000);
+    let is_others = meeting
+        .organizer()
+        .is_some_and(|address| !user.has_address(address) && meetings::is_user(calendars, address));
+    // An event that another user organizes, as after a hand-over, no longer depends on its creator.
+    let is_own = is_live
+        && !(is_private || is_others || staff::is_policy(calendars, uid))
+        && staff::is_own(event.object(), &people, &user);
     let is_implied = meeting.organizer().is_none()
-        && meeting.attendees().next().is_some()
-        && people.belongs_to(&user);
+        && (is_own || meeting.attendees().next().is_some() && people.belongs_to(&user));
     let organizes =
         is_live && people.concerns(&user) && (meeting.is_organized_by(&user) || is_implied);
     let owns = is_private
         && people.is_owned_by(&user)
         && !event.object().contains_key(REMOVED)
         && (is_live || request.private == PrivateHandOver::Transfer);
-    if !(organizes || owns) || event.policy().is_some() {
+    if !(organizes || owns || is_own) || event.policy().is_some() {
         return None;
     }
     let title = views::title(log, calendars, tx.actor(), uid);
-    let is_others = meeting
-        .organizer()
-        .is_some_and(|address| !user.has_address(address) && meetings::is_user(calendars, address));
     let refusal = |reason: &str| Err(CommandError::NotAllowed(reason.into()));
     // The history names the operator, who acts with the user's access.
     let actor = tx.actor().clone().with_account(request.from.clone());
@@ -52,6 +55,9 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
     let result = match is_private.then_some(request.private) {
         _ if is_external_meeting(event.object()) => {
             refusal("it is organized in another calendar system")
+        }
+        None if !organizes => {
+            refusal("its organizer is not a user; an editor can change or cancel it")
         }
         Some(PrivateHandOver::Keep) => refusal("it is private"),
         Some(PrivateHandOver::Cancel) if is_others => refusal("another user organizes it"),

@@ -125,7 +125,7 @@ fn account(client: &Client, call: AccountCall) -> Output {
                 &answer["events"],
                 ["UID", "TITLE", "OUTCOME", "REASON"],
                 row,
-                "no meetings to hand over",
+                "no events to hand over",
             );
             let note = if dry_run { DRY_RUN } else { "" };
             Ok((format!("New organizer: {}\n{events}{note}", clean(&text(&answer["to"]))), answer))
