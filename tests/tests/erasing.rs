@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use fasti_tests::{Cluster, fasti, has, refuses, says, wait_for};
+use fasti_tests::{Cluster, fasti, has, refuses, says, wait_for, warns};
 use serde_json::json;
 
 const TITLE: &str = "Kim's operation on the left knee";
@@ -88,6 +88,11 @@ fn what_is_held_of_a_person_is_told_and_erased() {
     );
     let none = says(&core, &["report", "--person", "Kim Lee", "--to", "2024-01-01"]);
     assert!(none.contains("has no records about"), "{none}");
+    assert!([&told, &none].iter().all(|text| text.contains("documents were not searched")));
+    warns(&core, &["report", "--person", "Kim Lee", "--format", "csv"], "--json");
+    let policy = json!({ "type": "policy_start", "payload": { "policy_id": "P1", "start_date": "2036-04-01" } });
+    cluster.nodes[0].api().send("POST", "/v1/publish", &policy).unwrap();
+    refuses(&core, &["event", "erase", "P1", "--yes"], "use its UID, policy-P1");
 
     says(&core, &["event", "erase", "--person", "Kim Lee", "--yes"]);
     cluster.wait_until_equal().unwrap();

@@ -7,15 +7,21 @@ use clap::ValueEnum as _;
 use fasti_api::path_segment;
 use fasti_core::command::RecordView;
 use jiff::civil::Date;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::office;
 use crate::cli::client::{Client, parameters, read};
-use crate::cli::print::{BOLD, clean, clean_lines, pretty, signer, time, warnings};
+use crate::cli::print::{BOLD, clean, clean_lines, pretty, signer, time, warning, warnings};
+
+const DOCUMENTS_NOTE: &str = "Attached documents were not searched.";
 
 pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::Result<String> {
     if let Some(person) = &args.person {
+        // Earlier releases accept every format, so this is not an error.
+        if !matches!(args.format, ReportFormat::Text | ReportFormat::Json) {
+            warning("--format is ignored: a report on a person is text, or JSON with --json");
+        }
         return about(client, person, args, json || args.format == ReportFormat::Json);
     }
     let format =
@@ -56,6 +62,7 @@ fn about(
 ) -> anyhow::Result<String> {
     let (records, more, offices) = records(client, person, args.from, args.to)?;
     if as_json {
+        warning(DOCUMENTS_NOTE);
         return Ok(pretty(&json!({ "records": records, "more": more, "other_offices": offices })));
     }
     let note = match clean(&offices.join(", ")) {
@@ -64,12 +71,15 @@ fn about(
             "Private events at other offices were not searched. Run this report at: {offices}\n"
         ),
     };
+    let note = format!("{DOCUMENTS_NOTE}\n{note}");
     if records.is_empty() {
         return Ok(format!("this office has no records about {}\n{note}", clean(person)));
     }
     let offices = office::all(client)?;
+    let resources = client.get("/v1/resources")?;
     let mut out = String::new();
-    for it in records {
+    for mut it in records {
+        format_booking(&mut it.said, &resources["resources"]);
         let office = offices.iter().find(|office| office.has_key(&it.office));
         let office = office.map_or_else(|| it.office.to_string(), |member| member.name.clone());
         let by = signer(&office, Some(it.person.as_str()).filter(|it| !it.is_empty()));
@@ -81,6 +91,23 @@ fn about(
         out.push_str("more results follow; request fewer days with --from and --to\n");
     }
     Ok(out + &note)
+}
+
+/// Shows a booking's times in UTC, and its resource by name. A bookable person keeps the ID, because other people are redacted.
+fn format_booking(record: &mut Value, resources: &Value) {
+    let Some(Value::Array(spans)) = record.get_mut("booked") else { return };
+    for value in
+        spans.iter_mut().filter_map(Value::as_object_mut).flat_map(|span| span.values_mut())
+    {
+        if let Some(seconds) = value.as_i64() {
+            *value = json!(time(seconds.saturating_mul(1000)));
+        }
+    }
+    let mut named =
+        resources.as_array().into_iter().flatten().filter(|one| one["kind"] != "person");
+    if let Some(resource) = named.find(|one| one["id"] == record["resource"]) {
+        record["resource"] = resource["name"].clone();
+    }
 }
 
 /// Writes it to standard output as it comes.
@@ -106,4 +133,24 @@ fn path(format: &str, args: &ReportArgs) -> String {
     let as_of = args.as_of.as_ref().map(AsOf::as_str);
     let scope = parameters(&[("policy", args.policy.as_deref()), ("as_of", as_of)]);
     format!("/v1/report?format={format}{scope}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_booking_shows_dates_and_names_a_room_but_no_person() {
+        let resources = json!([
+            { "id": "a1", "name": "Room 1", "kind": "room" },
+            { "id": "b2", "name": "Kim Lee", "kind": "person" },
+        ]);
+        for (id, shown) in [("a1", "Room 1"), ("b2", "b2")] {
+            let mut record = json!({ "resource": id, "booked": [{ "start": 1_711_929_600, "end": 1_711_933_200 }] });
+            format_booking(&mut record, &resources);
+            let booked =
+                json!([{ "start": "2024-04-01 00:00:00Z", "end": "2024-04-01 01:00:00Z" }]);
+            assert_eq!(record, json!({ "resource": shown, "booked": booked }));
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! `fasti event erase`
 
+use fasti_api::path_segment;
 use fasti_core::command::{ErasurePlan, ErasureState, ErasureView, PersonErasureView};
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -8,7 +9,7 @@ use serde_json::json;
 use crate::cli::ask;
 use crate::cli::calls::member::counted;
 use crate::cli::calls::plan::{self, describe};
-use crate::cli::client::{Client, read};
+use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{
     DRY_RUN, GREEN, PLAIN, YELLOW, ago, cell, clean, effects, pretty, signer, styled, table,
     warnings,
@@ -35,7 +36,25 @@ pub(super) struct Options {
     pub(super) json: bool,
 }
 
+/// Erasure is permanent, so a policy's ID is only answered with its UID, and never accepted in its place.
 pub(super) fn erase(
+    client: &Client,
+    uids: &[String],
+    past: bool,
+    options: Options,
+) -> anyhow::Result<String> {
+    erase_uids(client, uids, past, options).map_err(|error| {
+        let is_unknown =
+            error.downcast_ref::<Refused>().is_some_and(|refused| refused.status == 404);
+        let exists = |uid: &str| client.get(&format!("/v1/events/{}", path_segment(uid))).is_ok();
+        match uids.iter().find(|id| is_unknown && exists(&format!("policy-{id}")) && !exists(id)) {
+            Some(id) => error.context(format!("to erase policy {id}, use its UID, policy-{id}")),
+            None => error,
+        }
+    })
+}
+
+fn erase_uids(
     client: &Client,
     uids: &[String],
     past: bool,
