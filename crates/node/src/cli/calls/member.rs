@@ -30,7 +30,9 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::ReplaceKey(args) => office::replace_key(client, &args, json),
         MemberCall::Keys { office } => office::keys(client, &office, json),
         MemberCall::ActivateLevel(args) => super::level::activate(client, &args, json),
-        MemberCall::Address(args) => super::member_address::call(client, args, json),
+        MemberCall::Address(args) => {
+            super::member_address::call(client, find(client, &args.office), args, json)
+        }
     }
 }
 

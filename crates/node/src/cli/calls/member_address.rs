@@ -1,6 +1,7 @@
 //! `fasti member address`: tells this node where to dial another office.
 
 use anyhow::anyhow;
+use fasti_core::command::MemberView;
 use serde_json::json;
 
 use crate::args::MemberAddressArgs;
@@ -10,11 +11,17 @@ use crate::cli::print::{cell, clean, pretty, table};
 /// Stands for the office that answers at an address, here and in the API.
 const ANY: &str = "-";
 
-pub(crate) fn call(client: &Client, args: MemberAddressArgs, json: bool) -> anyhow::Result<String> {
+/// `member` is the result of looking up the first argument, which may instead be an address.
+pub(crate) fn call(
+    client: &Client,
+    member: anyhow::Result<MemberView>,
+    args: MemberAddressArgs,
+    json: bool,
+) -> anyhow::Result<String> {
     let MemberAddressArgs { office, mut addresses, clear } = args;
     let is_bare = fasti_net::parse_address(&office).is_ok();
     let any = || (ANY.to_owned(), "any office".to_owned());
-    let (id, name) = match super::member::find(client, &office) {
+    let (id, name) = match member {
         _ if office == ANY => any(),
         Ok(member) => (member.office.to_string(), member.name),
         Err(_) if is_bare => {
