@@ -296,6 +296,7 @@ fn a_check_names_the_documents_that_a_backup_lacks() {
     fs::remove_file(file(core, &hashes[2])).unwrap();
     let taken = fasti().says(core.dir(), &["backup", &backup, "--force"]).unwrap();
     assert!(taken.status == 0 && taken.err.contains("cannot restore: 1;"), "{taken:?}");
+    assert!(taken.err.contains("are not in this backup: 1;"), "{taken:?}");
     assert!(
         taken.out.lines().any(|line| line.split_whitespace().eq(["documents", "1"])),
         "{taken:?}"

@@ -125,7 +125,16 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
         Some(error) => format!("{} (last dial: {error})", member.name),
         None => member.name.clone(),
     }));
-    if others.clone().next().is_none() {
+    if status.isolated && others.clone().next().is_none() {
+        // Before the member list arrives, the offices have no names.
+        let errors = facts.host.dial_errors.iter();
+        let errors = errors.map(|(office, error)| format!(" Last dial of {office}: {error}."));
+        Check::error(
+            ID,
+            format!("No other office is reachable.{}", String::from_iter(errors)),
+            REMEDY,
+        )
+    } else if others.clone().next().is_none() {
         Check::ok(ID, "No other offices are known.")
     } else if facts.host.write_error.is_some() {
         Check::error(ID, "Replication is suspended because the disk fails.", "See the disk check.")

@@ -13,7 +13,9 @@ use axum::body::{Body, BodyDataStream};
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, StatusCode};
 use fasti_core::CommandError;
-use fasti_core::command::{PersonRole, ReadPlan, ReadScope, StatusWithoutConflicts};
+use fasti_core::command::{
+    CheckAdmission, PersonRole, ReadPlan, ReadScope, StatusWithoutConflicts,
+};
 use fasti_core::level::{Feature, Level};
 use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
 use schemars::JsonSchema;
@@ -86,6 +88,7 @@ async fn receive(
     Document::check_name("name", &name)?;
     let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
     if active < FEATURE.level {
+        app.handle.ask(CheckAdmission).await?;
         return Err(CommandError::FeatureInactive { feature: FEATURE, active }.into());
     }
     let inventory = app.handle.inventory()?;

@@ -3,7 +3,9 @@
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
-use fasti_core::command::{EditSubscription, Person, StatusWithoutConflicts, Subscriptions};
+use fasti_core::command::{
+    CheckAdmission, EditSubscription, Person, StatusWithoutConflicts, Subscriptions,
+};
 use fasti_core::level::Level;
 use fasti_core::outbox::{SubscriptionEdit, Target};
 use fasti_core::statement::Role;
@@ -159,6 +161,7 @@ pub(crate) async fn add(
 
 /// The core checks this again for each publication, because roles change.
 async fn check_publisher(app: &AppState) -> Result<(), CommandError> {
+    app.handle.ask(CheckAdmission).await?;
     let status = app.handle.ask(StatusWithoutConflicts).await?;
     let has = |role: Role| {
         status.members.iter().any(|member| member.this && member.roles.contains(&role))

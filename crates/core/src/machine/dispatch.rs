@@ -55,6 +55,14 @@ pub(super) struct Dispatcher<'a> {
 
 impl Dispatcher<'_> {
     pub(super) fn execute(&mut self, actor: &Actor, command: Command) -> Reply {
+        let reply = self.dispatch(actor, command);
+        if matches!(reply, Err(CommandError::FeatureInactive { .. })) {
+            self.check_admission()?;
+        }
+        reply
+    }
+
+    fn dispatch(&mut self, actor: &Actor, command: Command) -> Reply {
         if command.writes() {
             self.check_writable()?;
         } else {
@@ -381,6 +389,7 @@ impl Dispatcher<'_> {
             Command::Members(query) => {
                 query.reply(|_| Ok(views::members(log, gossip, actor, now.wall)))
             }
+            Command::CheckAdmission(query) => query.reply(|_| self.check_admission()),
             Command::Links(query) => query.reply(|_| Ok(views::links(log, gossip))),
             Command::FormerMembers(query) => query.reply(|_| Ok(views::former_members(log))),
             Command::CountConflicts(query) => {
@@ -473,6 +482,11 @@ impl Dispatcher<'_> {
             self.log.set_rebuilding(false);
             erase_person::repeat_completed(&mut self.transaction(Actor::NODE));
         }
+    }
+
+    /// A newcomer lacks part of the log, so the level that it sees may be too low.
+    fn check_admission(&self) -> Result<(), CommandError> {
+        if self.log.is_newcomer() { self.check_writable() } else { Ok(()) }
     }
 
     fn check_writable(&self) -> Result<(), CommandError> {

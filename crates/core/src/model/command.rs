@@ -66,6 +66,7 @@ pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
     ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
+pub use crate::model::{CheckAdmission, Links, OfficeLinks};
 pub use crate::model::{
     CopyOutcome, ImportCopy, Observation, Provenance, SaveSyncToken, Scheduling,
 };
@@ -74,7 +75,6 @@ pub use crate::model::{
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
 };
 pub use crate::model::{ErasureAction, PlannedEvent};
-pub use crate::model::{Links, OfficeLinks};
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
 use crate::replication::statement::{Admit, Invite, Remove, Succeed};
@@ -182,7 +182,7 @@ commands! {
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
-        SaveMailReceipt, SaveSyncToken, Unsubscribe, CheckCalendarHold;
+        SaveMailReceipt, SaveSyncToken, Unsubscribe, CheckCalendarHold, CheckAdmission;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.

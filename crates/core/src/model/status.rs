@@ -13,6 +13,8 @@ requests! {
     StatusWithoutConflicts {} for Anyone, query = true;
     /// How the node and the network fare.
     Status {} for Anyone, query = true;
+    /// Fail as a write would if this node has not received its admission, and so may not know the feature level.
+    CheckAdmission {} for Anyone, query = true;
     /// The links of this node and of its peers.
     Links {} for Anyone, query = true;
     /// Let a restored node deliver and grant bookings without catching up.

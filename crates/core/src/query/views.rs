@@ -262,8 +262,14 @@ pub(crate) fn status(
     let office = log.office();
     let own_keys = log.roster().office_keys(&log.admitted_key());
     let others = || members.iter().filter(|member| !own_keys.contains(&member.office));
+    let isolated = if others().next().is_some() {
+        !others().any(|member| member.connected)
+    } else {
+        // A node that has joined has a sponsor before it has the member list.
+        !log.is_member() && gossip.peers().next().is_none()
+    };
     StatusView {
-        isolated: others().next().is_some() && !others().any(|member| member.connected),
+        isolated,
         last_contact: others().filter_map(|member| member.last_seen).max(),
         disputes: Vec::new(),
         office,

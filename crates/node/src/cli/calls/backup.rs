@@ -32,12 +32,11 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         );
     }
     let write = |sink: &mut dyn Write| {
-        let result = if is_encrypted {
+        if is_encrypted {
             encryption::encrypt(&args.recipients, sink, |sink| take(dir, *key, sink))
         } else {
             take(dir, *key, sink)
-        };
-        result.inspect(|contents| warn_of_damage(dir, contents))
+        }
     };
     let file = &args.file;
     if file == Path::new("-") {
@@ -63,11 +62,18 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
     Ok(told(&file.display().to_string(), &contents, is_encrypted, json))
 }
 
-fn warn_of_damage(dir: &Path, contents: &Contents) {
+/// `lacking` counts the documents that are missing or damaged.
+fn warn_of_documents(dir: &Path, contents: &Contents, lacking: u64) {
     let count = Verified::of_backup(contents).count_damaged(dir);
     if count > 0 {
         anstream::eprintln!(
             "warning: damaged documents that this backup cannot restore: {count}; `fasti restore --check` names them. Keep an earlier backup"
+        );
+    }
+    let absent = lacking.saturating_sub(count as u64);
+    if absent > 0 {
+        anstream::eprintln!(
+            "warning: documents that have not arrived and are not in this backup: {absent}; take another when `fasti status` shows none missing"
         );
     }
 }
@@ -93,14 +99,20 @@ fn keep_private(output: &File) -> anyhow::Result<()> {
 
 fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents> {
     let failed = "the backup failed";
-    if let Some(client) = Client::find(dir)?
+    let client = Client::find(dir)?;
+    // Counted first, because a document that arrives during the backup may not be in it.
+    let status = client.as_ref().and_then(|client| client.get("/v1/status").ok());
+    let lacking = status.and_then(|status| status["documents"]["missing"].as_u64()).unwrap_or(0);
+    if let Some(client) = client
         && let Some(stream) = client.stream("/v1/backup").context(failed)?
     {
         return match seal(stream, key, sink) {
             Err(BackupError::Short) => bail!(
                 "{failed}: it is truncated, because the node stopped sending it; run `fasti doctor`, and see the node's log"
             ),
-            result => result.context(failed),
+            result => {
+                result.context(failed).inspect(|contents| warn_of_documents(dir, contents, lacking))
+            }
         };
     }
     // Nobody else has it open: that nobody writes to it meanwhile is the lock's part.
@@ -113,8 +125,11 @@ fn take(dir: &Path, key: [u8; 32], sink: impl Write) -> anyhow::Result<Contents>
     })?;
     store.check().context(failed)?;
     let snapshot = store.snapshot()?;
-    backup::take_with_key(&snapshot, &backup::attachments(&AuditLog::new(dir, None))?, key, sink)
-        .context(failed)
+    let attachments = backup::attachments(&AuditLog::new(dir, None))?;
+    let contents = backup::take_with_key(&snapshot, &attachments, key, sink).context(failed)?;
+    let lacking = Verified::of_backup(&contents).lacking(&store).map_or(0, |names| names.len());
+    warn_of_documents(dir, &contents, lacking as u64);
+    Ok(contents)
 }
 
 fn told(file: &str, contents: &Contents, is_encrypted: bool, json: bool) -> String {

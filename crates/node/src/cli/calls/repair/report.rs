@@ -94,6 +94,12 @@ impl Report {
             let shown = names.len().min(names_max);
             lines.extend(names[..shown].iter().map(|name| format!("  {}", clean(name))));
             lines.extend((*count > shown).then(|| format!("  and {} more", count - shown)));
+            if *loss == Loss::SharedChanges && self.missing_entries > 0 {
+                lines.push(
+                    "  this list may be incomplete: unusable entries can belong to other events"
+                        .into(),
+                );
+            }
         }
         if self.rebuilt {
             lines.push("as after a restore, the node catches up with any other offices and then replays every subscription".into());
