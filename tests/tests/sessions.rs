@@ -1,4 +1,5 @@
 //! The web UI's sessions outlive a restart of the node, unless they were ended.
+#![allow(clippy::unwrap_used)]
 
 use fasti_tests::{Cluster, Node, fasti};
 use serde_json::{Value, json};
