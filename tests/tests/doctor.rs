@@ -127,6 +127,24 @@ fn findings_go_away_with_their_remedies() {
 }
 
 #[test]
+fn a_new_branch_that_cannot_reach_its_hub_says_so() {
+    let mut cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let mut denver = cluster.admit("Denver").unwrap();
+    cluster.nodes[0].stop().unwrap();
+    denver.start().unwrap();
+
+    assert_check(denver.dir(), "peers", "error", "No other office is reachable");
+    let status = fasti().says(denver.dir(), &["status"]).unwrap();
+    assert!((status.out + &status.err).contains("no contact with other offices"));
+    let document = cluster.root().join("rules.txt");
+    fs::write(&document, "Rules").unwrap();
+    let publish = ["policy", "publish", "policy_start", "--policy", "P", "--start", "2027-02-01"];
+    let args = [&publish[..], &["--document", document.to_str().unwrap()]].concat();
+    let refusal = fasti().says(denver.dir(), &args).unwrap();
+    assert!(refusal.err.contains("not yet received its admission"), "{}", refusal.err);
+}
+
+#[test]
 fn an_expiring_certificate_and_a_failing_backup_schedule_are_reported() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
