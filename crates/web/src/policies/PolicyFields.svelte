@@ -17,14 +17,16 @@
   /** Formatted text becomes Markdown. Anything else, such as Markdown from a code editor, is pasted as it is. */
   async function paste(event: ClipboardEvent & { currentTarget: HTMLTextAreaElement }) {
     const [area, html, plain] = [event.currentTarget, event.clipboardData?.getData('text/html') ?? '', event.clipboardData?.getData('text/plain') ?? ''];
-    if (!/<(h[1-6]|li|table|p)[\s>]/i.test(html) || !plain.trim().includes('\n')) return;
+    const isBlocks = /<(h[1-6]|li|table|p)[\s>]/i.test(html) && plain.trim().includes('\n');
+    // Plain text would change the meaning of even one line that has raised, lowered or struck text.
+    if (!isBlocks && !/<(sup|sub|s|del|strike)[\s>]|<[^<>]*(line-through|vertical-align:\s*su)/i.test(html)) return;
     event.preventDefault();
     const text = await import('./paste').then(({ markdownOf }) => markdownOf(html)).catch(() => plain);
     // Blank lines keep the pasted blocks apart from the text around them.
     const [before, after] = [area.value.slice(0, area.selectionStart), area.value.slice(area.selectionEnd)];
     area.focus();
     // Unlike setting the value, this can be undone.
-    document.execCommand('insertText', false, `${/^$|\n\n$/.test(before) ? '' : before.endsWith('\n') ? '\n' : '\n\n'}${text}${after.startsWith('\n\n') ? '' : '\n\n'}`);
+    document.execCommand('insertText', false, !isBlocks ? plain.replace(/\S(.*\S)?/s, () => text) : `${/^$|\n\n$/.test(before) ? '' : before.endsWith('\n') ? '\n' : '\n\n'}${text}${after.startsWith('\n\n') ? '' : '\n\n'}`);
   }
 </script>
 

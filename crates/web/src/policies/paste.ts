@@ -1,6 +1,8 @@
 // Converts pasted HTML, as from Word or Google Docs, to Markdown. This script loads with the first paste.
 
 import TurndownService from 'turndown';
+import { t } from '../lib/texts';
+import { numeral, scripted } from './typography';
 
 /** The Content-Security-Policy refuses styles even in a document that is only parsed, so they are kept under this name. */
 const STYLE = 'data-style';
@@ -19,6 +21,8 @@ const converter = new TurndownService({ headingStyle: 'atx', bulletListMarker: '
   })
   .addRule('title', { filter: (node) => node.classList.contains('MsoTitle'), replacement: (content) => `\n\n# ${oneLine(content)}\n\n` })
   .addRule('wordList', { filter: (node) => node.nodeName === 'P' && node.hasAttribute('data-marker'), replacement: (content, node) => wordListItem(content, node) })
+  .addRule('clause', { filter: (node) => node.nodeName === 'LI' && node.hasAttribute('data-marker'), replacement: (content, node) => `- ${node.getAttribute('data-marker')} ${content.trim().replaceAll('\n', '\n    ')}\n` })
+  .addRule('struck', { filter: (node) => node.hasAttribute('data-struck'), replacement: (content) => `[${t.authoring.struck}: ${content}]` })
   .addRule('table', { filter: 'table', replacement: (_, node) => table(node as HTMLTableElement) });
 
 /** Word has no list elements. Each item is a paragraph, with its level in a style and its marker as text. */
@@ -53,6 +57,35 @@ function table({ rows }: HTMLTableElement): string {
   return `\n\n${lines.map((line) => `| ${columns.map((column) => line[column] ?? '').join(' | ')} |`).join('\n')}\n\n`;
 }
 
+const LIST_TYPES: Record<string, string> = { 'lower-alpha': 'a', 'lower-latin': 'a', 'upper-alpha': 'A', 'upper-latin': 'A', 'lower-roman': 'i', 'upper-roman': 'I' };
+const listTypeOf = (element: Element) => /list-style(?:-type)?:\s*([\w-]+)/.exec(styleOf(element))?.[1]?.replace(/.+/, (name) => LIST_TYPES[name] ?? '1') ?? element.getAttribute('type');
+
+/** Gives the items of a lettered or roman list their markers. */
+function markClauses(list: HTMLOListElement) {
+  let number = list.start - 1;
+  for (const item of list.querySelectorAll<HTMLLIElement>(':scope > li')) {
+    number = item.value || number + 1;
+    const type = listTypeOf(item) ?? listTypeOf(list) ?? '';
+    if (/^[ai]$/i.test(type)) item.setAttribute('data-marker', `${numeral(number, type)}.`);
+  }
+}
+
+/** Rewrites raised and lowered text, and marks struck text. It works on text nodes, because the formatting can span blocks. */
+function markText(node: Node, script?: 'super' | 'sub', isStruck = false) {
+  if (node instanceof Element) {
+    const own = node.nodeName === 'SUP' ? 'super' : node.nodeName === 'SUB' ? 'sub' : (/vertical-align:\s*(super|sub)\b/.exec(styleOf(node))?.[1] as typeof script);
+    const strikes = /^(S|DEL|STRIKE)$/.test(node.nodeName) || /text-decoration[^;]*line-through/.test(styleOf(node));
+    for (const child of [...node.childNodes]) markText(child, own ?? script, isStruck || strikes);
+  } else if (node instanceof Text && node.data.trim()) {
+    if (script) node.data = node.data.replace(/\S(.*\S)?/s, (text) => scripted(text, script));
+    if (!isStruck) return;
+    const mark = node.ownerDocument.createElement('span');
+    mark.setAttribute('data-struck', '');
+    node.replaceWith(mark);
+    mark.append(node);
+  }
+}
+
 export function markdownOf(html: string): string {
   const inert = html.replace(/<style[^]*?<\/style>|<(link|base)\b[^>]*>/gi, '').replace(/<\w[^>]*>/g, (tag) => tag.replace(/\sstyle=/gi, ` ${STYLE}=`));
   const { body } = new DOMParser().parseFromString(inert, 'text/html');
@@ -62,5 +95,7 @@ export function markdownOf(html: string): string {
     item.setAttribute('data-marker', oneLine(marker.textContent ?? ''));
     marker.remove();
   }
+  body.querySelectorAll('ol').forEach(markClauses);
+  markText(body);
   return converter.turndown(body).replaceAll('\u00a0', ' ').replace(/\n\s*\n/g, '\n\n').replace(/^(#+ .*)$/gm, (heading) => heading.replace(/ +/g, ' ').replaceAll('\\.', '.'));
 }

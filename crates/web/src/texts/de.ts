@@ -105,7 +105,11 @@ const de: Texts = {
   },
   needs: {
     field: (title, what) => `„${title}“ hat zweierlei ${what}.`,
-    fields: { title: 'Titel', description: 'Beschreibungen', times: 'Zeiten', place: 'Orte', other: 'Fassungen' },
+    fields: { title: 'Titel', description: 'Beschreibungen', text: 'Texte', times: 'Zeiten', place: 'Orte', other: 'Fassungen' },
+    dropsOther: 'Wenn Sie eine Fassung behalten, entfallen die Änderungen der anderen.',
+    notIncluded: (current, others) => `Diese Fassung enthält die Änderung von ${current}. Die Änderung von ${others} ist nicht enthalten.`,
+    combine: 'Im Editor zusammenführen',
+    openToEdit: 'Zum Bearbeiten öffnen',
     as: (name) => `Wie ${name} es hat`,
     cancelled: (title) => `„${title}“ wurde abgesagt, während jemand anders es änderte.`,
     occurrence: (who: string, day: string, title: string, series: string) =>
@@ -579,6 +583,7 @@ const de: Texts = {
     cancellationBy: (authors) => `Ausstehende Absage von ${authors}`,
   },
   authoring: {
+    struck: 'gestrichen',
     first: 'Erste Richtlinie schreiben',
     firstWhy: 'Veröffentlichen Sie sie, oder lassen Sie sie von einer zweiten Person genehmigen. Dann sehen Sie, wer sie erhalten und umgesetzt hat.',
     drafts: 'Entwürfe',

@@ -111,7 +111,11 @@ const en = {
   },
   needs: {
     field: (title: string, what: string) => `“${title}” has conflicting ${what}.`,
-    fields: { title: 'titles', description: 'descriptions', times: 'times', place: 'locations', other: 'versions' },
+    fields: { title: 'titles', description: 'descriptions', text: 'texts', times: 'times', place: 'locations', other: 'versions' },
+    dropsOther: 'Keeping one version drops the other’s edits.',
+    notIncluded: (current: string, others: string) => `This version has the edit by ${current}. The edit by ${others} is not included.`,
+    combine: 'Combine in the editor',
+    openToEdit: 'Open the policy to edit',
     as: (name: string) => `Keep ${name}’s version`,
     cancelled: (title: string) => `“${title}” was canceled while someone else was editing it.`,
     occurrence: (who: string, day: string, title: string, series: string) =>
@@ -552,6 +556,7 @@ const en = {
     cancellationBy: (authors: string) => `Pending cancellation by ${authors}`,
   },
   authoring: {
+    struck: 'struck out',
     first: 'Write your first policy',
     firstWhy: 'Publish it, or have a second user approve it. Then see which offices have received and implemented it.',
     drafts: 'Drafts',

@@ -105,7 +105,11 @@ const es: Texts = {
   },
   needs: {
     field: (title, what) => `«${title}» tiene dos ${what}.`,
-    fields: { title: 'títulos', description: 'descripciones', times: 'horas', place: 'lugares', other: 'versiones' },
+    fields: { title: 'títulos', description: 'descripciones', text: 'textos', times: 'horas', place: 'lugares', other: 'versiones' },
+    dropsOther: 'Al conservar una versión se descartan los cambios de la otra.',
+    notIncluded: (current, others) => `Esta versión contiene el cambio de ${current}. No incluye el cambio de ${others}.`,
+    combine: 'Combinar en el editor',
+    openToEdit: 'Abrir la norma para editarla',
     as: (name) => `Como lo tiene ${name}`,
     cancelled: (title) => `«${title}» se canceló mientras otra persona lo cambiaba.`,
     occurrence: (who: string, day: string, title: string, series: string) =>
@@ -579,6 +583,7 @@ const es: Texts = {
     cancellationBy: (authors) => `Cancelación pendiente de ${authors}`,
   },
   authoring: {
+    struck: 'tachado',
     first: 'Redacte su primera política',
     firstWhy: 'Publíquela o pida a otra persona que la apruebe. Después verá qué oficinas la han recibido e implantado.',
     drafts: 'Borradores',

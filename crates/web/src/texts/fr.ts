@@ -105,7 +105,11 @@ const fr: Texts = {
   },
   needs: {
     field: (title, what) => `« ${title} » a deux ${what}.`,
-    fields: { title: 'titres', description: 'descriptions', times: 'horaires', place: 'lieux', other: 'versions' },
+    fields: { title: 'titres', description: 'descriptions', text: 'textes', times: 'horaires', place: 'lieux', other: 'versions' },
+    dropsOther: 'Garder une version abandonne les modifications de l’autre.',
+    notIncluded: (current, others) => `Cette version contient la modification de ${current}. Celle de ${others} n’est pas incluse.`,
+    combine: 'Fusionner dans l’éditeur',
+    openToEdit: 'Ouvrir pour modifier',
     as: (name) => `Comme chez ${name}`,
     cancelled: (title) => `« ${title} » a été annulé pendant que quelqu’un d’autre le changeait.`,
     occurrence: (who: string, day: string, title: string, series: string) =>
@@ -142,9 +146,9 @@ const fr: Texts = {
     signOff: 'Examiner et attester',
     rejected: (who, title) => `${who} a rejeté votre proposition pour « ${title} ».`,
     discarded: (who, title) => `${who} a annulé votre modification de « ${title} ».`,
-    retracted: (who, title) => `${who} a retiré votre proposition pour « ${title} ».`,
-    draftDiscarded: (who, title) => `${who} a abandonné votre brouillon « ${title} ».`,
-    reinstated: (title) => `Votre travail sur « ${title} » est rétabli.`,
+    retracted: (who, title) => `${who} a retiré votre proposition pour «\u00a0${title}\u00a0».`,
+    draftDiscarded: (who, title) => `${who} a abandonné votre brouillon «\u00a0${title}\u00a0».`,
+    reinstated: (title) => `Votre travail sur «\u00a0${title}\u00a0» est rétabli.`,
     dismissed: 'Retiré de votre liste.',
     broken: (name) => `L’intégration ${name} est en échec.`,
   },
@@ -579,6 +583,7 @@ const fr: Texts = {
     cancellationBy: (authors) => `Annulation en attente de ${authors}`,
   },
   authoring: {
+    struck: 'barré',
     first: 'Rédigez votre première politique',
     firstWhy: 'Publiez-la ou faites-la approuver par une autre personne. Voyez ensuite quels bureaux l’ont reçue et mise en œuvre.',
     drafts: 'Brouillons',
