@@ -212,6 +212,10 @@ test('the review predicts each office’s due date, and the table shows what is 
   await expect(page.getByRole('cell')).toHaveText([/^Awaiting sign-off.*, Due /s, 'Does not apply', /^Overdue/]);
   await page.setViewportSize({ width: 320, height: 760 });
   await expect(page.getByText('Overdue: Denver')).toBeInViewport({ ratio: 1 });
+  // Boston joined later, so Denver's earlier date is not its own.
+  const due = new Date(sign_offs.find(({ name }: { name: string }) => name === 'Boston').due).toLocaleDateString('en-US', { dateStyle: 'medium', timeZone: 'UTC' });
+  await page.getByRole('combobox', { name: 'Office' }).selectOption('Boston');
+  await expect(page.getByRole('rowheader')).toContainText(`Due ${due}`);
 });
 
 test('each rejected amendment is revised by itself, and so is a discarded one', async () => {

@@ -9,7 +9,7 @@
   import type { Row, Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { STAGES, describeProgress, isWell, stagesOf, worstOf } from './progress';
+  import { STAGES, describeDue, describeProgress, isWell, stagesOf, worstOf } from './progress';
 
   let { rows, offices, viewpoint }: { rows: Row[]; offices: OverviewOffice[]; viewpoint: Viewpoint } = $props();
 
@@ -45,7 +45,7 @@
             <tr>
               <th scope="row">
                 <a href={linkOf(row)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
-                <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), row.implement_by && t.signOff.due(atWall(row.implement_by, true))].filter(Boolean).join(' · ')}</span>
+                <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), ...describeDue(row, offices)].filter(Boolean).join(' · ')}</span>
                 <button type="button" class="worst" data-stage={worst.stage} onclick={() => (opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) })}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</button>
               </th>
               {#each offices as column, place (column.office)}

@@ -36,6 +36,16 @@ export function describeProgress(row: Row, office: string): string[] {
   return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, t.timeline.standings[standing]] : stages;
 }
 
+/** The earliest due date among these offices, and the user's own office's if it is later. */
+export function describeDue(row: Row, offices: OverviewOffice[]): string[] {
+  const dueAt = ({ office }: OverviewOffice) => row.progress[office]?.dueOn;
+  const describe = (day: string) => t.signOff.due(atWall(day, true));
+  const first = offices.map(dueAt).filter(Boolean).sort()[0] ?? row.implement_by;
+  const own = offices.find(({ office }) => office === login.now?.office);
+  const ownDay = own && dueAt(own);
+  return first ? [describe(first), ...(ownDay && ownDay !== first ? [`${own.name}: ${describe(ownDay)}`] : [])] : [];
+}
+
 /** The approval state in words that fit the standing. Empty if it would repeat the standing. */
 export function approvalOf(state: Row['state'], standing: Standing | undefined): string {
   if (!standing || standing === 'draft') return state === 'draft' ? '' : t.policies.states[state]!;
