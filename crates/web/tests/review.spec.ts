@@ -314,6 +314,57 @@ test('text from Word keeps its headings, lists and tables', async () => {
   await expect(prose.locator('li[value="4"]')).toHaveText('Children are free.');
   await expect(prose.locator('> p, > ul, strong')).toHaveText(['Preamble', 'pay', 'No refunds.', 'Cash']);
   await expect(prose.locator('th, td')).toHaveText(['Kind', 'Fee', 'Day | night', '$5', '', '$7']);
+
+  const paste = async (html: string, plain: string) => {
+    await page.getByLabel('Text').fill('');
+    await page.getByLabel('Text').evaluate((area, data) => {
+      const clipboardData = new DataTransfer();
+      for (const [type, text] of Object.entries(data)) clipboardData.setData(type, text);
+      area.dispatchEvent(new ClipboardEvent('paste', { clipboardData, bubbles: true, cancelable: true }));
+    }, { 'text/html': html, 'text/plain': plain });
+  };
+  await core.button('Preview').click();
+  await paste('$50<sup>1</sup> per m<span style="font-size:0.6em;vertical-align:super">2</span> of CO<sub>2</sub><sup>Q</sup>, <s>not</s> <span style="text-decoration:line-through">ever</span> due', '$501 per m2 of CO2Q, not ever due');
+  await expect(page.getByLabel('Text')).toHaveValue('$50¹ per m² of CO₂^(Q), [struck out: not] [struck out: ever] due');
+  await paste('<ol type="a" start="2"><li>Meals<ol type="i" start="4"><li>Lunch</li><li><del>Wine</del></li></ol></li><li style="list-style-type:upper-alpha"><p>Fares</p></li></ol>', 'Meals\nLunch');
+  await expect(page.getByLabel('Text')).toHaveValue('- b. Meals\n    - iv. Lunch\n    - v. [struck out: Wine]\n- C. Fares\n\n');
+});
+
+test('conflicting texts show to their authors and the approver, and can be combined', async ({ browser }) => {
+  const denver = await Office.open(browser, nodes()[1]!);
+  const textAt = async (office: Office) => (await office.api.get('/v1/policies/SPLIT').then((response) => response.json())).content?.description;
+  await publish('SPLIT', { description: rules(50, 190) });
+  await core.approve('SPLIT');
+  await expect.poll(async () => (await (await denver.api.get('/v1/policies/SPLIT')).json()).state).toBe('approved');
+  await core.cut(denver);
+  await update('SPLIT', { description: rules(60, 200) });
+  await denver.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'SPLIT', description: rules(70, 190).replace('cheapest', 'fastest') } });
+  await core.cut();
+
+  const noor = await core.user('Noor', 'approver');
+  await noor.go('policies/SPLIT');
+  const conflict = noor.page.getByRole('region', { name: /has conflicting texts/ });
+  await expect(conflict).toContainText(/The edit by (Core|Denver).* is not included/, { timeout: 40_000 });
+  await picture(noor, 'policy-conflict');
+  await noor.button('Approve').click();
+  await expect(noor.page.locator('dialog[open]')).toContainText(/The edit by (Core|Denver).* is not included/);
+  await noor.choose('Cancel');
+
+  await denver.logIn();
+  await denver.go('today');
+  const card = denver.page.getByRole('article', { name: 'SPLIT' }).filter({ hasText: 'has conflicting texts' });
+  await expect(card.getByRole('button')).toHaveText([/^Keep \w+’s version$/, /^Keep \w+’s version$/]);
+  await expect(marks(card.locator('.difference'))).toHaveCount(6);
+  await expect(card).toContainText('drops the other’s edits');
+  await picture(denver, 'today-conflict');
+  await card.getByRole('link', { name: 'Open the policy to edit' }).click();
+  await denver.button('Combine in the editor').click();
+  await denver.page.locator('form button.primary').click();
+  await denver.page.getByRole('radio', { name: /\$70/ }).check();
+  await denver.page.locator('form button.primary').click();
+  await expect.poll(() => textAt(core)).toBe(rules(70, 200).replace('cheapest', 'fastest'));
+  await expect(conflict).toBeHidden();
+  await Promise.all([noor.close(), denver.close()]);
 });
 
 test('an import takes a header row and the meanings of statuses', async () => {

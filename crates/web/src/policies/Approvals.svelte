@@ -15,8 +15,10 @@
   import { atMoment, atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { JsonObject, Policy } from '../lib/types';
+  import { needOf } from '../today/needs';
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
+  import { conflictsOf } from './conflicts';
   import { proposalsOf, type Proposal } from './pending';
   import PolicyState from './PolicyState.svelte';
   import RejectDialog from './RejectDialog.svelte';
@@ -28,10 +30,12 @@
     /** False until the user has read the current version. */
     isRead: boolean;
     isReadOnly: boolean;
+    /** False if the policy is known to have no conflicting edits. */
+    mayConflict: boolean;
     /** Called with the version that the user's own decision left. */
     reviewed: (version: string) => void;
   }
-  let { policy, isRead, isReadOnly, reviewed }: Props = $props();
+  let { policy, isRead, isReadOnly, mayConflict, reviewed }: Props = $props();
 
   const path = untrack(() => pathOf(policy));
   const approved = $derived(adoptedOf(policy));
@@ -56,7 +60,7 @@
   /** Asks with the node's warnings. If the dry run fails, so would the decision. */
   async function isConfirmed(question: Question, ...request: [path: string, body?: object, headers?: Record<string, string>]) {
     const warnings = await surprisesOf('POST', ...request).catch((error: unknown) => notices.fail(isStale(error) ? t.policies.stale : error));
-    return Array.isArray(warnings) && confirm({ ...question, warnings });
+    return Array.isArray(warnings) && confirm({ ...question, warnings: [...(question.warnings ?? []), ...warnings] });
   }
 
   const propose = (seen: Policy) => decide(() => writeChecked('POST', `${path}/propose`, {}, ifMatch(seen)), t.policies.proposed(seen.title));
@@ -66,7 +70,13 @@
     const { title } = policy;
     const request = [`${path}/approve`, { only: only?.names }, ifMatch(policy)] as const;
     const text = only ? `${only.title}. ${t.review.othersStay} ${t.authoring.approves}` : t.authoring.approves;
-    if (await isConfirmed({ title, text, action: t.policies.sign }, ...request)) await decide(() => send(...request), t.policies.signed(title));
+    const conflicts = mayConflict ? await conflictsOf(policy.uid).catch(notices.fail) : [];
+    if (!Array.isArray(conflicts)) return;
+    const warnings = conflicts.map((conflict) => {
+      const [current, ...others] = conflict.values.map(signer);
+      return `${needOf(conflict).text} ${conflict.kind === 'field' && current ? t.needs.notIncluded(current, others.join(', ')) : ''}`;
+    });
+    if (await isConfirmed({ title, text, warnings: [...new Set(warnings)], action: t.policies.sign }, ...request)) await decide(() => send(...request), t.policies.signed(title));
   }
 
   async function withdraw(kind: Withdrawal, { title }: Policy) {

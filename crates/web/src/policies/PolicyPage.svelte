@@ -17,6 +17,7 @@
   import { adoptedOf, contentOn, isUnadopted } from './amendments';
   import Approvals from './Approvals.svelte';
   import Changes from './Changes.svelte';
+  import Conflicts from './Conflicts.svelte';
   import { completed, formOf } from './form';
   import { forms } from './forms.svelte';
   import History from './History.svelte';
@@ -56,6 +57,8 @@
   const isHistory = $derived(route.parts[2] === 'history');
   const mayDecide = $derived(read.value?.may?.some((action) => action === 'approve' || action === 'reject') && (read.value.state !== 'approved' || read.value.changed));
   const history = reading(() => read.value && (isHistory || login.mayEdit) && withQuery(`/v1/events/${segment(read.value.uid)}/history`, { limit: 100 }), (page: EventHistory) => page);
+  /** The list of conflicts can be long, so it is read only if the report does not rule them out. */
+  const mayConflict = $derived(report.value?.compliance?.conflicts.length !== 0);
   let approvals = $state<ReturnType<typeof Approvals>>();
 
   /** The version that the user began to read, and its last entry. Deciding on another one needs a second look. */
@@ -145,6 +148,7 @@
         <p class="quiet">{policy.policy}</p>
         <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
         <p class="days">{daysOf(content)} <a class="screen" href={href('policies', id, 'history')}>{t.policies.history}</a></p>
+        {#if login.mayEdit && mayConflict && (report.askedAt > 0 || report.problem)}<Conflicts {policy} edit={(started) => (draft.now = started)} />{/if}
         {#if directory.hasLevel2 && policy.may?.includes('sign-off') && owedBy(ownDuties(report.value)).length > 0}<SignOffForm {policy} {report} request={chosen} isFresh={read.askedAt > 0} />{/if}
         {#if login.mayEdit && !request && forms.loaded}<forms.loaded.AuthorActions {policy} day={picked} edit={(started) => (draft.now = started)} />{/if}
         {#if isUnadopted(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
@@ -170,7 +174,7 @@
     </article>
     <aside>
       {#if number === undefined}
-        <Approvals {policy} {isRead} isReadOnly={draft.now !== null || request !== undefined} reviewed={acknowledge} bind:this={approvals} />
+        <Approvals {policy} {isRead} mayConflict={mayConflict || report.askedAt === 0} isReadOnly={draft.now !== null || request !== undefined} reviewed={acknowledge} bind:this={approvals} />
         {#if directory.hasLevel2 && !draft.now}<SignOff {policy} {report} isFresh={read.askedAt > 0} />{/if}
         {#if report.value}<Reach {policy} />{/if}
         {#if !needsRevision && !draft.now && (duties.value || duties.problem)}{@render rejections(policy)}{/if}

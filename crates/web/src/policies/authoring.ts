@@ -5,4 +5,6 @@ export { removeAmendment } from './carry';
 export { default as Editor } from './Editor.svelte';
 export { default as MeetingDialog } from './MeetingDialog.svelte';
 export { default as NewPolicy } from './NewPolicy.svelte';
+export { draftOf } from './proposal';
 export { revisionsOf } from './revisions';
+export { default as TextConflict } from './TextConflict.svelte';

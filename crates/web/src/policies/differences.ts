@@ -103,7 +103,7 @@ function markParts(before: Part[], after: Part[]): Difference[] {
   });
 }
 
-function changedParagraphs(before: string, after: string): Passage[] {
+export function changedParagraphs(before: string, after: string): Passage[] {
   const linesOf = (text: string) => text.split(/\r?\n/).filter((line) => line.trim() !== '');
   const runs = diffArrays(linesOf(before), linesOf(after), { maxEditLength });
   if (!runs) return [{ pieces: changedWords(before, after) }];

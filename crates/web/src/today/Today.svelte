@@ -41,6 +41,7 @@
     if (policy) route.go('policies', policy);
     else if (occurrence) route.go('calendar', 'day', occurrence.start.slice(0, 10), ...addressOf(occurrence));
   }
+  const loadForms = () => import('../policies/authoring');
   let heading: HTMLElement;
   const call = (day: string) => ({ [today]: t.today.today, [dayAfter(today)]: t.today.tomorrow })[day];
 </script>
@@ -50,6 +51,7 @@
   <article class="need" class:urgent={need.isUrgent} class:linked={isLinked} {@attach (card) => void (isLinked && card.scrollIntoView({ block: 'center' }))} aria-label={need.title}>
     <p>{need.text} {#if need.href}<a href={need.href}>{t.frame.show}</a>{/if}</p>
     {#if need.quote}<blockquote>{need.quote}</blockquote>{/if}
+    {#if need.texts}{#await loadForms() then { TextConflict }}<TextConflict values={need.texts} />{:catch}<p class="problem">{t.frame.loadFailed}</p>{/await}{/if}
     {#if mayDecide}
       <div class="buttons">
         {#each need.choices as choice, place (place)}

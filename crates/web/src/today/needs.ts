@@ -28,12 +28,15 @@ export interface Need {
   title: string;
   choices: Choice[];
   quote?: string | null;
+  /** Conflicting texts, which are too long for the choices' labels. */
+  texts?: Conflict['values'];
   isUrgent?: boolean;
   /** Where the event is. */
   href?: string | undefined;
 }
 
 const SHOWN = 3;
+const LABEL_LENGTH_MAX = 80;
 const FIELDS: Record<string, string> = {
   title: t.needs.fields.title,
   description: t.needs.fields.description,
@@ -61,6 +64,12 @@ export function needOf(conflict: Conflict): Need {
     case 'field': {
       if (path.startsWith('fasti:policy/amendments/') && conflict.choices.some((it) => it.keep === 'as-written')) {
         return need(t.needs.outdated(title, atWall(path.split('/')[2]!, true)), [...named('both', t.needs.bothChanges), ...named('as-written', t.needs.asWritten)]);
+      }
+      const isPolicy = uid.startsWith('policy-');
+      if (/(^|\/)description$/.test(path) && (isPolicy || conflict.values.some(({ value }) => String(value).length > LABEL_LENGTH_MAX))) {
+        const versions = conflict.values.map((side) => keep(t.needs.as(signer(side)), side.value));
+        const text = t.needs.field(title, isPolicy ? t.needs.fields.text : t.needs.fields.description);
+        return { ...need(text, isPolicy ? [{ label: t.needs.openToEdit, href: where }, ...versions] : versions), texts: conflict.values };
       }
       const what = FIELDS[path] ?? (path.startsWith('locations') ? t.needs.fields.place : t.needs.fields.other);
       const isRaw = path.startsWith('fasti:') || conflict.values.some((it) => typeof it.value === 'object' && it.value !== null);
