@@ -302,7 +302,8 @@ test('an approver previews everything that a signature covers, can cancel, and s
   await core.choose('Approve');
   await expect(page.getByRole('log')).toContainText('Review it again');
   expect((await core.get('/v1/policies/FEES')).approved).toEqual([]);
-  await expect(sign).toBeHidden();
+  await expect(sign).toBeDisabled();
+  await expect(page.locator('ins')).toContainText('triple');
 });
 
 test('a policy without a last day stays in force, as it was approved', async () => {
