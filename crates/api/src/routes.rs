@@ -494,7 +494,9 @@ mod tests {
                     || problem.contains("need-privileges");
                 let lacks = needed.is_some_and(|needed| *role < needed);
                 assert_eq!(is_refused, lacks, "{role:?}: {method} {path}: {status} {problem}");
-                let records = asking.node.audited();
+                let mut records = asking.node.audited();
+                // A public route's placeholder is a wrong secret, and enough of those reach the rate limit.
+                records.retain(|record| needed.is_some() || record.status != 429);
                 // Links are for who has no name, and app passwords are made by who signed on.
                 let is_turned_away =
                     lacks || path == "/v1/session/link" || path.starts_with("/v1/passwords");
