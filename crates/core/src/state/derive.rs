@@ -72,9 +72,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     note_booking_changes(log, calendars);
     note_private_changes(log, calendars, &mut edited);
     let rebooked = calendars.conflicts_mut().take_stale_bookings();
-    let edited_uids = BTreeSet::from_iter(edited.iter().map(|(uid, _)| uid.clone()));
-    let gist = |rsvp: &Rsvp| (rsvp.occurrence.clone(), rsvp.attendance, rsvp.reason.clone());
-    let responded = changed_responses(log, calendars, rebooked.difference(&edited_uids), gist);
+    let responded = changed_responses(log, calendars, &rebooked, &edited);
     let edited: Vec<(String, Changed, Projected)> = edited
         .into_iter()
         .map(|(uid, changed)| {
@@ -83,18 +81,12 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
         })
         .collect();
     let stale_policies = calendars.conflicts_mut().take_stale_policies();
-    let mut unedited = changed_unedited(log, calendars, &stale_policies, responded, &edited);
+    let unedited = changed_unedited(log, calendars, &stale_policies, responded, &edited);
     finished.redisplayed = calendars.changes().unnamed(rechecked);
     // Apps fetch only the events that a change names.
     let last_entry = log.graph().len().saturating_sub(1);
     calendars.changes_mut().add_unnamed(last_entry, unedited.keys().cloned().collect());
-    let waiting = calendars.changes().unnamed(remarks::waiting(calendars, &rebooked));
-    let mut remarked = remarks::drop_decided_notes(log, calendars, &stale_policies);
-    let waiting = waiting.difference(&edited_uids);
-    for (uid, copy) in changed_responses(log, calendars, waiting, |rsvp| rsvp.next_free.clone()) {
-        remarked.insert(uid.clone());
-        unedited.insert(uid, effective::versions(log, calendars, Some(copy)));
-    }
+    let remarked = remarks::drop_decided_notes(log, calendars, &stale_policies);
     finished.redisplayed.extend(calendars.changes().unnamed(remarked.clone()));
     calendars.changes_mut().add_unnamed(last_entry, remarked);
 
@@ -190,20 +182,25 @@ fn note_private_changes(
     calendars.changes_mut().add_unnamed(cause, uids);
 }
 
-/// Those of these unedited events whose resources now respond differently.
-fn changed_responses<'a, T: PartialEq>(
+/// The unedited events whose resources now respond differently.
+fn changed_responses(
     log: &Replica,
     calendars: &CalendarState,
-    uids: impl Iterator<Item = &'a String>,
-    gist: impl Fn(&Rsvp) -> T,
+    rebooked: &BTreeSet<String>,
+    edited: &[(String, Changed)],
 ) -> BTreeMap<String, WorkingCopy> {
+    let mut unedited: BTreeSet<&String> = rebooked.iter().collect();
+    for (uid, _) in edited {
+        unedited.remove(uid);
+    }
+    let gist = |rsvp: &Rsvp| (rsvp.occurrence.clone(), rsvp.attendance, rsvp.reason.clone());
     let changed = |uid: &String| {
         let (copy, before) = calendars.projection().with_rsvps(uid)?;
         let now =
             responses(log, calendars, &effective::versions(log, calendars, Some(copy.clone())));
-        now.iter().map(&gist).ne(before.iter().map(&gist)).then(|| (uid.clone(), copy))
+        now.iter().map(gist).ne(before.iter().map(gist)).then(|| (uid.clone(), copy))
     };
-    uids.filter_map(changed).collect()
+    unedited.into_iter().filter_map(changed).collect()
 }
 
 /// The events that change without an edit of their own: through a response, a decision, or their policy.

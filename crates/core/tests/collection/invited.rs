@@ -89,12 +89,6 @@ fn two_invite_one_room_and_the_app_of_the_second_hears_each_answer() {
     let (since, declined) = told(&apps, since);
     assert_ne!(waiting, declined);
 
-    // The suggestion follows the room's other bookings.
-    apps.plan(denver, "next", "01T10", ROOM).unwrap();
-    apps.world.settle();
-    assert_eq!(apps.rsvps(boston, "b")[0].next_free.as_deref(), Some("2024-04-01 11:00 Etc/UTC"));
-    assert_ne!(told(&apps, since).1, declined);
-
     apps.plan(denver, "d", "01T09", "").unwrap();
     apps.world.settle();
     assert_eq!(apps.answers(boston, "b"), [Accepted]);

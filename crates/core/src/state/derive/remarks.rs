@@ -1,4 +1,4 @@
-//! Finds the events whose remarks in calendars are outdated: notes on edits, and a room's next free time.
+//! Finds the events whose notes on edits are outdated.
 
 use std::collections::BTreeSet;
 
@@ -7,11 +7,8 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::copies;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{effective, room_status};
-
-/// How many of a resource's next displaced bookings follow its changes. This bounds the cost of a write.
-const WAITING_MAX: usize = 32;
 
 /// Removes the notes on edits that no longer await approval. Returns their events.
 pub(super) fn drop_decided_notes(
@@ -36,19 +33,4 @@ pub(super) fn drop_decided_notes(
         }
     }
     uids
-}
-
-/// The displaced events that want the same resources as these.
-pub(super) fn waiting(calendars: &CalendarState, rebooked: &BTreeSet<String>) -> BTreeSet<String> {
-    if rebooked.is_empty() {
-        return BTreeSet::new();
-    }
-    let (bookings, since) = (calendars.bookings(), room_status::start_of_today(calendars));
-    let resources = BTreeSet::from_iter(rebooked.iter().flat_map(|uid| bookings.of_event(uid)));
-    let registers = resources.iter().filter_map(|id| bookings.register(id));
-    let uids = registers.flat_map(|register| {
-        let keys = register.displaced(since).into_iter().take(WAITING_MAX);
-        keys.map(move |key| register.book(key.book).uid.clone())
-    });
-    uids.collect()
 }

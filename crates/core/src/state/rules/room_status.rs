@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use fasti_calendar::Zone;
 use serde_json::Value;
 
 use super::bookings::{local_time, state};
@@ -28,24 +27,8 @@ pub(crate) fn responses(
     event: &Event,
 ) -> Vec<Rsvp> {
     let mut responses = invitations::responses(calendars, uid, event);
-    let notes = notes(log, calendars, uid, event, None).into_responses();
-    responses.extend(notes.map(|note| Rsvp { next_free: next_free(calendars, uid), ..note }));
+    responses.extend(notes(log, calendars, uid, event, None).into_responses());
     responses
-}
-
-/// In seconds since 1970, by UTC.
-pub(crate) fn start_of_today(calendars: &CalendarState) -> i64 {
-    Zone::utc().to_timestamp(calendars.today().into()).map_or(0, |start| start.as_second())
-}
-
-/// The time that a room's calendar suggests for a displaced event. A note stores it, so that its change is noticed.
-fn next_free(calendars: &CalendarState, uid: &str) -> Option<String> {
-    let (bookings, since) = (calendars.bookings(), start_of_today(calendars));
-    bookings.of_event(uid).find_map(|id| {
-        let room = bookings.register(&id)?;
-        let lost = room.live(uid, |_| true).filter(|key| room.is_displaced(*key, since));
-        Some(room.next_free(lost.min_by_key(|key| room.slot(*key))?, 1).pop()?.start.to_string())
-    })
 }
 
 /// The notes for this office's calendars or, with `only`, for one room's calendar.
