@@ -96,7 +96,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "sealed condition",
             "pages",
             "tables packed",
-            "journal",
+            "journal flush",
             "change snapshot",
             "reopenable",
             "renewal integrity",

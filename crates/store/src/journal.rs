@@ -110,6 +110,13 @@ impl Journal {
         &self.rows
     }
 
+    /// Whether it is time to copy the rows into their tables: between a half and seven eighths of the capacity. Nodes
+    /// receive the same commits, so the point is random. Otherwise all offices would be busy at the same moment.
+    pub(crate) fn needs_flush(&self) -> bool {
+        let random = usize::from(self.mark.salt[(self.mark.generation % 16) as usize]);
+        self.end >= self.capacity / 2 + self.capacity * 3 / 8 * random / 256
+    }
+
     /// Makes writes durable; [`Self::add_rows`] must follow. Returns false, and writes nothing, if they are too large or the
     /// journal is full.
     pub(crate) fn append(&mut self, writes: &[Write]) -> io::Result<bool> {

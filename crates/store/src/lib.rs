@@ -70,6 +70,7 @@ mod change;
 mod compat;
 mod condition;
 mod error;
+mod flush;
 mod integrity;
 mod journal;
 mod packed;

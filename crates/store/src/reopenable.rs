@@ -18,6 +18,7 @@ use redb::{
 use crate::change::{Change, apply};
 use crate::condition::Condition;
 use crate::error::{CommitError, OpenError, ReadError, is_full};
+use crate::flush::Flush;
 use crate::journal::{Journal, JournaledRows, Location};
 use crate::pages::{PageFile, Pointer};
 use crate::snapshot::Snapshot;
@@ -55,7 +56,9 @@ pub(crate) struct Reopenable {
 }
 
 struct Open {
-    database: Database,
+    /// Comes first, so that it ends before the database closes.
+    flush: Option<Flush>,
+    database: Arc<Database>,
     /// `None` for a backend that is not a named file.
     inode: Option<u64>,
     /// Until a checkpoint has raised the format, commits bypass the journal.
@@ -76,7 +79,8 @@ struct Open {
 impl Open {
     fn new(database: Database, file: &Path, condition: &Arc<Condition>) -> Self {
         Self {
-            database,
+            flush: None,
+            database: Arc::new(database),
             inode: inode(file).ok(),
             has_old_format: false,
             condition: Arc::clone(condition),
@@ -108,15 +112,45 @@ impl Open {
         })
     }
 
+    /// Makes writes durable in the journal. Returns false if they need a checkpoint instead, which also follows a flush.
+    fn append(&mut self, writes: &[Write]) -> Result<bool, CommitError> {
+        let is_flushed = self.flush.as_mut().map_or(Ok(false), Flush::poll)?;
+        let Some(journal) = self.journal.as_mut().filter(|_| !self.has_old_format && !is_flushed)
+        else {
+            return Ok(false);
+        };
+        if self.flush.is_none() && journal.needs_flush() {
+            let (database, rows) = (Arc::clone(&self.database), journal.rows().clone());
+            let copy = move || transact(&database, |txn| apply(txn, &rows.to_writes()));
+            // Without a thread, the checkpoint of a full journal copies the rows.
+            self.flush = Flush::start(copy).ok();
+        }
+        let is_appended =
+            journal.append(writes).map_err(|error| CommitError::storage(redb::Error::Io(error)))?;
+        if is_appended && let Some(flush) = &mut self.flush {
+            flush.add_later(writes);
+        }
+        Ok(is_appended)
+    }
+
+    /// The journal's rows that are not in their tables. Waits for a flush.
+    fn take_unflushed(&mut self) -> Result<Vec<Write>, CommitError> {
+        match self.flush.take() {
+            Some(flush) => flush.finish(),
+            None => {
+                Ok(self.journal.iter().flat_map(|journal| journal.rows().to_writes()).collect())
+            }
+        }
+    }
+
     /// Commits the journal's rows and a change in one transaction.
     fn checkpoint(
         &mut self,
         change: impl FnOnce(&WriteTransaction) -> Result<(), CommitError>,
     ) -> Result<Snapshot, CommitError> {
+        let rows = self.take_unflushed()?;
         transact(&self.database, |txn| {
-            if let Some(journal) = &self.journal {
-                apply(txn, &journal.rows().to_writes())?;
-            }
+            apply(txn, &rows)?;
             change(txn)?;
             tables::put_mark(txn, self.journal.as_ref().map(Journal::next_mark))
         })?;
@@ -127,9 +161,12 @@ impl Open {
 
     /// Leaves a database that is whole without its journal.
     fn end_journal(&mut self) -> Result<(), CommitError> {
-        let Some(journal) = self.journal.take() else { return Ok(()) };
+        let rows = self.take_unflushed()?;
+        if self.journal.take().is_none() {
+            return Ok(());
+        }
         transact(&self.database, |txn| {
-            apply(txn, &journal.rows().to_writes())?;
+            apply(txn, &rows)?;
             tables::put_mark(txn, None)
         })
     }
@@ -290,7 +327,7 @@ impl Reopenable {
         new.failed = synced.is_err();
         let Some(mut old) = open.replace(new) else { return Err(CommitError::NotReopened) };
         self.set_latest(Some(now));
-        old.journal = None;
+        (old.flush, old.journal) = (None, None);
         self.journal.remove().map_err(failed)?;
         Ok(Retired(old))
     }
@@ -310,8 +347,13 @@ impl Reopenable {
         });
     }
 
-    pub(crate) fn has_failed(&self) -> bool {
-        self.writer().as_ref().is_some_and(|open| open.failed)
+    /// The error of a flush that has failed since the last call, or else [`CommitError::NotReopened`] after any failure.
+    pub(crate) fn failure(&self) -> Option<CommitError> {
+        let mut open = self.writer();
+        let open = open.as_mut()?;
+        let error = open.flush.as_mut().and_then(|flush| flush.poll().err());
+        open.failed |= error.is_some();
+        error.or(open.failed.then_some(CommitError::NotReopened))
     }
 
     pub(crate) fn is_deleted(&self) -> bool {
@@ -324,8 +366,12 @@ impl Reopenable {
     pub(crate) fn pin_pages(
         &self,
     ) -> Result<Option<(Snapshot, PageFile, Option<Pointer>)>, ReadError> {
-        let open = self.writer();
-        let open = open.as_ref().filter(|open| !open.failed).ok_or(ReadError::Closed)?;
+        let mut open = self.writer();
+        let open = open.as_mut().ok_or(ReadError::Closed)?;
+        open.failed |= open.flush.as_mut().is_some_and(|flush| flush.wait().is_err());
+        if open.failed {
+            return Err(ReadError::Closed);
+        }
         if open.inode.is_none() || !open.is_at(&self.path) {
             return Ok(None);
         }
@@ -366,9 +412,8 @@ impl Reopenable {
     /// Like [`Self::write`] for the core's rows, which go into the journal if they fit.
     pub(crate) fn commit(&self, writes: &[Write]) -> Result<(), CommitError> {
         let commit = |open: &mut Open| {
-            let failed = |error| CommitError::storage(redb::Error::Io(error));
-            if let Some(journal) = open.journal.as_mut().filter(|_| !open.has_old_format)
-                && journal.append(writes).map_err(failed)?
+            if open.append(writes)?
+                && let Some(journal) = &mut open.journal
             {
                 return Ok(self.publish_journaled(journal, writes).map_err(DiskError::from)?);
             }

@@ -294,7 +294,12 @@ impl Store {
 
     /// Whether a write has failed, on any thread, so that the store needs [`Store::reopen`].
     pub fn has_failed(&self) -> bool {
-        self.disk.has_failed()
+        self.failure().is_some()
+    }
+
+    /// Like [`Store::has_failed`], with the cause if a background write has failed since the last call.
+    pub fn failure(&self) -> Option<CommitError> {
+        self.disk.failure()
     }
 
     /// Changes the office's name in [`Meta`].

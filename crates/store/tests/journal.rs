@@ -2,12 +2,14 @@
 #![allow(clippy::unwrap_used)]
 
 use std::path::Path;
+use std::sync::{Arc, mpsc};
+use std::time::{Duration, Instant};
 
 use fasti_core::{Disk as _, Table, Write};
-use fasti_store::{CACHE_BYTES, FORMAT, OpenError, Store};
+use fasti_store::{CACHE_BYTES, CommitError, FORMAT, OpenError, Store};
 use redb::{Database, ReadableDatabase as _, TableDefinition};
 
-use crate::common::disk::{Disk, Random};
+use crate::common::disk::{Disk, Fault, Random};
 use crate::common::model::{Act, Model};
 use crate::common::{event, events, gone, meta, row};
 
@@ -58,6 +60,72 @@ fn reads_match_a_plain_map_across_checkpoints_and_crashes() {
             );
         }
     }
+}
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+fn wait_for<T>(mut find: impl FnMut() -> Option<T>) -> T {
+    let end = Instant::now() + PATIENCE;
+    loop {
+        if let Some(found) = find() {
+            return found;
+        }
+        assert!(Instant::now() < end, "timed out");
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// Fills the journal, and reads it back, while the database takes no writes. Each commit replaces a row of the one before.
+fn fill_journal_beside_a_stalled_flush(disk: &Disk) -> (Arc<Store>, Model) {
+    let store = Arc::new(disk.create());
+    store.commit(&event(0, 100)).unwrap();
+    let mut model = Model::of(&store).unwrap();
+    disk.set_stalled(true);
+    let (writer, (done, result)) = (Arc::clone(&store), mpsc::channel());
+    std::thread::spawn(move || {
+        for number in 1..=15 {
+            let latest = row(Table::Meta, "latest", number as usize);
+            let act = Act::Commit([event(number, 100), vec![latest]].concat());
+            act.play_on(&writer).unwrap();
+            model.play(&act);
+            assert!(Model::of(&writer).unwrap() == model);
+        }
+        done.send(model).unwrap();
+    });
+    let model = result.recv_timeout(PATIENCE).expect("a commit or a read waited for the database");
+    wait_for(|| disk.has_waited().then_some(()));
+    (store, model)
+}
+
+#[test]
+fn commits_and_reads_do_not_wait_for_a_checkpoint() {
+    let disk = Disk::default();
+    let (store, mut model) = fill_journal_beside_a_stalled_flush(&disk);
+    let after_crash = |seed| Model::of(&Disk::with(disk.after_power_cut(seed)).open().unwrap());
+    assert!(after_crash(0).unwrap() == model);
+
+    disk.set_stalled(false);
+    for number in 16..60 {
+        let act = Act::Commit(event(number, 100));
+        act.play_on(&store).unwrap();
+        model.play(&act);
+        assert!(Model::of(&store).unwrap() == model, "commit {number}");
+        assert!(after_crash(number).unwrap() == model, "commit {number}");
+    }
+}
+
+#[test]
+fn a_failed_flush_is_reported_without_another_commit_and_loses_nothing() {
+    let disk = Disk::default();
+    let (store, model) = fill_journal_beside_a_stalled_flush(&disk);
+    disk.clone().fail_at(Fault::Full(disk.moments())).set_stalled(false);
+    let error = wait_for(|| store.failure());
+    assert!(matches!(error, CommitError::Full(_)), "{error:?}");
+    assert!(matches!(store.commit(&event(16, 100)), Err(CommitError::NotReopened)));
+
+    store.reopen().unwrap();
+    assert!(Model::of(&store).unwrap() == model);
+    store.commit(&event(16, 100)).unwrap();
 }
 
 /// The files of an open store, as a killed process leaves them.

@@ -3,6 +3,7 @@
 
 use std::io;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use fasti_store::{OpenError, Store};
 use redb::StorageBackend;
@@ -31,6 +32,9 @@ struct State {
     capacity: Option<u64>,
     sync_lies: bool,
     syncs: u64,
+    /// Whether writes to the database wait, and whether one has had to.
+    is_stalled: bool,
+    has_waited: bool,
 }
 
 #[derive(Debug)]
@@ -87,6 +91,15 @@ impl Disk {
 
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.lock().capacity = bytes;
+    }
+
+    /// While it is stalled, writes to the database wait. Those to the journal do not.
+    pub fn set_stalled(&self, is_stalled: bool) {
+        self.lock().is_stalled = is_stalled;
+    }
+
+    pub fn has_waited(&self) -> bool {
+        self.lock().has_waited
     }
 
     pub fn moments(&self) -> u64 {
@@ -189,6 +202,10 @@ impl StorageBackend for Disk {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        while self.lock().is_stalled {
+            self.lock().has_waited = true;
+            std::thread::sleep(Duration::from_millis(1));
+        }
         self.write_at(offset + JOURNAL as u64, data)
     }
 

@@ -1,0 +1,60 @@
+//! Copies the journal's rows into their tables on another thread, so that commits do not wait for a checkpoint.
+//!
+//! A flush leaves the database's mark as it is. Replaying the journal over the flushed rows gives the same state, so a
+//! crash during or after a flush needs no other recovery. The checkpoint that follows has only the later rows to write.
+
+use std::io;
+use std::thread::{self, JoinHandle};
+
+use fasti_core::Write;
+
+use crate::error::CommitError;
+
+/// Dropping it waits for its thread.
+pub(crate) struct Flush {
+    thread: Option<JoinHandle<Result<(), CommitError>>>,
+    /// The writes that the journal took since the flush began.
+    later: Vec<Write>,
+}
+
+impl Flush {
+    /// No other transaction may begin before [`Self::wait`] has returned, or the flush could overwrite its rows.
+    pub(crate) fn start(
+        copy: impl FnOnce() -> Result<(), CommitError> + Send + 'static,
+    ) -> io::Result<Self> {
+        let thread = thread::Builder::new().name("flush".into()).spawn(copy)?;
+        Ok(Self { thread: Some(thread), later: Vec::new() })
+    }
+
+    pub(crate) fn add_later(&mut self, writes: &[Write]) {
+        self.later.extend_from_slice(writes);
+    }
+
+    /// Whether the rows are in their tables. Never blocks, and returns an error only once.
+    pub(crate) fn poll(&mut self) -> Result<bool, CommitError> {
+        if self.thread.as_ref().is_some_and(|thread| !thread.is_finished()) {
+            return Ok(false);
+        }
+        self.wait().map(|()| true)
+    }
+
+    pub(crate) fn wait(&mut self) -> Result<(), CommitError> {
+        let result = self.thread.take().map(JoinHandle::join);
+        result.map_or(Ok(()), |result| result.unwrap_or(Err(CommitError::NotReopened)))
+    }
+
+    /// Waits for the flush, and returns the writes that it did not copy.
+    pub(crate) fn finish(mut self) -> Result<Vec<Write>, CommitError> {
+        self.wait()?;
+        let mut later = std::mem::take(&mut self.later);
+        // The sort is stable, so a row's last write stays last.
+        later.sort_by_key(|write| write.table);
+        Ok(later)
+    }
+}
+
+impl Drop for Flush {
+    fn drop(&mut self) {
+        let _ = self.wait();
+    }
+}
