@@ -55,6 +55,7 @@ use crate::replication::gossip::message::Message;
 use crate::replication::gossip::{Gossip, Load};
 use crate::replication::notice::SignedNotice;
 use crate::replication::replica::{Limits, Replica};
+use crate::replication::statement::RECEIPT;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::NUMBERING;
 use crate::state::derive::{self, preview};
@@ -115,6 +116,8 @@ pub struct Core {
     parked: Vec<(RequestId, Command)>,
     replies: Vec<(RequestId, Reply)>,
     notes: Notes,
+    /// Whether an input since the last step was anything but evidence.
+    has_urgent_input: bool,
     /// The version of the latest notices at the last step.
     notices_seen: Option<u64>,
     /// When to delete expired idempotency keys.
@@ -175,6 +178,7 @@ impl Core {
             parked: Vec::new(),
             replies: Vec::new(),
             notes: Notes::default(),
+            has_urgent_input: true,
             notices_seen: None,
             keys_expire: now.monotonic.after(idempotency::EXPIRE_EVERY),
             rng,
@@ -189,6 +193,7 @@ impl Core {
         let Self { log, calendars, gossip, .. } = self;
         gossip.turn(log, now);
         calendars.set_time(log.graph(), now.wall);
+        let (first_new, is_result) = (log.graph().len(), matches!(input, Input::Tried(_)));
         match input {
             Input::Command(request, command) if command.writes() => {
                 self.parked.push((request, command));
@@ -217,6 +222,10 @@ impl Core {
             Input::Tried(tried) => self.outbox.tried(now, tried),
             Input::Tick => {}
         }
+        let mut new = first_new..self.log.graph().len();
+        let is_receipts =
+            !new.is_empty() && new.all(|at| self.log.graph().node(at).kind == RECEIPT);
+        self.has_urgent_input |= !(is_result || is_receipts);
         self.gossip.tick(&mut self.log, now);
         self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
         self.collect_alarms();
@@ -235,8 +244,18 @@ impl Core {
         self.write_receipt(now);
     }
 
+    /// Whether the next step can wait briefly for further inputs. That is so if the inputs since the last step were only
+    /// evidence, which are the results of deliveries and other offices' receipts, and no reply, frame or delivery waits.
+    pub fn may_delay_step(&self, now: Now) -> bool {
+        !self.has_urgent_input
+            && self.replies.is_empty()
+            && !self.gossip.has_effects()
+            && now.monotonic < self.next_due().0
+    }
+
     /// The writes and effects of all inputs since the last step.
     pub fn step(&mut self, now: Now) -> Step {
+        self.has_urgent_input = false;
         self.calendars.set_time(self.log.graph(), now.wall);
         let finished = derive::finish_step(&mut self.log, &mut self.calendars);
         self.collect_alarms();

@@ -168,6 +168,31 @@ fn a_past_report_survives_later_edits_and_restarts_at_both_levels() {
 }
 
 #[test]
+fn only_evidence_may_wait_for_a_later_commit() {
+    let (mut world, [core, second, third]) = network();
+    subscribe(&mut world, second, "crm", r#"{"format":"plain"}"#, Filter::default());
+    world.settle();
+    world.delayable.clear();
+
+    world.publish(core, "A", "2024-04-01");
+    world.deliver();
+    world.publish(core, "A", "2024-05-01");
+    world.deliver();
+    let [first] = &sent(&mut world)[..] else { panic!("not one delivery") };
+    answer(&mut world, second, first, taken());
+    assert_eq!(world.delayable, [], "publications, and a result that the next delivery waits for");
+
+    let [last] = &sent(&mut world)[..] else { panic!("not one delivery") };
+    answer(&mut world, second, last, taken());
+    assert_eq!(std::mem::take(&mut world.delayable), [second]);
+
+    world.settle();
+    assert_eq!(receipts(&world, core), BTreeMap::from([(second, 1), (third, 1)]));
+    let steps = |id| world.delayable.iter().filter(|office| **office == id).count();
+    assert_eq!([core, second, third].map(steps), [2, 1, 1], "one for each receipt of a peer");
+}
+
+#[test]
 fn each_office_writes_one_receipt_within_five_seconds_and_then_stays_quiet() {
     let (mut world, [core, second, third]) = network();
     lunch(&mut world, core);

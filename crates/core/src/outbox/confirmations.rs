@@ -16,7 +16,7 @@ use crate::policy::parts;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
-use crate::state::rules::effective;
+use crate::state::rules::{effective, policies};
 
 impl Outbox {
     /// The confirmed entries of the policies that this step affected, with their UIDs. Its changes must be queued.
@@ -44,6 +44,9 @@ impl Outbox {
             let family = parts::family(uid);
             let current =
                 LazyCell::new(|| Current::of(log, calendars, uid, DeliveryState::Settled));
+            // Without approvals, a delivery of the last edits leaves no other entry to confirm.
+            let edits = (!policies::has_approvals(calendars, uid))
+                .then(|| calendars.documents().latest(log.graph(), uid));
             let mut systems = Vec::new();
             for (line, holding) in lines.clone().zip(&holdings) {
                 let interest = line.subscription.as_ref().into();
@@ -51,8 +54,11 @@ impl Outbox {
                 let mut entries = Vec::new();
                 if let Some(holding) = holding {
                     entries.clone_from(&holding.entries);
+                    let has_all = edits.as_ref() == Some(&entries);
                     // A new entry needs no delivery if the system already has its content.
-                    if !is_owed && holding.content == revision::content(&current, interest)
+                    if !is_owed
+                        && !has_all
+                        && holding.content == revision::content(&current, interest)
                         || is(Mutation::ConfirmUnsent)
                     {
                         entries.extend(revision::entries(&current, interest));

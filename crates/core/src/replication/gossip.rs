@@ -283,6 +283,10 @@ impl Gossip {
         }
     }
 
+    pub(crate) fn has_effects(&self) -> bool {
+        !self.effects.is_empty()
+    }
+
     pub(crate) fn take_effects(&mut self) -> Vec<Outgoing> {
         std::mem::take(&mut self.effects)
     }

@@ -120,6 +120,8 @@ pub struct World {
     pub bytes: BTreeMap<&'static str, usize>,
     /// How far some offices' wall clocks are ahead, in milliseconds.
     pub clock_offsets: BTreeMap<OfficeId, i64>,
+    /// The offices whose steps could have waited for another input, once for each step.
+    pub delayable: Vec<OfficeId>,
     /// Who checks signatures.
     pub verifier: Arc<dyn Verifier>,
     /// What offices understand that are started.
@@ -165,6 +167,7 @@ impl World {
             attempts: VecDeque::new(),
             bytes: BTreeMap::new(),
             clock_offsets: BTreeMap::new(),
+            delayable: Vec::new(),
             verifier: Arc::new(Ed25519),
             rules: RULES,
             level: Level::NEWEST,
@@ -323,6 +326,7 @@ impl World {
             attempts: VecDeque::new(),
             bytes: BTreeMap::new(),
             clock_offsets: BTreeMap::new(),
+            delayable: Vec::new(),
             verifier: self.verifier.clone(),
             rules: self.rules,
             level: self.level,
@@ -356,6 +360,7 @@ impl World {
         let now = self.now_at(id);
         if let Some(office) = self.offices.get_mut(&id) {
             office.core.handle(now, input);
+            self.delayable.extend(office.core.may_delay_step(now).then_some(id));
             self.step(id);
         }
     }

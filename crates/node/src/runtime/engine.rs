@@ -33,6 +33,9 @@ const INPUTS_PER_STEP: usize = 2048;
 /// larger transaction costs the disk hardly less for each edit.
 const WRITES_PER_STEP: usize = 3000;
 
+/// How long evidence waits for another input, whose commit it can share. See [`Core::may_delay_step`].
+const EVIDENCE_DELAY: Duration = Duration::from_millis(50);
+
 /// Pause between attempts to open the store again after it failed; and, once it is open, before what comes over
 /// the network is taken again. A disk that is still full would refuse that at once, again and again, and nobody
 /// could read meanwhile.
@@ -97,6 +100,8 @@ pub(crate) struct Engine {
     addresses: Vec<String>,
     /// The disk failed a moment ago: until then nothing is taken from the network.
     quiet_until: Option<tokio::time::Instant>,
+    /// The latest time for the next step, if the core holds evidence that is not committed.
+    evidence_due: Option<tokio::time::Instant>,
 }
 
 /// Why a step failed.
@@ -130,6 +135,7 @@ impl Engine {
             linked: BTreeSet::new(),
             addresses: Vec::new(),
             quiet_until: None,
+            evidence_due: None,
         }
     }
 
@@ -141,16 +147,23 @@ impl Engine {
             let mut first = self.try_next();
             if first.is_none() && !self.io.requests.has_queries() {
                 let due = self.io.clock.at(self.core.next_due().0);
+                let due = self.evidence_due.map_or(due, |evidence| evidence.min(due));
                 first = Some(runtime.block_on(self.next(due)));
             }
             let (mut inputs, mut result) = (1, Ok(()));
             if let Some(first) = first {
-                result = self.turn(|engine| inputs = engine.take_all(first, &mut going));
+                result = self.turn(|engine| {
+                    inputs = engine.take_all(first, &mut going);
+                    !(going && engine.delays_step())
+                });
             }
             // Queries get their own step, so they delay no commit. One for each input keeps them moving under any load.
             if result.is_ok() && self.io.requests.has_queries() {
                 let limit = if going { inputs } else { usize::MAX };
-                result = self.turn(|engine| engine.take_queries(limit));
+                result = self.turn(|engine| {
+                    engine.take_queries(limit);
+                    true
+                });
                 // Otherwise a stream of queries keeps the processor from the thread that receives the next write.
                 if self.io.requests.has_queries() {
                     std::thread::yield_now();
@@ -169,14 +182,25 @@ impl Engine {
     /// One step: what happened, what waits beside it, and what follows. Whatever fails on the way, a panic
     /// included, has told nobody anything that is not on the disk: so the core is opened again from there, and whoever
     /// sent what it failed at harms only who waited in the same step.
-    fn turn(&mut self, take: impl FnOnce(&mut Self)) -> Result<(), Failure> {
+    ///
+    /// `take` returns false to leave its inputs to a later step.
+    fn turn(&mut self, take: impl FnOnce(&mut Self) -> bool) -> Result<(), Failure> {
         let work = || {
             self.io.services.monitor.background.check_files();
-            take(self);
+            if !take(self) {
+                return Ok(());
+            }
             self.io.services.faults.panic_if_requested();
             self.step()
         };
         catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(Failure::Panic))
+    }
+
+    fn delays_step(&mut self) -> bool {
+        let now = tokio::time::Instant::now();
+        self.core.may_delay_step(self.io.clock.now())
+            && self.core.unstored() < WRITES_PER_STEP
+            && now < *self.evidence_due.get_or_insert(now + EVIDENCE_DELAY)
     }
 
     /// Takes an input and those that wait behind it, except queries. Returns their number.
@@ -370,6 +394,7 @@ impl Engine {
     /// Makes what has come durable, then carries out what follows from it.
     fn step(&mut self) -> Result<(), Failure> {
         let Io { clock, store, services, effects: runner, .. } = &mut self.io;
+        self.evidence_due = None;
         let mut bytes = 0;
         let persisted = self.core.step(clock.now()).persist(|writes| {
             let started = std::time::Instant::now();
@@ -388,12 +413,12 @@ impl Engine {
         services
             .monitor
             .set_write_blocker(self.core.write_blocker().map(|error| error.to_string()));
-        // Other threads save users and feeds, and a step without writes does not notice their failure.
-        let has_failed = store.has_failed();
+        // Other threads save users and feeds, and flush the journal. A step without writes does not notice their failure.
+        let error = store.failure();
         runner.run(effects, &mut self.callers);
         self.queries.clear();
         self.note_membership();
-        if has_failed { Err(failure(CommitError::NotReopened)) } else { Ok(()) }
+        error.map_or(Ok(()), |error| Err(failure(error)))
     }
 
     /// Recovers from a failed step, which left the core ahead of the disk. Returns false if it is time to stop.
