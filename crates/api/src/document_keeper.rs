@@ -21,6 +21,10 @@ use crate::handle::Handle;
 const LIVE_INTERVAL: Duration = Duration::from_millis(250);
 /// The pause without clients.
 const IDLE_INTERVAL: Duration = Duration::from_secs(5);
+/// Without clients, an update waits for a pause this long in the change feed, so that it does not compete with a burst.
+const QUIET: Duration = Duration::from_secs(1);
+/// The longest time between updates that this can cause.
+const BUSY_INTERVAL: Duration = Duration::from_secs(60);
 /// A slow or failed update is followed by a pause this many times as long.
 const PAUSE_FACTOR: u32 = 10;
 /// How long a new document waits for the engine to merge its entries.
@@ -38,6 +42,8 @@ pub struct DocumentKeeper {
     content: Result<Content, CommandError>,
     /// The end and the duration of the last update.
     last_update: (Instant, Duration),
+    /// When the end of the change feed was last seen to have moved, and to which position.
+    last_change: (Instant, u64),
 }
 
 impl DocumentKeeper {
@@ -52,13 +58,14 @@ impl DocumentKeeper {
             error: error.subscribe(),
         };
         let (content, last_update) = (Err(not_loaded()), (Instant::now(), Duration::ZERO));
-        (Self { node: node.clone(), store, jobs, updates, error, content, last_update }, document)
+        let (node, last_change) = (node.clone(), (Instant::now(), 0));
+        (Self { node, store, jobs, updates, error, content, last_update, last_change }, document)
     }
 
     /// Blocks until [`PolicyDocument::stop`], or until the last [`PolicyDocument`] is dropped.
     pub fn run(mut self) {
         loop {
-            if self.time_to_update().is_zero() {
+            if self.time_to_update().is_zero() && !self.postpones() {
                 self.update();
             }
             let work = match self.jobs.recv_timeout(self.time_to_update()) {
@@ -88,7 +95,24 @@ impl DocumentKeeper {
             Ok(_) if has_clients => (duration * PAUSE_FACTOR).clamp(LIVE_INTERVAL, IDLE_INTERVAL),
             Ok(_) => IDLE_INTERVAL,
         };
-        pause.saturating_sub(end.elapsed())
+        let quiet = if has_clients { Duration::ZERO } else { QUIET };
+        pause.saturating_sub(end.elapsed()).max(quiet.saturating_sub(self.last_change.0.elapsed()))
+    }
+
+    /// Whether a due update can wait, because the node is busy with changes. Clients and erasures never wait.
+    fn postpones(&mut self) -> bool {
+        let erasures = self.content.as_ref().map_or(0, |content| content.checkpoint.erasures);
+        let end = || -> Result<Option<u64>, CommandError> {
+            let end = Reader::office(&*self.snapshot()?).last_number()?;
+            Ok((end != self.last_change.1 && self.plan(&[])?.erasures == erasures).then_some(end))
+        };
+        if self.updates.receiver_count() > 0 || self.last_update.0.elapsed() >= BUSY_INTERVAL {
+            return false;
+        }
+        // The update reports any failure.
+        let Ok(Ok(Some(end))) = catch_unwind(AssertUnwindSafe(end)) else { return false };
+        self.last_change = (Instant::now(), end);
+        true
     }
 
     fn update(&mut self) {

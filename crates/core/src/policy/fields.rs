@@ -218,8 +218,11 @@ pub(super) fn near_misses(payload: &Object) -> Vec<(String, String)> {
 
 /// Ignores case and punctuation, and allows one typo or swapped letters. A basic field may also be shortened.
 fn resembles(found: &str, &Term { name, member, .. }: &Term) -> bool {
-    let plain =
-        |text: &str| text.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
+    let plain = |text: &str| {
+        let mut plain = text.to_lowercase();
+        plain.retain(char::is_alphanumeric);
+        plain
+    };
     let sorted = |text: &str| {
         let mut letters: Vec<char> = text.chars().collect();
         letters.sort_unstable();
