@@ -84,7 +84,7 @@ enum What {
     Burst,
     /// Propagate and burst beside NATS JetStream with SQLite receivers, and their lower bounds; needs nats-server and Python
     Nats,
-    /// Only the latency of `nats`: the median, the 99th percentile and the slowest publications
+    /// The median and 99th percentile until all nodes have a publication, and until all webhooks have, beside NATS
     NatsLatency,
     /// Time and network bytes until an edit is settled among 40 nodes, and the bytes of a publication; several minutes
     Traffic,

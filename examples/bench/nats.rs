@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use anyhow::Context as _;
-use fasti_tests::{Fasti, free_port, wait_for};
+use fasti_tests::{Fasti, Node, free_port, wait_for};
 use serde_json::{Value, json};
 
 use crate::floor;
@@ -45,24 +45,59 @@ pub(crate) fn compare(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> 
     }))
 }
 
-/// The medians, over alternating rounds, of both systems' latency percentiles.
+/// The latency until every other node has a publication, and until every office's system has committed it. Each figure is
+/// the median of alternating rounds, and each ratio the median of the rounds' ratios.
 pub(crate) fn latency(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
     let mut rounds = Vec::new();
     for _ in 0..ROUNDS {
         let nats = baseline(receivers, &["--no-burst"])?;
-        rounds.push(json!({ "nats": nats, "fasti": network::propagate(fasti, receivers)? }));
+        let nodes = network::propagate(fasti, receivers)?["everywhere_ms"].take();
+        rounds.push(json!({
+            "nats": nats,
+            "nodes": { "p50_ms": nodes["p50"], "p99_ms": nodes["p99"] },
+            "systems": webhooks(fasti, receivers)?,
+            "floor": { "p50_ms": floor::relay(receivers)? },
+        }));
     }
-    let median_of = |pointer: &str| {
-        let values: Option<Vec<f64>> =
-            rounds.iter().map(|figures| figures.pointer(pointer)?.as_f64()).collect();
-        values.map(median).context("a measurement is missing")
+    let column = |side: &str, percentile: &str| {
+        let values = rounds.iter().map(|round| round[side][percentile].as_f64());
+        values.collect::<Option<Vec<f64>>>().context("a measurement is missing")
     };
-    Ok(json!({
-        "receivers": receivers,
-        "p50_ms": { "fasti": median_of("/fasti/everywhere_ms/p50")?, "nats": median_of("/nats/p50_ms")? },
-        "p99_ms": { "fasti": median_of("/fasti/everywhere_ms/p99")?, "nats": median_of("/nats/p99_ms")? },
-        "rounds": rounds,
-    }))
+    let mut figures = json!({ "receivers": receivers });
+    for percentile in ["p50_ms", "p99_ms"] {
+        let nats = column("nats", percentile)?;
+        for side in ["nodes", "systems"] {
+            let times = column(side, percentile)?;
+            let ratios = times.iter().zip(&nats).map(|(time, nats)| time / nats).collect();
+            figures[percentile][format!("{side}_ratio")] = json!(median(ratios));
+            figures[percentile][side] = json!(median(times));
+        }
+        figures[percentile]["nats"] = json!(median(nats));
+    }
+    figures["p50_ms"]["floor"] = json!(median(column("floor", "p50_ms")?));
+    figures["rounds"] = json!(rounds);
+    Ok(figures)
+}
+
+fn webhooks(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
+    let (cluster, directory) = (network::cluster(fasti, receivers)?, tempfile::tempdir()?);
+    let nodes = cluster.nodes.iter().map(Node::dir);
+    output(python("webhooks.py").arg(directory.path()).args(nodes))
+}
+
+fn python(script: &str) -> Command {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench");
+    let home = sources.join("../../target/tmp/nats-baseline");
+    let environment = fasti_python::environment(&home, &sources.join("requirements.txt"));
+    let mut command = Command::new(environment.join("bin/python"));
+    command.arg("-B").arg(sources.join(script));
+    command
+}
+
+fn output(script: &mut Command) -> anyhow::Result<Value> {
+    let output = script.stderr(Stdio::inherit()).output()?;
+    anyhow::ensure!(output.status.success(), "{script:?} failed: {}", output.status);
+    Ok(serde_json::from_slice(&output.stdout)?)
 }
 
 fn median(mut values: Vec<f64>) -> f64 {
@@ -71,9 +106,6 @@ fn median(mut values: Vec<f64>) -> f64 {
 }
 
 fn baseline(receivers: usize, flags: &[&str]) -> anyhow::Result<Value> {
-    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("bench");
-    let home = sources.join("../../target/tmp/nats-baseline");
-    let python = fasti_python::environment(&home, &sources.join("requirements.txt"));
     let (directory, port) = (tempfile::tempdir()?, free_port()?);
     let spawn = |program: &str| {
         Command::new(program)
@@ -93,14 +125,7 @@ fn baseline(receivers: usize, flags: &[&str]) -> anyhow::Result<Value> {
     let _broker =
         Broker(broker.context("cannot start nats-server; install it with `.ci/setup nats`")?);
     wait_for("nats-server", || Ok(TcpStream::connect(("127.0.0.1", port)).is_ok()))?;
-    let output = Command::new(python.join("bin/python"))
-        .arg(sources.join("nats_baseline.py"))
-        .arg(format!("nats://127.0.0.1:{port}"))
-        .arg(directory.path())
-        .arg(receivers.to_string())
-        .args(flags)
-        .stderr(Stdio::inherit())
-        .output()?;
-    anyhow::ensure!(output.status.success(), "the baseline failed: {}", output.status);
-    Ok(serde_json::from_slice(&output.stdout)?)
+    let url = format!("nats://127.0.0.1:{port}");
+    let mut script = python("nats_baseline.py");
+    output(script.arg(url).arg(directory.path()).arg(receivers.to_string()).args(flags))
 }

@@ -39,13 +39,26 @@ def publication(number: int) -> bytes:
     return json.dumps({"type": "policy_start", "payload": payload}).encode()
 
 
-async def consume(url: str, file: Path, reports: Connection) -> None:
-    """Reports the time when it is ready, after each single message, and after the burst."""
+def open_database(file: Path) -> sqlite3.Connection:
     database = sqlite3.connect(file, isolation_level=None)
     database.executescript(
         "PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL;"
         "CREATE TABLE policies (id TEXT PRIMARY KEY, body BLOB)"
     )
+    return database
+
+
+def percentiles(delays: list[float]) -> dict[str, float]:
+    delays = sorted(delays[WARM_UP:])
+    return {
+        "p50_ms": round(statistics.median(delays) * 1000, 3),
+        "p99_ms": round(delays[len(delays) * 99 // 100] * 1000, 3),
+    }
+
+
+async def consume(url: str, file: Path, reports: Connection) -> None:
+    """Reports the time when it is ready, after each single message, and after the burst."""
+    database = open_database(file)
     stored: set[str] = set()
 
     async def store(message: Msg) -> None:
@@ -93,11 +106,7 @@ async def measure(url: str, directory: Path, receivers: int, burst: bool) -> dic
         start = time.monotonic()
         await stream.publish("policies", publication(number))
         delays.append(last_report(pipes) - start)
-    delays = sorted(delays[WARM_UP:])
-    figures = {
-        "p50_ms": round(statistics.median(delays) * 1000, 3),
-        "p99_ms": round(delays[len(delays) * 99 // 100] * 1000, 3),
-    }
+    figures = percentiles(delays)
 
     async def publish_share(first: int) -> None:
         for number in range(SINGLES + first, SINGLES + BURST, IN_FLIGHT):
