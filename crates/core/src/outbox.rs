@@ -162,7 +162,7 @@ impl Outbox {
     }
 
     /// Takes a step's changes, and returns the attempts to start. Bookings must be refreshed.
-    /// `redisplayed` has the policies that changed only in how this release shows them in calendars.
+    /// `redisplayed` has the events that changed only in how this release shows them in calendars.
     pub(crate) fn advance(
         &mut self,
         cx: StepContext<'_>,

@@ -44,8 +44,6 @@ fn expected(release: &Release, system: &str) -> Vec<&'static str> {
         // Fasti 0.2 left these systems with a wrong status.
         ("0347fd25", "Approved") => Some("policy-SUPERSEDED"),
         ("0347fd25", "Plain") => Some("policy-WITHDRAWN"),
-        // A limit in `docs/upgrading.md`: the event of a displaced booking.
-        ("5b6e864", "CRM") => Some("ba8e7a6f-59dc-4691-b1d4-4da116eab4ca"),
         _ => None,
     });
     expected.sort_unstable();
@@ -79,6 +77,26 @@ fn each_releases_queue_is_delivered_once_and_nothing_else() {
             assert_eq!(queued(&node, system), [""; 0], "{system}");
         }
     }
+}
+
+/// Fasti 0.1 stored no label for a displaced booking. The label is not part of the event that a webhook gets.
+#[test]
+fn a_room_label_that_an_upgrade_adds_reaches_only_calendars() {
+    const DISPLACED: &str = "ba8e7a6f-59dc-4691-b1d4-4da116eab4ca";
+    /// The version that 0.1 queued last, for another event.
+    const LAST_VERSION: u64 = 1_798_198_888_035_000;
+    let home = tempfile::tempdir().unwrap();
+    upgrade::tar("-xozf", &Release::first().fixture("tar.gz"), home.path(), &[]);
+    let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
+    node.start().unwrap();
+    let get = |path: String| node.api().get(&path).unwrap();
+    let title = || get(format!("/v1/events/{DISPLACED}?version=effective"))["title"].take();
+    wait_for("the label", || Ok(title() == "[Room taken] Visit")).unwrap();
+    let delivery =
+        get(format!("/v1/deliveries?system=Hall&uid={DISPLACED}"))["deliveries"][0].take();
+    assert_eq!(delivery["state"], "displaced");
+    assert!(delivery["version"].as_u64().unwrap() > LAST_VERSION, "{delivery}");
+    assert_eq!(queued(&node, "CRM"), ["policy-PENDING"]);
 }
 
 /// The recorded data has neither a stay, which shortens a policy's event, nor an erasure after a cancellation.

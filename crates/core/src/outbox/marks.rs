@@ -47,7 +47,12 @@ impl Outbox {
         for uid in &uids {
             if redisplayed.contains(uid) {
                 // It keeps its finality, because other subscriptions still have to hear when it settles.
-                let current = self.current(log, calendars, uid);
+                let state = match self.watched.get(uid) {
+                    // A booking is unwatched, even if it is displaced, until a subscription wants it.
+                    None if finality.is_booked(uid) => finality.of(log, calendars, uid),
+                    _ => self.finality(uid),
+                };
+                let current = Current::of(log, calendars, uid, state);
                 self.mark(&current, now, |subscription| subscription.target.is_calendar());
             } else {
                 let state =

@@ -29,7 +29,7 @@ pub(crate) struct Finished {
     /// Local runs to push to peers.
     pub(crate) runs: Vec<Run>,
     pub(crate) appended: Vec<Appended>,
-    /// The policies whose effective versions were only computed again, after an upgrade.
+    /// The events that changed only in how calendars show them, as after an upgrade.
     pub(crate) redisplayed: BTreeSet<String>,
     pub(crate) alarms: Vec<String>,
 }
@@ -64,7 +64,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
     let mut finished = Finished { runs: log.seal(), ..Finished::default() };
     let log = &*log;
     effective::add_missing(log, calendars);
-    let rechecked = effective::resume(log, calendars);
+    let mut rechecked = effective::resume(log, calendars);
     people::backfill(log, calendars);
     let mut edited = calendars.documents_mut().save();
     // Parts come from their policies, whatever another office writes under their UIDs.
@@ -81,8 +81,17 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
         })
         .collect();
     let stale_policies = calendars.conflicts_mut().take_stale_policies();
-    let unedited = changed_unedited(log, calendars, &stale_policies, responded, &edited);
-    finished.redisplayed = calendars.changes().unnamed(rechecked);
+    let mut unedited = changed_unedited(log, calendars, &stale_policies, &edited);
+    for (uid, copy) in responded {
+        unedited.entry(uid).or_insert_with_key(|uid| {
+            // Another release stored other responses and labels for the same bookings.
+            if let Some(rechecked) = &mut rechecked {
+                rechecked.insert(uid.clone());
+            }
+            effective::versions(log, calendars, Some(copy))
+        });
+    }
+    finished.redisplayed = calendars.changes().unnamed(rechecked.unwrap_or_default());
     // Apps fetch only the events that a change names.
     let last_entry = log.graph().len().saturating_sub(1);
     calendars.changes_mut().add_unnamed(last_entry, unedited.keys().cloned().collect());
@@ -203,12 +212,11 @@ fn changed_responses(
     unedited.into_iter().filter_map(changed).collect()
 }
 
-/// The events that change without an edit of their own: through a response, a decision, or their policy.
+/// The events that change without an edit of their own: through a decision, or their policy.
 fn changed_unedited(
     log: &Replica,
     calendars: &mut CalendarState,
     stale_policies: &BTreeSet<String>,
-    responded: BTreeMap<String, WorkingCopy>,
     edited: &[(String, Changed, Projected)],
 ) -> BTreeMap<String, Projected> {
     let zone = calendars.settings().zone(log.graph(), &|_| true);
@@ -231,9 +239,6 @@ fn changed_unedited(
         } else {
             calendars.bookings_mut().note_edited(uid);
         }
-    }
-    for (uid, copy) in responded {
-        changed.entry(uid).or_insert_with(|| effective::versions(log, calendars, Some(copy)));
     }
     changed
 }

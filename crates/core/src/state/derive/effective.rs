@@ -74,14 +74,12 @@ pub(super) fn changed_parts(
 
 /// Restores the conflicts of policies after a start. Computing every effective version again would dominate the startup
 /// time, so the stored ones are trusted unless another release or office wrote them.
-/// Returns the policies that are computed again.
-pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<String> {
-    let Some(uids) = calendars.conflicts_mut().take_replayed_policies() else {
-        return BTreeSet::new();
-    };
+/// Returns the policies that are computed again, or `None` if the stored versions are trusted.
+pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTreeSet<String>> {
+    let uids = calendars.conflicts_mut().take_replayed_policies()?;
     if calendars.projection_mut().begin_effective_check(log.origin().first_key()) {
         calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
-        return uids;
+        return Some(uids);
     }
     for uid in uids {
         if calendars.projection().is_contested(&uid) || calendars.awaits_merge(log, &uid) {
@@ -93,7 +91,7 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<S
             calendars.conflicts_mut().set_policy(uid, contest);
         }
     }
-    BTreeSet::new()
+    None
 }
 
 /// Stores the effective versions that release 0.1 lacked, without delivering the policies again.
