@@ -15,7 +15,7 @@ use super::calendar_server::CalendarServer;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
-use super::oracles::outcomes::SentTimes;
+use super::oracles::outcomes::{self, SentTimes};
 use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
 use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, User, policy_uid};
 use super::views::Snapshot;
@@ -227,18 +227,35 @@ impl Run {
         let (method, body) = if is_whole { ("PUT", event) } else { ("PATCH", json!(patch)) };
         match POLICIES.into_iter().find(|policy| policy_uid(policy) == uid) {
             Some(policy) => self.edit_policy_event(by, policy, method, &body, patch),
-            None => self.save_event(by, method, uid, &body, patch),
+            None => {
+                let response = self.save_event(by, method, uid, &body, patch);
+                self.check_save(by, uid, patch, &response);
+            }
         }
     }
 
-    fn save_event(&mut self, by: Actor, method: &str, uid: &str, body: &Value, changes: &Fields) {
+    fn check_save(&mut self, by: Actor, uid: &str, patch: &Fields, response: &Response) {
+        let event = self.world.find(by, &format!("/v1/events/{uid}"));
+        outcomes::save(patch, response, &event, &mut self.findings);
+    }
+
+    fn save_event(
+        &mut self,
+        by: Actor,
+        method: &str,
+        uid: &str,
+        body: &Value,
+        changes: &Fields,
+    ) -> Response {
         self.texts.send(uid, &body.to_string());
         if PRIVATE_EVENTS.iter().any(|(private, ..)| *private == uid) {
             self.texts.send_privately(by.0, &body.to_string());
         }
-        if self.write(by, &format!("{method} /v1/events/{uid}"), body).is_silent() {
+        let response = self.write(by, &format!("{method} /v1/events/{uid}"), body);
+        if response.is_silent() {
             read_back::event(&mut self.world, by, uid, changes, &mut self.findings);
         }
+        response
     }
 
     fn cancel_event(&mut self, by: Actor, uid: &str) {

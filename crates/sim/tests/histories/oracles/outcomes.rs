@@ -1,4 +1,4 @@
-//! A write-back, or a publication with a time, states a true outcome for each change, and the newer change wins.
+//! A save, a write-back or a publication with a time states a true outcome for each change, and the newer change wins.
 
 use std::collections::BTreeMap;
 
@@ -86,5 +86,35 @@ impl SentTimes {
             }
         }
         times.latest = times.latest.max(time);
+    }
+}
+
+/// Each text that a user changed in an existing event has an outcome, which reading the event confirms. A warning about
+/// something else excuses nothing. Generated texts are unique, so each one is a change.
+pub(crate) fn save(patch: &Fields, response: &Response, event: &Value, findings: &mut Findings) {
+    if !response.is_success() {
+        return;
+    }
+    let outcomes = items(&response.json["outcomes"]);
+    for name in ["title", "description"] {
+        let Some(value) = patch.get(name) else { continue };
+        let stated = outcomes.iter().find(|outcome| outcome["field"] == name);
+        let stated = stated.unwrap_or(&Value::Null);
+        let is_stored = event[name] == *value;
+        let is_explained = items(&response.json["warnings"]).iter().any(|warning| {
+            stated["reason"].as_str().is_some_and(|reason| text(warning).contains(reason))
+        });
+        let is_right = match stated["outcome"].as_str() {
+            Some("applied") => is_stored && !response.is_pending(),
+            Some("pending") => is_stored && response.is_pending(),
+            Some("conflict") => is_stored && is_explained,
+            Some("not_applied") => !is_stored && is_explained,
+            _ => false,
+        };
+        if !is_right {
+            let evidence =
+                format!("{name} was saved as {value}, and is {}: {}", event[name], response.json);
+            findings.add(read_back::fault("a save's outcome"), evidence);
+        }
     }
 }

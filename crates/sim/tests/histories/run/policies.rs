@@ -175,6 +175,7 @@ impl Run {
         let mut is_silent = false;
         self.change(&change, |run| {
             let response = run.write(by, &format!("{method} /v1/events/{uid}"), body);
+            run.check_save(by, &uid, patch, &response);
             is_silent = response.is_silent();
             response
         });
