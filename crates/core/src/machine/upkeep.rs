@@ -5,12 +5,12 @@ use super::write_gate::WriteGate;
 use crate::base::actor::Actor;
 use crate::base::time::{Instant, Now, SECOND};
 use crate::model::KeptView;
-use crate::policy::parts;
 use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::derive::destroy::finish_erasure;
+use crate::state::rules::bookings;
 use crate::write::handlers::claims;
 use crate::write::handlers::sweep::Sweep;
 use crate::write::transaction::{Notes, Transaction};
@@ -140,11 +140,7 @@ impl Upkeep {
         let mut uids = calendars.bookings_mut().take_unfollowed();
         if self.followed_all.is_none_or(|last| last.after(FOLLOW_ALL_INTERVAL) <= now) {
             self.followed_all = Some(now);
-            uids.extend(calendars.bookings().to_rebook(wall.div_euclid(1000)));
-            calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
-                uids.extend(parts::is_meeting(&uid).then(|| uid.clone()));
-                parts::is_part(&uid)
-            });
+            uids.extend(bookings::to_rebook(calendars, wall.div_euclid(1000)));
         }
         uids.into_iter().for_each(|uid| self.following.note(now, uid));
         if !log.may_write() {

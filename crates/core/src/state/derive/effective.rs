@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::Zone;
+
 use crate::model::PolicyState;
 use crate::policy::{self, parts};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::{bookings, effective};
 
 /// An event's versions, ready to be stored. `None` removes the event.
 pub(super) type Projected = Option<(WorkingCopy, Effective)>;
@@ -79,6 +81,10 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTr
     let uids = calendars.conflicts_mut().take_replayed_policies()?;
     if calendars.projection_mut().begin_effective_check(log.origin().first_key()) {
         calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
+        // Rebooking checks these in a later step, where a missing label would count as a change.
+        let midnight = Zone::utc().to_timestamp(calendars.today().into());
+        let booked = bookings::to_rebook(calendars, midnight.map_or(0, |time| time.as_second()));
+        calendars.conflicts_mut().recheck_bookings(booked);
         return Some(uids);
     }
     for uid in uids {

@@ -14,6 +14,7 @@ use crate::events::overrides::OVERRIDES;
 use crate::events::parsed::Event;
 use crate::events::status::Status;
 use crate::model::BookingState;
+use crate::policy::parts;
 use crate::replication::bodies::resource::{CLAIMS_MAX, Slot};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
@@ -63,6 +64,16 @@ pub(crate) fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
         None if register.is_lapsed(key.book) => BookingState::Displaced,
         None => BookingState::Tentative,
     }
+}
+
+/// The events that may need rebooking at this Unix time, and all policies' meetings.
+pub(crate) fn to_rebook(calendars: &CalendarState, now: i64) -> Vec<String> {
+    let mut uids = calendars.bookings().to_rebook(now);
+    calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
+        uids.extend(parts::is_meeting(&uid).then(|| uid.clone()));
+        parts::is_part(&uid)
+    });
+    uids
 }
 
 /// Until which Unix time an event may need rebooking even without another edit: while a series lasts, or while an office's
