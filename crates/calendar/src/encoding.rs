@@ -53,6 +53,15 @@ pub fn is_direction_control(c: char) -> bool {
     matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
+/// Replaces each direction control with `_`, so that a file name cannot disguise its extension.
+///
+/// ```
+/// assert_eq!(fasti_calendar::encoding::undisguised("rules\u{202e}fdp.exe"), "rules_fdp.exe");
+/// ```
+pub fn undisguised(name: &str) -> String {
+    name.replace(is_direction_control, "_")
+}
+
 /// Why a file cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]

@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 
 use self::groups::Groups;
 use self::zones::{Stored, StoredCache, Zones};
+use crate::encoding::{is_direction_control, undisguised};
 use crate::{Object, Zone};
 
 /// Content lines and components: how an event is written.
@@ -187,7 +188,7 @@ fn lines_of(event: &Object, own_zones: &[Arc<Stored>]) -> (Groups, Object) {
 }
 
 fn read_groups(event: &Object, groups: &Groups, own_zones: &[Arc<Stored>]) -> Object {
-    let components = kept::components(event, groups);
+    let components = exported(event, groups);
     let zones = Zones::of_stored(own_zones, dropped::zones(event));
     let Some((main, overrides)) = components.split_first() else { return Object::new() };
     let overrides: Vec<&Component> = overrides.iter().collect();
@@ -348,7 +349,27 @@ fn components(event: &Object, own_zones: &[Arc<Stored>]) -> Vec<Component> {
             groups.entry(key).or_insert_with(|| vec![Line::new(name, &[], &value).text]);
         }
     }
-    kept::components(event, &groups)
+    exported(event, &groups)
+}
+
+/// The components as other programs get them. The event keeps its original file names, which `JSPROP` carries if necessary.
+fn exported(event: &Object, groups: &Groups) -> Vec<Component> {
+    let mut components = kept::components(event, groups);
+    components.iter_mut().for_each(undisguise_attachments);
+    components
+}
+
+/// Covers every parameter, because apps also take the name from `X-FILENAME`, `X-APPLE-FILENAME` or `X-LABEL`.
+fn undisguise_attachments(component: &mut Component) {
+    for line in component.lines.iter_mut().filter(|line| line.name == "ATTACH") {
+        let head = line.text.strip_suffix(line.value.as_str()).unwrap_or_default();
+        if head.contains(is_direction_control)
+            && let Some(plain) = Line::parse(&format!("{}{}", undisguised(head), line.value))
+        {
+            *line = plain;
+        }
+    }
+    component.components.iter_mut().for_each(undisguise_attachments);
 }
 
 /// The definitions of zones that these components of an event name, but for those that were written before.

@@ -406,3 +406,31 @@ fn nobody_makes_apps_show_another_event() {
     policy.insert("fasti:policy".into(), json!({ "id": "YSP" }));
     assert!(written(&policy).contains(&"SUMMARY:Youth".to_owned()));
 }
+
+#[test]
+fn an_attachments_name_is_written_without_direction_controls() {
+    let attachments = |text: &str| {
+        Vec::from_iter(lines(text).into_iter().filter(|line| line.starts_with("ATTACH")))
+    };
+    for param in ["FILENAME", "X-APPLE-FILENAME"] {
+        let line = |name: &str| format!("ATTACH;X-A=1;{param}={name}:https://example.org/1");
+        let disguised = line("שלום\u{202e}fdp.exe");
+        let alarm = format!("BEGIN:VALARM\nACTION:EMAIL\nTRIGGER:-PT5M\n{disguised}\nEND:VALARM");
+        let event = read(&file(&format!("DTSTART:20240401T090000Z\n{disguised}\n{alarm}")));
+        let text = ical::write(std::slice::from_ref(&event));
+        assert_eq!(attachments(&text), [line("שלום_fdp.exe"), line("שלום_fdp.exe")]);
+
+        // A copy that returns unedited has the same links, and is written the same way.
+        let copy = read(&text);
+        assert_eq!(copy["links"], event["links"]);
+        assert_eq!(attachments(&ical::write(&[copy])), attachments(&text));
+    }
+
+    let link = json!({
+        "@type": "Link", "href": "https://example.org/1", "rel": "enclosure", "title": "a\u{202e}fdp.exe",
+    });
+    let event = json!({ "@type": "Event", "uid": "e1", "start": "2024-04-01T09:00:00", "links": { "1": link } });
+    let text = ical::write(&[event.as_object().unwrap().clone()]);
+    assert_eq!(attachments(&text), ["ATTACH;FILENAME=a_fdp.exe;JSID=1:https://example.org/1"]);
+    assert_eq!(read(&text)["links"], event["links"]);
+}

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use fasti_calendar::encoding::{is_direction_control, is_direction_override};
+use fasti_calendar::encoding::{is_direction_override, undisguised};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ impl Document {
     /// # Errors
     /// [`CommandError::Invalid`] if it is not a plain file name.
     pub fn file_name(name: &str) -> Result<String, CommandError> {
-        let name = name.replace(is_direction_control, "_");
+        let name = undisguised(name);
         Self::check_name("name", &name).map(|()| name)
     }
 
