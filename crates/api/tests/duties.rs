@@ -340,7 +340,10 @@ fn an_office_gets_no_approval_that_it_cannot_give() {
     office.publish("P", json!({ "fee": 2, "fasti:review": "proposal" }));
     assert_eq!(office.duties(), "", "the four-eyes rule leaves no one to approve it");
     let kim = office.add("kim", "approver");
-    assert_eq!([office.duties(), kim.duties()], ["approve P", "approve P"]);
+    assert_eq!([office.duties(), kim.duties()], ["", "approve P"]);
+    assert_eq!(office.send("POST /v1/policies/P/approve", json!({})).status, 403);
+    kim.publish("Q", json!({ "start_date": "2020-01-01", "fasti:review": "proposal" }));
+    assert_eq!([office.duties(), kim.duties()], ["approve Q", "approve P"]);
 
     let members = office.ok("GET /v1/members", Value::Null);
     let mut members = members["members"].as_array().unwrap().iter();

@@ -36,7 +36,7 @@ pub(crate) struct DutyList {
 }
 
 pub(crate) const LIST: Doc = Doc::new("listDuties", "List the items that you must act on")
-    .details("The node's token gets the duties of the whole office.")
+    .details("The node's token gets the duties of the whole office, except for approvals that it cannot give.")
     .errors(&[403, 404]);
 
 pub(crate) async fn list(
@@ -45,7 +45,7 @@ pub(crate) async fn list(
 ) -> Result<Json<DutyList>, Problem> {
     let range = Paging::new(query.limit, query.after).range()?;
     let assignee = match (query.user, app.has_node_token()) {
-        (None, true) => app.people.office_assignee(),
+        (None, true) => Assignee { viewer: app.handle.viewer.clone(), ..Assignee::office() },
         (None, false) => caller(&app)?,
         (Some(name), true) => app.people.assignee(app.people.current(&name)?.account.author())?,
         (Some(_), false) => {

@@ -49,15 +49,6 @@ impl People {
         Ok(Team::of(&users).assignee(users.current.get(name).ok_or(PeopleError::Unknown)?))
     }
 
-    /// The whole office. Without a user who approves, it has only the approvals that the node's token can give.
-    pub(crate) fn office_assignee(&self) -> Assignee {
-        if Team::of(&self.users()).has_approver {
-            return Assignee::office();
-        }
-        let token = Person { name: String::new(), role: PersonRole::Operator };
-        Assignee { viewer: Viewer::Person(token), ..Assignee::office() }
-    }
-
     /// Hides one of a user's `open` duties, and forgets those that have ended.
     pub(crate) fn dismiss_duty(
         &self,
