@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use fasti_core::command::{
     Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, Members, OwnKeys,
-    POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, SignatureView, Subscriptions,
+    POLICIES_AT_ONCE, Person, PersonRole, PolicyRange, ReadScope, SignatureView, Subscriptions,
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
@@ -225,7 +225,17 @@ async fn is_assigned(
             history.await?.items.into_iter().find(|edit| own_keys.contains(&edit.by.office));
         authors.extend(creation.map(|edit| edit.by.person));
     }
-    Ok(assignee.answers_for(&authors, PersonRole::Staff))
+    // A former editor who is now staff can resolve only the conflicts of their own events.
+    let mut needed = PersonRole::Editor;
+    let is_staff = |name: &&String| assignee.roles.get(*name) == Some(&PersonRole::Staff);
+    for name in authors.iter().flatten().filter(is_staff) {
+        let author = Viewer::Person(Person { name: name.clone(), role: PersonRole::Staff });
+        let (author, uid) = (Client::new(client, author), conflict.uid.clone());
+        if author.read(move |reader| reader.owns_event(&uid).map_err(CommandError::from)).await? {
+            needed = PersonRole::Staff;
+        }
+    }
+    Ok(assignee.answers_for(&authors, needed))
 }
 
 /// Collects a page from consecutive sections, so that later ones are read only if there is room.

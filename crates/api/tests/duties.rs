@@ -351,3 +351,21 @@ fn an_office_gets_no_approval_that_it_cannot_give() {
     office.ok(&format!("PATCH /v1/members/{key}"), json!({ "approver": false }));
     assert_eq!([office.duties(), kim.duties()], ["", ""]);
 }
+
+#[test]
+fn operators_get_the_conflicts_that_a_former_editor_can_no_longer_resolve() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let (ann, kim) = (office.add("ann", "editor"), office.add("kim", "operator"));
+    let event = json!({ "title": "One", "start": "2090-04-01T09:00:00" });
+    ann.ok("PUT /v1/events/own", event.clone());
+    office.ok("PUT /v1/events/shared", event);
+    let mut boston = node.boston();
+    for uid in ["own", "shared"] {
+        ann.ok(&format!("PATCH /v1/events/{uid}"), json!({ "title": "Two" }));
+        boston.patch(uid, &json!({ "title": "Three" }));
+    }
+    assert_eq!([&ann, &kim].map(|user| user.duties().matches("resolve").count()), [2, 0]);
+    office.ok("PATCH /v1/users/ann", json!({ "role": "staff" }));
+    assert_eq!([ann.duties(), kim.duties()], ["resolve own", "resolve shared"]);
+}

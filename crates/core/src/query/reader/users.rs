@@ -163,6 +163,15 @@ impl<'a> Reader<'a> {
         Ok(own)
     }
 
+    /// Like [`Self::own_events`], for one event.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn owns_event(&self, uid: &str) -> Result<bool, DiskError> {
+        let view = self.text_view(uid, Version::Effective)?;
+        Ok(!self.own_events(view.as_slice())?.is_empty())
+    }
+
     /// Whether this reader's user created a calendar and every event in it.
     ///
     /// # Errors
