@@ -215,3 +215,57 @@ fn staff_get_and_resolve_the_conflicts_of_their_own_bookings() {
     sam.ok(&resolve, json!({ "keep": "cancel" }));
     assert_eq!(office.duties(), "");
 }
+
+#[test]
+fn a_drafts_id_gets_the_same_answers_as_an_unknown_id() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let users = ["staff", "reader"].map(|role| office.add(role, role));
+    office.ok("POST /v1/resources", json!({ "name": "Hall" }));
+    office.publish("LAYOFFS", json!({ "start_date": day(1), "fasti:review": "draft" }));
+    users[0].ok("PUT /v1/events/own", series("Own", 13));
+    let mut secret = series("Secret", 9);
+    secret["privacy"] = json!("secret");
+    office.add("bob", "editor").ok("PUT /v1/events/case-LAYOFFS", secret);
+
+    let answers = |user: &User<'_>, id: &str| {
+        let uid = format!("policy-{id}");
+        let split = json!({ "recurrence_id": format!("{}T13:00:00", day(9)), "uid": uid });
+        let mut requests = vec![
+            (format!("PUT /v1/events/{uid}"), series("New", 9)),
+            ("POST /v1/events/own/split".into(), split.clone()),
+            (format!("GET /v1/report?policy=case-{id}"), Value::Null),
+        ];
+        for name in [id, uid.as_str()] {
+            let event = format!("/v1/events/{name}");
+            requests.extend([
+                (format!("GET {event}"), Value::Null),
+                (format!("GET {event}/history"), Value::Null),
+                (format!("PATCH {event}"), json!({ "title": "Taken" })),
+                (format!("DELETE {event}"), Value::Null),
+                (format!("POST {event}/split"), split.clone()),
+                (format!("POST {event}/restore"), json!({ "as_of": "2090-01-01T00:00:00Z" })),
+                (format!("POST {event}/rsvp"), json!({ "response": "accepted" })),
+                ("POST /v1/bookings".into(), json!({ "resource": "Hall", "uid": name })),
+                (format!("DELETE /v1/bookings/{name}"), Value::Null),
+                (format!("DELETE /v1/bookings/{name}?resource=Hall"), Value::Null),
+                (format!("GET /v1/policies/{name}"), Value::Null),
+                (format!("GET /v1/report?policy={name}"), Value::Null),
+                (format!("GET /v1/deliveries/Payroll/{name}"), Value::Null),
+            ]);
+        }
+        let send = |(request, body): (String, Value)| (user.send(&request, body), request);
+        let mut all = Vec::from_iter(requests.into_iter().map(send));
+        let upload = format!("PUT /dav/calendars/default/{id}.ics");
+        all.push((dav(user, &upload, "", &icalendar(&uid, "New")), upload));
+        let describe = |(got, request): (Got, String)| {
+            format!("{request}: {} {}", got.status, got.text).replace(id, "ID")
+        };
+        Vec::from_iter(all.into_iter().map(describe))
+    };
+    for user in &users {
+        for (draft, unknown) in answers(user, "LAYOFFS").iter().zip(&answers(user, "UNKNOWN")) {
+            assert_eq!(draft, unknown);
+        }
+    }
+}

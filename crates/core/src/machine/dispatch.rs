@@ -435,8 +435,14 @@ impl Dispatcher<'_> {
                 query.reply(|query| self.outbox.preview(step, *query.subscription, &query.after))
             }
             Command::Delivery(query) => query.reply(|query| {
-                rules::meetings::check_visible(log, calendars, actor, &query.uid)?;
-                self.outbox.as_tried(log, calendars, &query.system, &query.uid)
+                let tried = self.outbox.as_tried(log, calendars, &query.system, &query.uid);
+                match rules::meetings::check_visible(log, calendars, actor, &query.uid) {
+                    // A hidden event gets the same answer as an unknown one.
+                    Err(CommandError::UnknownEvent(uid)) => {
+                        tried.and(Err(CommandError::NotOwed { system: query.system, uid }))
+                    }
+                    visible => visible.and(tried),
+                }
             }),
             Command::Reach(query) => query.reply(|query| {
                 let uid = rules::policies::find(log, calendars, &query.policy)?.uid;

@@ -7,6 +7,7 @@ use crate::model::PrivateVisibility;
 use crate::model::command::compat::Command;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
+use crate::state::present::Access;
 use crate::state::rules::{meetings, policies};
 
 /// Determines which private events a read shows, and which actions it offers.
@@ -60,13 +61,18 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Refuses a report or bundle that would disclose a draft. `None` stands for a bundle of the whole log.
+    /// Refuses a report or bundle that would disclose a draft or a hidden event. `None` stands for a bundle of the whole log.
     pub(crate) fn check_evidence(self, policy: Option<&str>) -> Result<(), CommandError> {
         let Self { log, calendars, actor, .. } = self;
         match policy {
             _ if actor.has_role(PersonRole::Editor) => Ok(()),
             Some(id)
-                if calendars.projection().is_draft(&policies::find(log, calendars, id)?.uid) =>
+                if meetings::access(
+                    log,
+                    calendars,
+                    actor,
+                    &policies::find(log, calendars, id)?.uid,
+                ) == Access::None =>
             {
                 Err(CommandError::UnknownPolicy(id.to_owned()))
             }

@@ -136,6 +136,7 @@ pub(crate) fn interpret(
     let (uid, user) = (target.uid(), meetings::user(log, actor));
     let creates =
         matches!(change, Change::Replace(_) | Change::Upload { .. } | Change::Calendar(_));
+    staff::check_possible_draft(calendars, actor, uid, target.current().is_some(), creates)?;
     meetings::check_visible(log, calendars, actor, uid)
         .map_err(|error| if creates { meetings::private_to_another_user(uid) } else { error })?;
     let writer = Writer {

@@ -40,6 +40,22 @@ pub(crate) fn check_target(
     if is_allowed { Ok(()) } else { Err(editors_only("change other users' events")) }
 }
 
+/// Gives a user who sees no drafts the same refusal for a draft's UID as for an unused policy UID.
+pub(crate) fn check_possible_draft(
+    calendars: &CalendarState,
+    actor: &Actor,
+    uid: &str,
+    exists: bool,
+    creates: bool,
+) -> Result<(), CommandError> {
+    let is_unused = !exists && !actor.has_role(PersonRole::Editor) && is_policy(calendars, uid);
+    match is_unused || meetings::hides_draft(calendars, actor, uid) {
+        true if creates => Err(editors_only(CHANGE_POLICIES)),
+        true => Err(CommandError::UnknownEvent(uid.to_owned())),
+        false => Ok(()),
+    }
+}
+
 /// Refuses an edit that makes a staff user's event look like a policy, or like a colleague's meeting.
 pub(crate) fn check_result(
     log: &Replica,

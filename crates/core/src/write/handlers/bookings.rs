@@ -14,10 +14,9 @@ use crate::events::overrides::OVERRIDES;
 use crate::events::parsed::Event;
 use crate::events::schedule::{Schedule, ZONE};
 use crate::model::BookRequest;
-use crate::policy::parts;
+use crate::policy::{self, parts};
 use crate::state::rules::bookings::{self, Times, local_time};
-use crate::state::rules::meeting_rooms::find as find_meeting;
-use crate::state::rules::{meetings, staff};
+use crate::state::rules::{self, meetings, staff};
 use crate::write::interpret::{Change, check_not_part, check_uid};
 use crate::write::transaction::Transaction;
 
@@ -32,9 +31,7 @@ pub(crate) fn book(
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
     claims::check_caught_up(tx, &resource)?;
-    let meeting = (event.is_none() && slots.is_empty())
-        .then(|| find_meeting(tx.log(), tx.calendars(), &uid))
-        .flatten();
+    let meeting = (event.is_none() && slots.is_empty()).then(|| find_meeting(tx, &uid)).flatten();
     staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_ref().unwrap_or(&uid))?;
     if let Some(meeting) = meeting {
         return meeting_rooms::choose(tx, &meeting, resource).map(|()| resource);
@@ -73,7 +70,7 @@ pub(crate) fn cancel(
 ) -> Result<(), CommandError> {
     tx.refresh_bookings();
     let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
-    let meeting = find_meeting(tx.log(), tx.calendars(), uid);
+    let meeting = find_meeting(tx, uid);
     staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_deref().unwrap_or(uid))?;
     if let Some(meeting) = meeting {
         if meeting_rooms::abandon(tx, &meeting, only)? {
@@ -138,4 +135,10 @@ pub(super) fn resolve_displaced(
     }
     write(tx, &uid, Change::Patch(patch), &Condition::Always)?;
     Ok(uid)
+}
+
+/// The policy's meeting that a request names. A draft's ID is unknown to a user who cannot see it.
+fn find_meeting(tx: &Transaction<'_>, name: &str) -> Option<String> {
+    let is_hidden = meetings::hides_draft(tx.calendars(), tx.actor(), &policy::uid(name));
+    rules::meeting_rooms::find(tx.log(), tx.calendars(), name).filter(|_| !is_hidden)
 }

@@ -329,7 +329,7 @@ fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str) -> String 
             working_copy.into_iter().chain(effective::scheduled(tx.log(), tx.calendars(), uid));
         versions.any(|event| Place::of(uid, event.object()).is_some())
     };
-    while is_listed(&uid) {
+    while is_listed(&uid) && !meetings::hides_draft(tx.calendars(), tx.actor(), &uid) {
         uid = uid_beside(&uid, calendar);
     }
     uid

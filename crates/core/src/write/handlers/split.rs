@@ -109,6 +109,7 @@ fn check_splittable(
     new_uid: &str,
 ) -> Result<(), CommandError> {
     check_uid(new_uid)?;
+    staff::check_target(tx.log(), tx.calendars(), tx.actor(), new_uid)?;
     if tx.event(new_uid).is_ok() || policy::id_of(new_uid).is_some() {
         return Err(invalid("uid", format!("{new_uid:?} is already in use or names a policy")));
     }
@@ -146,7 +147,6 @@ fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, C
     let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
     tx.log().capacity().check_bytes(size)?;
     let event = Target::load(tx.log(), tx.calendars(), uid).after(&edits)?;
-    staff::check_target(tx.log(), tx.calendars(), tx.actor(), uid)?;
     staff::check_result(tx.log(), tx.calendars(), tx.actor(), None, &event)?;
     Ok(event)
 }
