@@ -367,5 +367,6 @@ fn operators_get_the_conflicts_that_a_former_editor_can_no_longer_resolve() {
     }
     assert_eq!([&ann, &kim].map(|user| user.duties().matches("resolve").count()), [2, 0]);
     office.ok("PATCH /v1/users/ann", json!({ "role": "staff" }));
-    assert_eq!([ann.duties(), kim.duties()], ["resolve own", "resolve shared"]);
+    assert_eq!([&ann, &kim].map(|user| user.duties().matches("resolve").count()), [1, 1]);
+    assert_eq!([&ann, &kim].map(|user| user.first()["conflict"]["uid"].take()), ["own", "shared"]);
 }

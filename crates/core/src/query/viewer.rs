@@ -64,16 +64,10 @@ impl Context<'_> {
     /// Refuses a report or bundle that would disclose a draft or a hidden event. `None` stands for a bundle of the whole log.
     pub(crate) fn check_evidence(self, policy: Option<&str>) -> Result<(), CommandError> {
         let Self { log, calendars, actor, .. } = self;
+        let is_hidden = |uid: &str| meetings::access(log, calendars, actor, uid) == Access::None;
         match policy {
             _ if actor.has_role(PersonRole::Editor) => Ok(()),
-            Some(id)
-                if meetings::access(
-                    log,
-                    calendars,
-                    actor,
-                    &policies::find(log, calendars, id)?.uid,
-                ) == Access::None =>
-            {
+            Some(id) if is_hidden(&policies::find(log, calendars, id)?.uid) => {
                 Err(CommandError::UnknownPolicy(id.to_owned()))
             }
             None if calendars.projection().has_drafts() => actor.require(
