@@ -3,8 +3,8 @@
 
 use fasti_calendar::ical;
 use fasti_core::command::{
-    CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation, Provenance,
-    Scheduling,
+    Condition, CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation, Patch,
+    PersonRole, PrivateVisibility, Provenance, Put, Scheduling, SetPrivateVisibility,
 };
 use fasti_core::outbox::{Filter, SubscriptionId, agreed, edit_notes};
 use serde_json::{Value, json};
@@ -130,4 +130,36 @@ fn only_the_guests_that_the_server_invited_are_left_to_it() {
     let guests = &stored(&offices, "m")["participants"];
     let agents = ["bob", "cy"].map(|id| guests[id]["scheduleAgent"].as_str());
     assert_eq!(agents, [Some("client"), None]);
+}
+
+#[test]
+fn a_stand_in_that_a_restored_node_finds_gives_its_calendar_no_private_details() {
+    for provenance in [Some(Provenance::Copy), None] {
+        let mut offices = Offices::new();
+        let (office, visibility) = (offices.all[1], PrivateVisibility::User);
+        offices.world.ask(office, SetPrivateVisibility { visibility }).unwrap();
+        let item = (offices.subscribe(1, BOB, "{}", Filter::default()), "e");
+        let backup = offices.world.offices[&office].disk.restored();
+        let event =
+            json!({"title": "Doctor", "start": "2030-01-02T12:00:00", "privacy": "private"});
+        let event = event.as_object().unwrap().clone();
+        let put = Put { uid: "e".into(), event, condition: Condition::Always };
+        offices.by(office, "ann", PersonRole::Editor, put.into()).unwrap();
+        confirm_all(&mut offices.world, office);
+
+        offices.world.restore(office, backup);
+        offices.world.settle();
+        let busy = copy_of(&offices, "e");
+        let outcome = import(&mut offices, item, [None, Some(&busy)], observation(provenance));
+        assert_ne!(outcome, CopyOutcome::Deferred);
+
+        let patch = json!({"title": "Biopsy", "start": "2030-01-03T12:00:00"});
+        let patch = patch.as_object().unwrap().clone();
+        let patch = Patch { uid: "e".into(), patch, condition: Condition::Always };
+        offices.by(office, "ann", PersonRole::Editor, patch.into()).unwrap();
+        let attempts = confirm_all(&mut offices.world, office);
+        let last = attempts.iter().rfind(|attempt| attempt.delivery.uid == "e").unwrap();
+        assert_eq!(last.delivery.event["start"], "2030-01-03T12:00:00");
+        assert_eq!(last.delivery.event["title"], "Busy", "{provenance:?}");
+    }
 }

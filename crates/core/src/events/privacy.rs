@@ -102,6 +102,11 @@ pub(crate) fn is_shared(path: &str) -> bool {
     (says_when(path) || SHARED.contains(&path) || is_source) && !is_detail
 }
 
+/// Whether an event is the stand-in that [`redact`] makes.
+pub(crate) fn is_redacted(event: &Object) -> bool {
+    Privacy::of(event) != Privacy::Public && event.get("title").is_some_and(|title| title == BUSY)
+}
+
 /// A private event as other offices see it.
 pub(crate) fn redact(fields: &Flat) -> Flat {
     let shared = fields.iter().filter(|(path, _)| is_shared(path));

@@ -11,6 +11,7 @@ use crate::base::error::CommandError;
 use crate::base::ids::{EntryHash, Incarnation, OfficeId};
 use crate::base::person::Tag;
 use crate::base::time::{Now, Rng};
+use crate::events::privacy::is_redacted;
 use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Request};
 use crate::model::read_plan::ReadPlan;
@@ -677,11 +678,12 @@ impl Dispatcher<'_> {
             && match edit.owner {
                 CopyOwner::Organizer => true,
                 _ if edit.owner.is_former() => false,
-                // A restored node finds the copies that it wrote.
+                // A restored node finds the copies that it wrote. A stand-in is one even without its mark.
                 CopyOwner::Shared
                     if existed
                         && edit.before.is_none()
-                        && observed.provenance == Some(Provenance::Copy) =>
+                        && (observed.provenance == Some(Provenance::Copy)
+                            || edit.event.as_ref().is_some_and(is_redacted)) =>
                 {
                     false
                 }

@@ -21,8 +21,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     (Fault(SurprisesAreReported, "a past deadline changes"), &[2263]),
     // The cause is not known.
     (Fault(WritesReadBack, "an event in a synced calendar"), &[1_000_003]),
-    // After a restore from before a private event, later edits of it reach the office's own synced calendar.
-    (Fault(HiddenTextStaysHidden, "private text"), &[1_000_000]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {

@@ -11,7 +11,7 @@ use crate::base::person::SYSTEM_PREFIX;
 use crate::events::address;
 use crate::events::meeting::Meeting;
 use crate::events::origin::{ORGANIZER_CONNECTED, is_invited_elsewhere, unverified_sources};
-use crate::events::privacy::{BUSY, Privacy};
+use crate::events::privacy::{Privacy, is_redacted};
 use crate::events::status::Status;
 use crate::model::{CopyOwner, ImportEdit, Observation, Provenance, Scheduling};
 use crate::policy::parts;
@@ -104,10 +104,7 @@ fn is_original(
 
 /// Whether a newly found item has the details of a private event that this office lacks, and may supply them.
 fn has_details(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) -> bool {
-    let is_detailed = |item: &Object| {
-        !Status::has_cancellation(item)
-            && (Privacy::of(item) == Privacy::Public || item.get("title") != Some(&BUSY.into()))
-    };
+    let is_detailed = |item: &Object| !Status::has_cancellation(item) && !is_redacted(item);
     edit.before.is_none()
         && edit.event.as_ref().is_some_and(is_detailed)
         && other_writer(tx, observed).is_none()
