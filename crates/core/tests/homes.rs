@@ -6,7 +6,7 @@ use fasti_core::command::{
     Condition, CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation, Patch,
     PersonRole, PrivateVisibility, Provenance, Put, Scheduling, SetPrivateVisibility,
 };
-use fasti_core::outbox::{Filter, SubscriptionId, agreed, edit_notes};
+use fasti_core::outbox::{DeliveryState, Filter, SubscriptionId, agreed, edit_notes};
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
@@ -161,5 +161,29 @@ fn a_stand_in_that_a_restored_node_finds_gives_its_calendar_no_private_details()
         let last = attempts.iter().rfind(|attempt| attempt.delivery.uid == "e").unwrap();
         assert_eq!(last.delivery.event["start"], "2030-01-03T12:00:00");
         assert_eq!(last.delivery.event["title"], "Busy", "{provenance:?}");
+    }
+}
+
+/// A connector confirms a cancellation without a request if it has no receipt, as after a restore.
+#[test]
+fn a_removed_deadline_is_canceled_when_its_own_offices_copy_is_found() {
+    for writer in [1, 2] {
+        let mut offices = Offices::new();
+        let (office, id) = (offices.all[1], offices.subscribe(1, ANN, "{}", Filter::default()));
+        offices
+            .publish("policy_update", json!({"fasti:deadlines": {"Due": "2030-05-15"}}))
+            .unwrap();
+        let attempts = confirm_all(&mut offices.world, office).into_iter();
+        let uid = attempts.map(|attempt| attempt.delivery.uid).find(|uid| uid != UID).unwrap();
+        let copy = copy_of(&offices, &uid);
+        offices.publish("policy_update", json!({"fasti:deadlines": null})).unwrap();
+
+        let mut observed = observation(Some(Provenance::Copy));
+        observed.writer = Some(offices.all[writer].to_string());
+        import(&mut offices, (id, &uid), [None, Some(&copy)], observed);
+        let is_canceled = confirm_all(&mut offices.world, office).iter().any(|attempt| {
+            attempt.delivery.uid == uid && attempt.delivery.state == DeliveryState::Cancelled
+        });
+        assert_eq!(is_canceled, offices.all[writer] == office);
     }
 }

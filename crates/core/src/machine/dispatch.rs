@@ -20,6 +20,7 @@ use crate::model::{
     SourceImport, SourceImported, StatusView,
 };
 use crate::outbox::{self, Outbox, StepContext};
+use crate::policy::parts;
 use crate::query::viewer::Context;
 use crate::query::{report, views};
 use crate::replication::gossip::Gossip;
@@ -701,6 +702,7 @@ impl Dispatcher<'_> {
         }
         let redelivers =
             observed.needs_delivery || import::is_edited_invitation(tx, &edit, &observed);
+        let is_forgotten = import::is_forgotten_copy(tx, &observed);
         // The system has only applied one of Fasti's own writes, perhaps of an event that is gone.
         let echo = edit.before.as_ref().filter(|(before, _)| Some(before) == edit.event.as_ref());
         let import::Imported { heads, outcome } = match (echo.filter(|_| redelivers), room) {
@@ -726,12 +728,15 @@ impl Dispatcher<'_> {
         let is_behind = edit.before.is_none()
             || room.is_some() && edit.owner.invitee().is_none()
             || heads != history::heads(self.log, self.calendars, uid);
-        if existed && (is_behind || redelivers) {
+        // A policy's meetings and deadlines have no edits.
+        let is_known = existed || is_forgotten && parts::is_part(uid);
+        self.outbox.imported(edit, heads);
+        if is_known && (is_behind || redelivers) {
             self.refresh_bookings();
             let Self { log, calendars, gossip, now, .. } = self;
-            self.outbox.tell_again(StepContext { log, calendars, gossip, now: *now }, id, uid)?;
+            let cx = StepContext { log, calendars, gossip, now: *now };
+            self.outbox.tell_again(cx, id, uid, is_forgotten)?;
         }
-        self.outbox.imported(edit, heads);
         Ok(outcome)
     }
 }

@@ -150,16 +150,20 @@ impl Outbox {
         Ok(kind.is_some_and(TargetKind::stores_text))
     }
 
-    /// Owes a system the event that it spoke of, if it wants that.
+    /// Queues an event that a system reported, if the system wants it. `is_forgotten` means that the system has a copy
+    /// from this office that no row records, which it must drop if the event is absent.
     pub(crate) fn tell_again(
         &mut self,
         cx: StepContext<'_>,
         id: SubscriptionId,
         uid: &str,
+        is_forgotten: bool,
     ) -> Result<bool, CommandError> {
         let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Tentative);
         let line = &self.lines[&id];
-        let wants = !line.slots.contains_key(uid) && self.select(line, &current, None).is_some();
+        let is_stray = is_forgotten && current.is_absent(line.subscription.as_ref().into());
+        let wants = !line.slots.contains_key(uid)
+            && (is_stray || self.select(line, &current, None).is_some());
         Ok(wants && self.replay_event(cx, id, uid)?)
     }
 

@@ -9,6 +9,7 @@ use fasti_calendar::ical;
 use serde_json::{Value, json};
 
 use self::changes::Permitted;
+pub(crate) use self::home::is_forgotten_copy;
 pub(crate) use self::redactions::keep_redactions;
 pub(crate) use self::table::Role;
 use self::table::{Home, Kind, Verdict, verdict};

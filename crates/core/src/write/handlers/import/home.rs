@@ -142,11 +142,21 @@ fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
     tx.log().levels().at(tx.log().graph(), &[at])
 }
 
-/// The other member that marked a newly found item as its copy.
+/// The office that marked a newly found item as its copy.
+fn writer(tx: &Transaction<'_>, observed: &Observation) -> Option<OfficeId> {
+    let prefix = observed.writer.as_deref()?;
+    tx.log().roster().offices().find(|office| office.to_string().starts_with(prefix)).copied()
+}
+
+/// Like [`writer`], if that is another member.
 fn other_writer(tx: &Transaction<'_>, observed: &Observation) -> Option<OfficeId> {
-    let (log, writer) = (tx.log(), observed.writer.as_deref()?);
-    let office = log.roster().offices().find(|office| office.to_string().starts_with(writer))?;
-    (log.roster().has_member(office) && !log.is_own_key(office)).then_some(*office)
+    let log = tx.log();
+    writer(tx, observed).filter(|office| log.roster().has_member(office) && !log.is_own_key(office))
+}
+
+/// Whether this office wrote a newly found item, and has lost its receipt, as in a restore.
+pub(crate) fn is_forgotten_copy(tx: &Transaction<'_>, observed: &Observation) -> bool {
+    writer(tx, observed).is_some_and(|office| tx.log().is_own_key(&office))
 }
 
 /// Refuses to create an event from another member's copy of it. The copy may be edited, outdated or without its
