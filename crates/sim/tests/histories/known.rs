@@ -9,8 +9,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // An office loses a revoked policy's past if the working copy's audience omits it.
-    (Fault(OutputsAgree, "the Automerge document"), &[1081, 1378, 1895, 2325, 2620]),
     // A restored calendar server keeps items that no longer apply to its office.
     (Fault(OutputsAgree, "a synced calendar"), &[1_000_003, 1_000_005, 1_000_009]),
     // An edit that applies beside a pending change takes the pending length along.

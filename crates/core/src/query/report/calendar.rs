@@ -17,7 +17,7 @@ use crate::state::rules::record::PolicyRecord;
 const OMITTED: [&str; 5] = ["@type", "created", "updated", "description", parts::PART_OF];
 
 impl PolicyCalendarPlan {
-    /// The requested policies and their predecessors, by ID. `None` stands for a policy that is not adopted or not shown here.
+    /// The requested policies and their predecessors, by ID. `None` stands for a policy that is not adopted or never applies here.
     ///
     /// # Errors
     /// If the disk cannot be read.
@@ -32,14 +32,14 @@ impl PolicyCalendarPlan {
 
 fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>, CommandError> {
     let (Scope { log, calendars, .. }, uid) = (scope, policy::uid(id));
-    let is_shown = !calendars.private().contains(&uid) && !calendars.projection().is_hidden(&uid);
     let copy = calendars
         .event(log, &uid)
         .filter(|copy| policy::id_in(&uid, copy.event.object()).is_some());
-    let Some(copy) = copy.filter(|_| is_shown) else { return Ok(None) };
+    let Some(copy) = copy.filter(|_| !calendars.private().contains(&uid)) else { return Ok(None) };
     let (office, today) = (log.origin(), calendars.today());
     let record = PolicyRecord::of(log, calendars, copy);
-    if !record.basis.is_adopted() {
+    // Calendars can show a revoked policy's new proposal, which may have another audience.
+    if !record.basis.is_adopted() || !record.timeline().ever_covers(&office) {
         return Ok(None);
     }
     let mut meetings = Vec::new();
