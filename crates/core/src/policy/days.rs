@@ -9,7 +9,7 @@ use jiff::civil::{Date, DateTime, Time};
 use serde_json::{Value, json};
 
 use crate::base::error::{CommandError, Object, invalid};
-use crate::events::event::{self, Leaf};
+use crate::events::event::{self, Flat, Leaf};
 use crate::events::overrides::OVERRIDES;
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
@@ -164,8 +164,19 @@ pub(crate) fn disagree(uid: &str, event: &Object) -> bool {
         }
 }
 
+/// The fields with both forms of a policy's days equal. `None` if that would end it before it starts.
+pub(crate) fn repair(uid: &str, fields: &Flat, authority: Authority) -> Option<Flat> {
+    let event = event::unflatten(fields);
+    if !disagree(uid, &event) {
+        return Some(fields.clone());
+    }
+    let edits = event::merge_patch(fields, &repair_patch(&event, authority)?).ok()?;
+    let repaired = event::edited(fields.clone(), &edits);
+    (!disagree(uid, &event::unflatten(&repaired))).then_some(repaired)
+}
+
 /// The merge patch that gives both forms the same days. `None` if the last would be before the first.
-pub(crate) fn repair(event: &Object, authority: Authority) -> Option<Object> {
+fn repair_patch(event: &Object, authority: Authority) -> Option<Object> {
     let (policy, shape) = (Policy::of(event)?, Shape::of(event));
     let (stated, shown) = (policy.start()?, start_of(event)?.date());
     let first = match authority {

@@ -75,6 +75,21 @@ fn a_proposed_change_leaves_the_published_version_in_force() {
 }
 
 #[test]
+fn a_new_first_day_does_not_put_a_pending_last_day_in_calendars() {
+    let mut network = Network::new(json!({"end_date": "2023-11-30"}));
+    assert!(network.update(json!({"end_date": "2023-12-31", "fasti:review": "proposal"})).pending);
+    assert!(!network.update(json!({"start_date": "2023-11-11"})).pending);
+    let stored = disk(&network.world, network.branch);
+    let shown = Reader::office(&*stored).event_in("policy-A", Version::Effective).unwrap().unwrap();
+    assert_eq!(shown.event["start"], "2023-11-11T00:00:00");
+    assert_eq!(shown.event["duration"], "P20D");
+
+    network.reject();
+    assert_eq!(network.world.event(network.core, "policy-A").unwrap().event["duration"], "P20D");
+    assert!(network.world.conflicts(network.core).is_empty());
+}
+
+#[test]
 fn a_bare_proposal_takes_only_its_authors_own_policy_out_of_force() {
     let mut network = Network::new(json!({"limit": 50}));
     network.propose(network.branch);

@@ -11,8 +11,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // A restored calendar server keeps items that no longer apply to its office.
     (Fault(OutputsAgree, "a synced calendar"), &[1_000_003, 1_000_005, 1_000_009]),
-    // An edit that applies beside a pending change takes the pending length along.
-    (Fault(OutputsAgree, "a policy's days in calendars"), &[2092, 2197]),
     // Stays before a policy's first day, or on it, act on other days than the writer sees.
     (Fault(WritesReadBack, "a publication"), &[2278]),
     (Fault(WritesReadBack, "a policy in a synced calendar"), &[2057]),

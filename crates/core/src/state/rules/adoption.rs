@@ -7,7 +7,8 @@ use jiff::civil::Date;
 
 use super::history;
 use crate::base::person::is_author;
-use crate::events::event::Flat;
+use crate::events::event::{self, Flat};
+use crate::policy::days::{self, Authority};
 use crate::policy::{self, TIMELINES};
 use crate::replication::log::graph::Index;
 use crate::replication::log::row::{Rejection, Verdict};
@@ -61,6 +62,19 @@ impl<'a> Scope<'a> {
         let read =
             |at| (selects(at) && self.counts(at)).then(|| history::surviving_edit(self.log, at))?;
         self.calendars.documents().fields_of(self.log.graph(), uid, read).map(history::visible)
+    }
+
+    /// The fields of a published policy, without the edits that await approval.
+    ///
+    /// An edit derives the schedule from the working copy's days, which may be pending, so the terms decide it here.
+    /// A difference that the working copy has too is a conflict, and stays.
+    pub(super) fn published(self, uid: &str, awaiting: &BTreeSet<Index>) -> Option<Flat> {
+        let fields = self.fields(uid, |at| !awaiting.contains(&at))?;
+        let disagrees = |fields: &Flat| days::disagree(uid, &event::unflatten(fields));
+        if !disagrees(&fields) || disagrees(&self.fields(uid, |_| true)?) {
+            return Some(fields);
+        }
+        days::repair(uid, &fields, Authority::Terms).or(Some(fields))
     }
 
     /// The day of a Unix time in milliseconds, in the network's zone.

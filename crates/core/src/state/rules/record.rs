@@ -108,8 +108,7 @@ impl<'a> PolicyRecord<'a> {
             if basis == Basis::Published && is_proposed {
                 basis = Basis::Proposal;
             } else if basis == Basis::Published && !awaiting.is_empty() {
-                let fields = scope.fields(uid, |at| !awaiting.contains(&at));
-                adopted = fields.map(|fields| event::unflatten(&fields));
+                adopted = scope.published(uid, &awaiting).map(|fields| event::unflatten(&fields));
             }
         }
         Self {

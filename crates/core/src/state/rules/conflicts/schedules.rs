@@ -64,7 +64,8 @@ pub(crate) fn choices(
             |path: &str| time_fields::is_of_series(path) || time_fields::is_exception(path);
         for (head, side) in sides {
             let side = with_fields(&current, &side, is_schedule);
-            let repaired = [Authority::Calendar, Authority::Terms].map(|by| repair(uid, &side, by));
+            let repaired =
+                [Authority::Calendar, Authority::Terms].map(|by| days::repair(uid, &side, by));
             versions.extend(repaired.into_iter().flatten().map(|side| (head, side)));
         }
     } else {
@@ -73,13 +74,13 @@ pub(crate) fn choices(
             (Authority::Terms, &[FIRST_DAY, LAST_DAY]),
         ] {
             let writer = rules.heads(latest.writers_of(id, names)).first().copied();
-            versions.extend(repair(uid, &current, authority).map(|fields| (writer, fields)));
+            versions.extend(days::repair(uid, &current, authority).map(|fields| (writer, fields)));
         }
     }
     versions.extend(combine(uid, &combined, &clash).map(|fields| (None, fields)));
     if heads.iter().any(|head| rules.rank(*head).is_some()) {
         // Users can always keep the schedule that shows.
-        versions.extend(repair(uid, &current, Authority::Terms).map(|fields| (None, fields)));
+        versions.extend(days::repair(uid, &current, Authority::Terms).map(|fields| (None, fields)));
     }
     named(versions.iter().map(|(writer, fields)| of_series(&current, *writer, fields)))
 }
@@ -144,7 +145,7 @@ fn combine(uid: &str, current: &Flat, clash: &Clash) -> Option<Flat> {
         edits.entry(time_fields::path(old, EXCLUDED)).or_insert(None);
         edits.insert(time_fields::path(new, EXCLUDED), leaf.clone());
     }
-    let fields = repair(uid, &event::edited(current.clone(), &edits), Authority::Both)?;
+    let fields = days::repair(uid, &event::edited(current.clone(), &edits), Authority::Both)?;
     starts_on_rule(&fields).unwrap_or(true).then_some(fields)
 }
 
@@ -153,17 +154,6 @@ fn starts_on_rule(fields: &Flat) -> Option<bool> {
     let start = fields.get(START)?.as_str()?.parse().ok()?;
     let rule = Rule::from_json(fields.get(RULES)?.to_json().get(0)?, "").ok()?;
     Some(rule.exclusions(start).next() == Some(start))
-}
-
-/// The fields with both forms of a policy's days equal. `None` if that would end it before it starts.
-fn repair(uid: &str, fields: &Flat, authority: Authority) -> Option<Flat> {
-    let event = event::unflatten(fields);
-    if !days::disagree(uid, &event) {
-        return Some(fields.clone());
-    }
-    let edits = event::merge_patch(fields, &days::repair(&event, authority)?).ok()?;
-    let repaired = event::edited(fields.clone(), &edits);
-    (!days::disagree(uid, &event::unflatten(&repaired))).then_some(repaired)
 }
 
 /// Removes repeated schedules, and makes the names unique.
