@@ -77,6 +77,19 @@ fn parts_appear_everywhere_and_change_only_with_approval() {
 }
 
 #[test]
+fn a_stay_before_the_first_day_leaves_earlier_deadlines_alone() {
+    let mut offices = Offices::new();
+    let deadlines = json!({"Apply": "2030-02-01", "Enroll": "2030-03-15"});
+    offices.publish("policy_update", json!({"fasti:deadlines": deadlines})).unwrap();
+    let stay = json!({"fasti:suspended": true, "fasti:from": "2030-03-01"});
+    offices.publish("policy_update", stay).unwrap();
+    assert_eq!(
+        parts(&offices, 2)[..2],
+        ["02-01T00:00 Apply: Youth sports confirmed", "03-15T00:00 Enroll: Youth sports cancelled"]
+    );
+}
+
+#[test]
 fn a_successor_ends_the_meetings_and_cancels_later_deadlines() {
     let mut offices = with_parts();
     offices.approve("YSP", &[]);

@@ -104,7 +104,7 @@ pub(crate) fn of(
         parts.push(part(&format!("{MEETING_SUFFIX}{day}"), &title, takes_place, event));
     }
     for (name, day) in deadlines(policy) {
-        let applies = timeline.nearest_standing(office, day).binds();
+        let applies = timeline.deadline_applies(office, day);
         parts.push(part(
             &format!("-{}", digest(name)),
             &format!("{name}: {}", title(day)),

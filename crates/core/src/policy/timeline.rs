@@ -150,6 +150,16 @@ impl Timeline {
         }
     }
 
+    /// Whether a deadline on this day binds an office. A stay leaves earlier deadlines alone, even before the first day.
+    pub(crate) fn deadline_applies(&self, office: &OfficeIdentity, day: Date) -> bool {
+        match self.nearest_standing(office, day) {
+            Standing::Suspended if day < self.first => {
+                !listed_on(&self.stays, office, day).unwrap_or(false)
+            }
+            standing => standing.binds(),
+        }
+    }
+
     /// The latest successor that displaces this policy.
     pub(crate) fn successor(&self, office: &OfficeIdentity, day: Date) -> Option<&Successor> {
         let active = self.successors.iter().filter(|later| later.timeline.replaces(office, day));
@@ -262,8 +272,7 @@ impl Timeline {
         office: &OfficeIdentity,
         day: Date,
     ) -> Option<bool> {
-        let (_, offices) = by_day.range(..=day.max(self.first)).next_back()?;
-        Some(offices.as_ref().is_none_or(|offices| offices.contains(office)))
+        listed_on(by_day, office, day.max(self.first))
     }
 
     /// Whether this policy displaces its predecessors. One that was canceled after it started still does.
@@ -314,6 +323,12 @@ impl Timeline {
         days.extend(self.successors.iter().flat_map(|later| later.timeline.standing_days()));
         days
     }
+}
+
+/// Whether the list that applies on a day has an office. `None` before the first list.
+fn listed_on(by_day: &BTreeMap<Date, Offices>, office: &OfficeIdentity, day: Date) -> Option<bool> {
+    let (_, offices) = by_day.range(..=day).next_back()?;
+    Some(offices.as_ref().is_none_or(|offices| offices.contains(office)))
 }
 
 fn offices_in(list: &Value) -> Offices {

@@ -14,7 +14,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // Stays before a policy's first day, or on it, act on other days than the writer sees.
     (Fault(WritesReadBack, "a publication"), &[2278]),
     (Fault(WritesReadBack, "a policy in a synced calendar"), &[2057]),
-    (Fault(SurprisesAreReported, "a past deadline changes"), &[2263]),
     // The cause is not known.
     (Fault(WritesReadBack, "an event in a synced calendar"), &[1_000_003]),
 ];

@@ -49,7 +49,7 @@ fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>
         meetings.push(item.event);
     }
     let deadlines = parts::deadlines(record.content()).into_iter().map(|(name, day)| {
-        let applies = record.timeline().nearest_standing(&office, day).binds();
+        let applies = record.timeline().deadline_applies(&office, day);
         json!({ "name": name, "day": day.to_string(), "applies": applies })
     });
     Ok(Some(json!({
