@@ -13,7 +13,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     (Fault(OutputsAgree, "a synced calendar"), &[1_000_003, 1_000_005, 1_000_009]),
     // Stays before a policy's first day, or on it, act on other days than the writer sees.
     (Fault(WritesReadBack, "a publication"), &[2278]),
-    (Fault(WritesReadBack, "a policy in a synced calendar"), &[2057]),
     // The cause is not known.
     (Fault(WritesReadBack, "an event in a synced calendar"), &[1_000_003]),
 ];

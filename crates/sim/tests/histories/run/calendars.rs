@@ -10,7 +10,7 @@ use crate::histories::icalendar::Calendar;
 use crate::histories::oracles::read_back::{self, CalendarEdit};
 use crate::histories::oracles::surprises;
 use crate::histories::step::{Edit, Item, Office, Place, policy_uid};
-use crate::histories::views::{self, Snapshot};
+use crate::histories::views::{self, Periods, Snapshot};
 use crate::histories::world::{SYNCED, items};
 
 impl Run {
@@ -48,6 +48,11 @@ impl Run {
         self.settle();
         let is_down = matches!(place, Place::Synced(office) if self.world.systems.borrow().down.contains(&office));
         if is_down || self.conflicts(place.office()) > conflicts || self.lists_a_problem(place) {
+            return;
+        }
+        if let (Item::Policy(policy), Edit::Reschedule(_)) = (item, edit)
+            && self.starts_in_a_stay(place.office(), policy, &saved[0])
+        {
             return;
         }
         let input = match (place, item) {
@@ -135,6 +140,20 @@ impl Run {
             text.unwrap_or_default(),
         );
         self.record(response).is_success()
+    }
+
+    /// Whether the saved start is now the policy's first day, on which it is suspended. The edit then reads back in the
+    /// terms, because a policy's event spans only the days on which it binds the office.
+    fn starts_in_a_stay(&mut self, office: Office, policy: &str, saved: &Calendar) -> bool {
+        let Some(start) = saved.occurrences().first().map(|first| first.start.date()) else {
+            return false;
+        };
+        let terms = views::terms(&mut self.world, office, policy, start);
+        let periods = Periods::parse(&terms["timeline"]);
+        periods
+            .0
+            .first()
+            .is_some_and(|(first, _, standing)| *first == start && standing == "suspended")
     }
 
     fn conflicts(&mut self, office: Office) -> usize {
