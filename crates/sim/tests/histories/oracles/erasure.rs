@@ -97,9 +97,9 @@ fn histories(world: &mut World) -> BTreeMap<String, BTreeSet<String>> {
         let uid = text(&view["uid"]);
         let path = format!("/v1/events/{}/history", fasti_api::path_segment(uid));
         let history = world.find(admin, &path);
-        let entries = BTreeSet::from_iter(
-            items(&history["edits"]).iter().map(|edit| text(&edit["entry"]).to_owned()),
-        );
+        // A history also lists a successor's approval, which belongs to the successor and is erased only with it.
+        let own = items(&history["edits"]).iter().filter(|edit| edit["decision"] != "replaced");
+        let entries = BTreeSet::from_iter(own.map(|edit| text(&edit["entry"]).to_owned()));
         // A person can be erased from private details without any loss of history.
         if !entries.is_empty()
             && view["event"]["privacy"].as_str().is_none_or(|privacy| privacy == "public")
