@@ -9,8 +9,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // A restored calendar server keeps items that no longer apply to its office.
-    (Fault(OutputsAgree, "a synced calendar"), &[1_000_003, 1_000_005, 1_000_009]),
     // Stays before a policy's first day, or on it, act on other days than the writer sees.
     (Fault(WritesReadBack, "a publication"), &[2278]),
     // The cause is not known.
