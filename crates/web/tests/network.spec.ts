@@ -27,7 +27,7 @@ test('an office sees its links, a failing system, a policy’s progress and its 
   await page.getByLabel('Watch a policy').selectOption({ label: 'Gym hours' });
   await expect(cells('Denver')).toHaveText(['Online', 'Received', 'None', 'Core']);
   await expect(cells('Boston')).toHaveText([/Offline\s*Last contact: /, 'No receipt yet', 'None', 'Unknown']);
-  await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/Core · CRM Failing.*refused.*Boston Offline/s);
+  await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/Core · CRM Retrying.*refused.*Boston Offline/s);
   await expect(syncState).toHaveText('In sync with 1 of 2 others');
   await look(page, 'network-troubled', true);
 

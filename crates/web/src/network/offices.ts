@@ -80,12 +80,12 @@ function reasonsOf(member: Member, status: Status): string[] {
   return [contact(member.last_seen), ...behind, ...(error ? [words.dialError(error)] : [])];
 }
 
-/** The state `failing` takes 16 attempts, which is hours for a single change. An error or an old delivery shows a fault sooner. */
+/** Only the node declares a system `failing`. That can take hours for a single change, so its last error and an old delivery show too. */
 function faultOf({ state, pending, dead, unconfirmed_since }: System, member: Member, error: string) {
   if (state === 'failing' || state === 'gone') return state;
   if (dead > 0) return 'dead';
   if (state === 'paused' || pending === 0 || !member.connected) return undefined;
-  if (error) return 'failing';
+  if (error) return 'retrying';
   return unconfirmed_since !== null && Date.now() - unconfirmed_since > BEHIND_AFTER ? 'behind' : undefined;
 }
 

@@ -403,6 +403,7 @@ const de: Texts = {
   states: {
     active: 'Aktiv',
     failing: 'Gestört',
+    retrying: 'Neuer Versuch',
     paused: 'Angehalten',
     gone: 'Abgemeldet',
     behind: 'Im Rückstand',

@@ -369,6 +369,7 @@ const en = {
   states: {
     active: 'Active',
     failing: 'Failing',
+    retrying: 'Retrying',
     paused: 'Paused',
     gone: 'Unsubscribed',
     behind: 'Behind',

@@ -403,6 +403,7 @@ const es: Texts = {
   states: {
     active: 'Activa',
     failing: 'Con errores',
+    retrying: 'Reintentando',
     paused: 'En pausa',
     gone: 'Dada de baja',
     behind: 'Atrasada',

@@ -403,6 +403,7 @@ const fr: Texts = {
   states: {
     active: 'Active',
     failing: 'En échec',
+    retrying: 'Nouvel essai',
     paused: 'En pause',
     gone: 'Désabonnée',
     behind: 'En retard',
