@@ -1,4 +1,4 @@
-<!-- A review: what changed since the last one, each pending change with its own decision, and the sign-offs that offices will owe. -->
+<!-- A review: what changed since the last one, each pending change with its own decision, and the sign-offs that will be due. -->
 <script lang="ts">
   import { isPolicy } from '../calendar/effective';
   import type { Effect, HistoryEntry, PolicyReview, Signature } from '../lib/answers';
@@ -45,7 +45,7 @@
 
   const authors = (all: Signature[]) => listOf(all.map((by) => `${signer(by)}, ${atMoment(by.time)}`));
   const isTerm = ({ kind }: Effect) => kind === 'term';
-  /** New duties are listed below, with all that offices will owe. */
+  /** New duties are listed below, with all sign-offs that will be due. */
   const isNoNewDuty = ({ kind, before }: Effect) => kind !== 'duty' || before !== null;
 </script>
 

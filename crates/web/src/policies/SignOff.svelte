@@ -1,4 +1,4 @@
-<!-- Shows the offices' sign-off duties, and retracts this office's sign-off. A sign-off that it owes is above the policy's text. -->
+<!-- Shows the offices' sign-off duties, and retracts this office's sign-off. An outstanding sign-off is above the policy's text. -->
 <script lang="ts">
   import type { DutyState, OfficeDuties, Policy } from '../lib/answers';
   import { post } from '../lib/api';
@@ -66,7 +66,7 @@
       {/each}
       {#if own?.duties.length}<h3>{own.name}</h3><Duties duties={own.duties} />{/if}
       {#if latest}
-        <!-- While another sign-off is owed, its button is the only one in sight. -->
+        <!-- While another sign-off is outstanding, its button is the only one in sight. -->
         <details open={!owes}>
           <summary>✓ {t.signOff.signedBy(signer(latest.by), atMoment(latest.by.time))}</summary>
           {#if latest.note}<blockquote>{latest.note}</blockquote>{/if}

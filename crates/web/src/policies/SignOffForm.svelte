@@ -1,4 +1,4 @@
-<!-- Records this office's sign-off. If one is owed, it also shows what the office has to implement. -->
+<!-- Records this office's sign-off. If one is outstanding, it also shows what the office has to implement. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { post } from '../lib/api';
