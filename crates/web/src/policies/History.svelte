@@ -42,7 +42,9 @@
   const compare = (from: string, to: string) => route.replace('policies', route.parts[1]!, 'history', ...(from ? [from, to] : []));
 
   const actOf = ({ fields, decision }: HistoryEntry) => (decision ? t.policies.decisions[decision] : fields.includes('@type') ? t.reading.created : t.policies.wrote);
-  const termsOf = ({ effects = [] }: HistoryEntry) => [...new Set(effects.filter(({ kind }) => kind === 'term').map(effectName))].join(', ');
+  /** Only a policy has effects. */
+  const namesOf = ({ effects = [], fields }: HistoryEntry) => (isPolicy(policy.content) ? effects.filter(({ kind }) => kind === 'term').map(effectName) : fields.flatMap((field) => t.policies.fields[field] ?? []));
+  const termsOf = (entry: HistoryEntry) => [...new Set(namesOf(entry))].join(', ');
 </script>
 
 {#snippet options()}{#each choices as { value, label } (value)}<option {value}>{label}</option>{/each}{/snippet}

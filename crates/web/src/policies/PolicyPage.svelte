@@ -18,6 +18,8 @@
   import Approvals from './Approvals.svelte';
   import Changes from './Changes.svelte';
   import Conflicts from './Conflicts.svelte';
+  import { differencesOfEvents } from './differences';
+  import Differences from './Differences.svelte';
   import { completed, formOf } from './form';
   import { forms } from './forms.svelte';
   import History from './History.svelte';
@@ -109,14 +111,19 @@
       {/each}
     </div>
   {/snippet}
-  {#snippet change(title: string, entry: string | undefined)}
-    {#if login.mayEdit && isPolicy(policy.content) && entry}<details class="screen"><summary>{title}</summary><Changes {policy} query={{ entry }} /></details>{/if}
+  {#snippet change(title: string, entry: string | undefined, content: CalendarEvent)}
+    {#if login.mayEdit && entry}
+      <details class="screen">
+        <summary>{title}</summary>
+        {#if isPolicy(policy.content)}<Changes {policy} query={{ entry }} />{:else}<Differences changes={differencesOfEvents((adoptedOf(policy) ?? policy).content, content)} />{/if}
+      </details>
+    {/if}
   {/snippet}
   <Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} isChange={adoptedOf(policy) !== undefined || !['draft', 'cancelled'].includes(policy.terms?.standing ?? 'draft')}>
-    {#snippet details({ by, content })}{@render change(t.rejection.showChange, by.entry)}{@render revise(content)}{/snippet}
+    {#snippet details({ by, content })}{@render change(t.rejection.showChange, by.entry, content)}{@render revise(content)}{/snippet}
   </Rejections>
   {#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content, by } (version)}
-    <div class="rejection screen">{@render change(t.rejection.discarded, by[0]?.entry)}{@render revise(content)}</div>
+    <div class="rejection screen">{@render change(t.rejection.discarded, by[0]?.entry, content)}{@render revise(content)}</div>
   {/each}
 {/snippet}
 

@@ -10,6 +10,8 @@
   import { adoptedOf, amendedDay, amendmentsOf, contentOn } from './amendments';
   import Changes from './Changes.svelte';
   import { datesOf } from './dates';
+  import { differencesOfEvents } from './differences';
+  import Differences from './Differences.svelte';
   import { pathOf } from './requests';
   import Terms from './Terms.svelte';
   import { daysOf } from './text';
@@ -32,7 +34,12 @@
   <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
   <p class="days">{daysOf(content)}</p>
   <p class="note"><strong>{number === undefined ? t.reading.proposed : t.reading.version(number)}</strong> · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
-  {#if previous && isPolicy(version)}<details class="changes review"><summary><strong>{t.reading.since(previous)}</strong></summary><Changes {policy} query={{ from: previous, to: number }} /></details>{/if}
+  {#if previous}
+    <details class="changes review">
+      <summary><strong>{t.reading.since(previous)}</strong></summary>
+      {#if isPolicy(version)}<Changes {policy} query={{ from: previous, to: number }} />{:else if before}<Differences changes={differencesOfEvents(before, version)} />{/if}
+    </details>
+  {/if}
   {#if start && days.length > 1}
     <nav class="tabs" aria-label={t.policies.timeline}>
       {#each days as from (from)}

@@ -5,9 +5,10 @@ import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../l
 import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
 import { atWall, isDay } from '../lib/time';
+import type { CalendarEvent } from '../lib/types';
 import type { Attachment } from './documents';
 import { listOf } from './schedule';
-import { partsOfTerm, termName, type Part } from './text';
+import { partsOf as partsOfEvent, partsOfTerm, termName, type Part } from './text';
 
 export interface Piece {
   text: string;
@@ -52,6 +53,9 @@ export function differencesOf(effects: Effect[], policy: string, first: string):
 /** An approved event that is no policy has these instead of effects. */
 export const differencesOfTerms = (terms: ChangedTerm[]): Difference[] =>
   terms.map(({ label, before, after }) => ({ key: label, name: termName(label), passages: [{ pieces: changedWords(before, after) }] }));
+
+/** The node compares only policies, so two versions of any other event are compared here. */
+export const differencesOfEvents = (before: CalendarEvent, after: CalendarEvent): Difference[] => markParts(partsOfEvent(before), partsOfEvent(after));
 
 /** The paragraphs that an amendment changes, as a timeline lists them. */
 export function differenceOfParagraphs(paragraphs: ChangedParagraph[]): Difference {

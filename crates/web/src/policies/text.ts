@@ -155,7 +155,7 @@ export function daysOf(content: CalendarEvent): string {
 }
 
 /** All terms, without amendments. */
-function partsOf(content: CalendarEvent): Part[] {
+export function partsOf(content: CalendarEvent): Part[] {
   const { start, end } = datesOf(content);
   return [
     { key: 'title', name: t.policies.name, value: content.title ?? '' },
