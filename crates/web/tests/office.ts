@@ -58,6 +58,21 @@ export async function signOut(page: Page, name: string) {
   await page.locator('main.alone').waitFor();
 }
 
+/** The routes that can change a policy's terms or standing. */
+const POLICY_WRITE = /^\/v1\/(publish$|events\/(policy|fasti-part)-[^/]+(\/split|\/restore)?$|policies\/[^/]+\/(?!sign-off))/;
+
+/** Complains of each write to a policy that the page has not tried as a dry run. */
+function requireDryRuns(page: Page, complain: (text: string) => void) {
+  const tried = new Set<string>();
+  page.on('request', (request) => {
+    const { pathname, searchParams } = new URL(request.url());
+    if (request.method() === 'GET' || !POLICY_WRITE.test(pathname)) return;
+    const write = `${request.method()} ${pathname} ${request.postData() ?? '{}'}`;
+    if (searchParams.has('dry_run')) tried.add(write);
+    else if (!tried.has(write) && !write.includes('"dry_run":true')) complain(`No dry run before ${write}`);
+  });
+}
+
 export class Office {
   /** What the page complained of: none of it may be there in the end. */
   readonly complaints: string[] = [];
@@ -89,6 +104,7 @@ export class Office {
     };
     // Whoever is asked whether to leave the page does.
     page.on('dialog', (dialog) => void dialog.accept().catch(() => {}));
+    requireDryRuns(page, complain);
     page.on('pageerror', (error) => complain(String(error)));
     page.on('console', (message) => {
       if (message.type() === 'error') complain(message.text());

@@ -128,6 +128,44 @@ test('surprising effects need a confirmation before a save and a decision', asyn
   await Promise.all([dan.close(), sue.close()]);
 });
 
+test('an undo with a surprising effect needs a confirmation', async () => {
+  await publish('UNDO', { 'fasti:implement_by': '2020-06-01' });
+  await core.approve('UNDO');
+  await update('UNDO', { 'fasti:implement_by': '2080-06-01' });
+  const eve = await core.user('Eve');
+  await eve.go('policies/UNDO');
+  await eve.button('Discard change').click();
+  await eve.choose('Discard change');
+  await eve.undo('The approved version was restored');
+  await expect(eve.page.getByRole('dialog')).toContainText('clears a late, overdue or missed mark');
+  await eve.choose('Cancel');
+  await eve.dismiss('The change was not saved');
+  expect(await core.get('/v1/policies/UNDO')).toMatchObject({ changed: false });
+  await eve.page.keyboard.press('Control+z');
+  await eve.choose('Continue anyway');
+  await expect.poll(() => core.get('/v1/policies/UNDO')).toMatchObject({ changed: true });
+  await eve.close();
+});
+
+test('an approved event that is not a policy shows the changes between its versions', async () => {
+  const { page } = core;
+  await core.post('/v1/events', event('Gala', 40, '18:00', { uid: 'gala', description: 'Tickets cost $10.' }));
+  await core.approve('gala');
+  await core.patch('gala', { description: 'Tickets cost $20.' });
+  await core.approve('gala');
+  await core.patch('gala', { description: 'Tickets cost $90.' });
+  await core.post('/v1/policies/gala/reject', { reason: 'Too much' });
+  await core.logIn();
+  await core.go('policies/gala');
+  await page.getByText('Show the rejected change').click();
+  await expect(marks(page.locator('.rejection'))).toHaveText(['20', '90']);
+  await page.getByRole('link', { name: 'History' }).click();
+  await expect(page.getByRole('list', { name: 'History' }).getByRole('listitem').filter({ hasText: 'edited it' })).toHaveText([/Text$/, /Text$/]);
+  await page.getByRole('link', { name: 'Version 2' }).click();
+  await page.getByText('Changes since version 1').click();
+  await expect(marks(page.getByRole('article'))).toHaveText(['10', '20']);
+});
+
 test('a director sees the change and one button, and finds the due date in the calendar and the timeline', async () => {
   const text = (limit: number) => Array.from({ length: 30 }, (_, index) => `## Section ${index + 1}\n\nLimit ${index + 1} is $${index < 12 ? limit : 50}. Staff keep each receipt and file it within ten days.`).join('\n\n');
   const [from, due] = [dayFromToday(20), dayFromToday(10)];
@@ -201,7 +239,17 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await expect(meeting).toHaveAccessibleName(/11:00.AM/);
 
   await denver.calendar('Week', '2080-02-05');
+  await drag(2, 'This and following events');
+  await denver.dismiss('is pending approval');
+  // The calendar still shows the approved time, so a second drag overwrites a change that its author cannot see.
   await drag(1, 'This and following events');
+  await expect(page.getByRole('dialog')).toContainText('This replaces a pending change to the same meetings');
+  await picture(denver, 'review-drag-surprise');
+  await denver.choose('Cancel');
+  await denver.dismiss('The change was not saved');
+  expect((await denver.get('/v1/policies/MEET')).content['fasti:policy'].amendments).toMatchObject({ '2080-02-05': { 'fasti:meeting': [{ time: '11:00' }] } });
+  await drag(1, 'This and following events');
+  await denver.choose('Continue anyway');
   await approve();
   expect([await termsOn('MEET', '2080-01-29'), await termsOn('MEET', '2080-02-12')]).toMatchObject([{ 'fasti:meeting': { time: '09:00' } }, { 'fasti:meeting': { time: '10:00' } }]);
 
@@ -223,6 +271,14 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await drag(1, 'All events', 1);
   await approve();
   await expect(meeting).toHaveAccessibleName(/Tue, Mar 5, 11:00/);
+
+  // The count covers the meetings before the amendment too.
+  await publish('FEW', { title: 'Coaches', start_date: '2081-01-06', 'fasti:meeting': { ...MEETING, rule: 'FREQ=WEEKLY;BYDAY=MO;COUNT=3' } });
+  await denver.calendar('Week', '2081-01-13');
+  await drag(1, 'This and following events', 1);
+  await denver.dismiss('was moved');
+  const { occurrences } = await denver.get('/v1/events?expand=true&from=2081-01-01&to=2081-03-01&zone=America/Denver');
+  expect(occurrences.flatMap(({ uid, start }: { uid: string; start: string }) => (uid.includes('-meeting') ? start : []))).toEqual(['2081-01-06T09:00:00', '2081-01-14T10:00:00', '2081-01-21T10:00:00']);
 
   await publish('SOON', { title: 'Referees', start_date: dayFromToday(0), 'fasti:meeting': { ...MEETING, rule: 'FREQ=DAILY;COUNT=5' } });
   await denver.calendar('Day', dayFromToday(2));

@@ -4,11 +4,11 @@
 import { Problem, announceWrite, ask, get, isPassing, post, segment, withQuery, type Answer } from '../lib/api';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
-import { writeChecked } from '../lib/surprises';
+import { affectsPolicy, confirmSurprises, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { readersZone } from '../lib/time';
 import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
-import { contentOf, hasVersions, isPolicy } from './effective';
+import { contentOf, hasVersions } from './effective';
 
 /** Somebody else changed the very same thing. */
 export class Contested extends Error {
@@ -41,6 +41,10 @@ export const seenOf = ({ etag, master }: Occurrence): Seen => ({ etag, event: ma
 
 const path = (uid: string) => `/v1/events/${segment(uid)}`;
 
+/** Every patch of an event goes through here, so that none changes a policy without its dry run. */
+export const patchEvent = (uid: string, patch: JsonObject, etag?: string) =>
+  (affectsPolicy(uid) ? writeChecked : ask)<{ pending?: boolean }>('PATCH', path(uid), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
+
 export async function look(uid: string): Promise<Seen> {
   const { body, etag } = await ask<CalendarEvent>('GET', path(uid));
   return { event: body, etag };
@@ -62,7 +66,7 @@ export async function change(uid: string, seen: Seen, patch: JsonObject) {
     const isChanged = (name: string) => !(name in patch) && !isSame(seen.event[name], now.event[name]);
     if ('recurrenceOverrides' in patch && TIMES.some(isChanged)) throw new SeriesChanged();
     try {
-      written = await (isPolicy(seen.event) ? writeChecked : ask)('PATCH', path(uid), patch, { 'if-match': `"${now.etag}"` });
+      written = await patchEvent(uid, patch, now.etag);
       break;
     } catch (error) {
       if (!(error instanceof Problem) || !error.isStale) throw error;
@@ -94,7 +98,7 @@ async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Pro
     const now = await look(uid);
     if (!agrees(now.event, patch)) return false;
     try {
-      await ask('PATCH', path(uid), inverse(before, patch, now.event), { 'if-match': `"${now.etag}"` });
+      await patchEvent(uid, inverse(before, patch, now.event), now.etag);
       return true;
     } catch (error) {
       if (!(error instanceof Problem) || !error.isStale) throw error;
@@ -151,6 +155,7 @@ export async function create(uid: string, event: JsonObject, room: string) {
 /** Cancels an event, and gives up its rooms. What takes that back books them anew. */
 export async function remove(uid: string, keepsRooms = false): Promise<{ undo: Undo }> {
   const [before, rooms] = await Promise.all([look(uid), keepsRooms ? [] : roomsOf(uid)]);
+  if (affectsPolicy(uid)) await confirmSurprises('DELETE', path(uid));
   await ask('DELETE', rooms.length > 0 ? `/v1/bookings/${segment(uid)}` : path(uid));
   const undo = async () => {
     if (!(await takeBack(uid, { status: 'cancelled' }, { status: before.event.status ?? 'confirmed' }))) return false;

@@ -1,4 +1,4 @@
-// Tries a write to a policy as a dry run first, and asks the user if the node warns of its effects.
+// Tries a write that can change a policy as a dry run first, and asks the user if the node warns of its effects.
 
 import { ask, type Answer } from './api';
 import { confirm } from './confirm.svelte';
@@ -15,6 +15,9 @@ export class Declined extends Error {
   }
 }
 
+/** Whether an event is a policy or is derived from one. A write to any other event has no effects. */
+export const affectsPolicy = (uid: string): boolean => /^(policy|fasti-part)-/.test(uid);
+
 /** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending, and that sign-offs stay. */
 const readable = (warnings: string[]): string[] =>
   warnings
@@ -29,9 +32,13 @@ export async function surprisesOf(...[method, path, body = {}, headers, expected
 }
 
 /** Throws `Declined` unless the user accepts the warnings, if there are any. */
-export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
+export async function confirmSurprises(...request: Request) {
   const warnings = await surprisesOf(...request);
   if (warnings.length > 0 && !(await confirm({ title: t.review.surprising, warnings, action: t.review.saveAnyway }))) throw new Declined();
+}
+
+export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
+  await confirmSurprises(...request);
   const [method, path, body, headers] = request;
   return ask<T>(method, path, body, headers);
 }

@@ -1,15 +1,16 @@
 <!-- Writes a new policy, and saves it as a draft, submits it or publishes it. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import { patchEvent } from '../calendar/writes';
   import type { PolicySettings } from '../lib/answers';
-  import { Problem, ask, explain, get, segment } from '../lib/api';
+  import { Problem, explain, get } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
   import Dialog from '../lib/Dialog.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { route } from '../lib/route.svelte';
-  import { Declined } from '../lib/surprises';
+  import { Declined, writeChecked } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
@@ -17,7 +18,7 @@
   import { adoptedOf, amendmentsOf, contentOn } from './amendments';
   import { completed, formOf, payloadOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
-  import { isStale, pathOf, publish, send } from './requests';
+  import { isStale, pathOf, publish } from './requests';
 
   let { close, predecessor }: { close: () => void; predecessor?: Policy } = $props();
 
@@ -45,8 +46,8 @@
     const { uid } = await publish({ type: 'policy_start', payload }, { 'if-none-match': '*' });
     // The policy exists now, so submitting the form again would not help.
     try {
-      if (Object.keys(form.documents).length > 0) await ask('PATCH', `/v1/events/${segment(uid)}`, { links: form.documents });
-      if (action === 'submit') await send(`${pathOf({ uid })}/propose`);
+      if (Object.keys(form.documents).length > 0) await patchEvent(uid, { links: form.documents });
+      if (action === 'submit') await writeChecked('POST', `${pathOf({ uid })}/propose`, {});
       notices.tell(action === 'publish' ? t.policies.published(number) : (action === 'submit' ? t.policies.proposed : t.authoring.saved)(form.title));
     } catch (error) {
       notices.fail(t.authoring.incomplete(explain(error)));

@@ -25,7 +25,7 @@ export function warn(text: string) {
   notices.show(warning);
 }
 
-/** Posts a request whose warnings the user has seen, or that cannot have any. */
+/** Posts a request whose warnings the user has seen. */
 export const send = async <T = Written>(path: string, request: object = {}, headers: Record<string, string> = {}) => (await ask<T>('POST', path, request, headers)).body;
 
 /** Publishes, unless the user declines a warning. */

@@ -215,7 +215,7 @@
         {/each}
       </dl>
       {@render messages(t.importing.errors, result.problems, true)}
-      {@render messages(t.importing.warnings, result.warnings, sheets.length > 0)}
+      {@render messages(t.importing.warnings, result.warnings, sheets.length > 0 || options.subject === 'policies')}
       {@render messages(t.importing.changed, result.changes)}
       {@render messages(t.importing.missing, result.missing, true)}
       {#if imported}

@@ -5,7 +5,7 @@ import { ask, post, segment } from '../lib/api';
 import { undoably } from '../lib/notices.svelte';
 import { eventHref, href } from '../lib/route.svelte';
 import { login } from '../lib/session.svelte';
-import { surprisesOf } from '../lib/surprises';
+import { affectsPolicy, surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atDay, atHour, atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
@@ -54,7 +54,7 @@ const when = (moment: string) => `${atDay(localAt(moment))}, ${atHour(localAt(mo
 export function needOf(conflict: Conflict): Need {
   const { id, title, path = '', resource = '', uid = '' } = conflict;
   const resolve = `/v1/conflicts/${segment(id)}/resolve`;
-  const preview = (keep: unknown) => async () => (uid.startsWith('policy-') ? surprisesOf('POST', resolve, { keep }) : []);
+  const preview = (keep: unknown) => async () => (affectsPolicy(uid) ? surprisesOf('POST', resolve, { keep }) : []);
   const keep = (label: string, value: unknown): Choice => ({ label, act: () => post(resolve, { keep: value }), preview: preview(value) });
   /** The choice of this name, if it may be taken. */
   const named = (value: string, label: string) => conflict.choices.filter((it) => it.may && it.keep === value).map(() => keep(label, value));
@@ -143,7 +143,7 @@ export function needOfDuty(duty: UserDuty): Need {
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
-      const reinstate = () => undoably(() => post(`/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
+      const reinstate = () => undoably(() => writeChecked('POST', `/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
       const wording = { retracted: t.needs.retracted, draft_discarded: t.needs.draftDiscarded, change_discarded: t.needs.discarded };
       const undo = duty.ended ? [{ label: t.frame.undo, run: reinstate }] : [];
       return { id, title, text: (duty.ended ? wording[duty.ended] : t.needs.rejected)(by, title), quote: duty.reason, choices: [...undo, open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
