@@ -1,6 +1,7 @@
 //! Edits of a policy's meeting through the event routes.
 
 use fasti_api::testing::TestNode;
+use fasti_core::policy::part_family;
 use serde_json::json;
 
 use crate::common;
@@ -40,4 +41,25 @@ fn a_patch_moves_a_meeting_from_level_3_on() {
 
     let refused = common::json(&node, &request, r#"{"title": "Mine"}"#);
     assert!(refused.status == 403 && refused.text.contains("only the time"), "{}", refused.text);
+}
+
+#[test]
+fn a_split_of_a_meeting_returns_the_effects_that_its_dry_run_predicts() {
+    let node = TestNode::start();
+    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
+    let meeting = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO"});
+    let payload = json!({"policy_id": "A", "start_date": "2090-03-20", "fasti:meeting": meeting});
+    send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    let request = format!("POST /v1/events/{}-meeting/split", part_family("policy-A"));
+    let split = |dry_run: bool| {
+        let patch = json!({ "start": "2090-04-03T11:00:00" });
+        let body =
+            json!({ "recurrence_id": "2090-04-03T09:00:00", "patch": patch, "dry_run": dry_run });
+        let effects = send(&node, &request, &body).json()["effects"].take();
+        (effects, get(&node, "/v1/policies/A").text.contains("11:00"))
+    };
+    let (predicted, is_changed) = split(true);
+    assert!(!is_changed);
+    assert_eq!([&predicted[0]["field"], &predicted[0]["from"]], ["fasti:meeting", "2090-04-03"]);
+    assert_eq!(split(false), (predicted, true));
 }

@@ -2,7 +2,8 @@
 
 use axum::Json;
 use fasti_core::CommandError;
-use fasti_core::command::{EventView, Object, Once, Split};
+use fasti_core::command::{EventView, Object, Once, Outcome, Split};
+use fasti_core::policy::Effects;
 use jiff::civil::DateTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Created, responses};
 use crate::state::AppState;
+use crate::v1::effects::Mode;
 use crate::v1::events::random_uid;
 use crate::v1::idempotency::Idempotent;
 
@@ -36,6 +38,12 @@ pub(crate) struct SplitEventBody {
 pub(crate) struct SeriesParts {
     preceding: EventView,
     following: EventView,
+    /// For a policy's meeting, which is changed by an amendment.
+    #[serde(flatten)]
+    effects: Effects,
+    /// The surprising effects. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 responses! {
@@ -61,10 +69,15 @@ pub(crate) async fn split(
     let SplitEventBody { recurrence_id: text, uid: new_uid, patch, dry_run } = request;
     let recurrence_id = parse_recurrence_id(&text)?;
     let new_uid = new_uid.map_or_else(random_uid, Ok)?;
-    let request = Split { uid, recurrence_id, new_uid, patch, condition, dry_run };
-    let [preceding, following] =
-        app.handle.ask(Once { key: key.filter(|_| !dry_run), request }).await?;
-    let parts = Json(SeriesParts { preceding, following });
+    let request = Split { uid, recurrence_id, new_uid, patch, condition, dry_run: false };
+    let write = Once { key: key.filter(|_| !dry_run), request: request.clone() };
+    let Outcome { mut answer, effects, warnings, .. } = Mode { dry_run }.write(&app, write).await?;
+    if dry_run {
+        // The preview has no entity tags, times or bookings that only the discarded copy had.
+        answer = app.handle.ask(Split { dry_run, ..request }).await?;
+    }
+    let [preceding, following] = answer;
+    let parts = Json(SeriesParts { preceding, following, effects, warnings });
     Ok(if dry_run { SplitResponse::Preview(parts) } else { SplitResponse::Written(Created(parts)) })
 }
 

@@ -113,7 +113,7 @@ fn try_write(
 }
 
 /// Changes the meeting from one occurrence on. Returns the series before and after it, or twice the unchanged one if the
-/// change is pending. The response has no warnings, so all of the patch must apply.
+/// change is pending. The response has no outcomes, so all of the patch must apply.
 pub(super) fn split(
     tx: &mut Transaction<'_>,
     uid: &str,
