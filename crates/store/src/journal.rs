@@ -39,8 +39,9 @@ use crate::tables::Mark;
 /// A record never shares a block with an earlier one, which a torn write could damage.
 const BLOCK: usize = 4096;
 
-/// A larger commit fills the database's pages well enough, and is not worth writing twice.
-const COMMIT_BYTES_MAX: usize = 32 * 1024;
+/// A larger commit fills the database's pages well enough, and is not worth writing twice. The commit that completes a
+/// block of ordinary entries must fit, or every node would stall for a checkpoint at that entry.
+const COMMIT_BYTES_MAX: usize = 128 * 1024;
 
 const HEADER: usize = 28;
 
@@ -110,11 +111,11 @@ impl Journal {
         &self.rows
     }
 
-    /// Whether it is time to copy the rows into their tables: between a half and seven eighths of the capacity. Nodes
+    /// Whether it is time to copy the rows into their tables: between three eighths and three quarters of the capacity. Nodes
     /// receive the same commits, so the point is random. Otherwise all offices would be busy at the same moment.
     pub(crate) fn needs_flush(&self) -> bool {
         let random = usize::from(self.mark.salt[(self.mark.generation % 16) as usize]);
-        self.end >= self.capacity / 2 + self.capacity * 3 / 8 * random / 256
+        self.end >= self.capacity * 3 / 8 * (256 + random) / 256
     }
 
     /// Makes writes durable; [`Self::add_rows`] must follow. Returns false, and writes nothing, if they are too large or the

@@ -152,7 +152,9 @@ fn small_commits_leave_the_database_file_alone() {
     let folder = tempfile::tempdir().unwrap();
     let store = store_with_events(folder.path(), 1);
     let [before, _] = read_files(folder.path());
-    (1..100).for_each(|number| store.commit(&event(number, 600)).unwrap());
+    (1..60).for_each(|number| store.commit(&event(number, 600)).unwrap());
+    // The commit that completes a block has the bodies of 64 entries.
+    store.commit(&[row(Table::Bodies, "block", 64 * 1000)]).unwrap();
     assert!(read_files(folder.path())[0] == before);
 }
 
