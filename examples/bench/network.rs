@@ -137,7 +137,7 @@ pub(crate) fn burst(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
     let answered = start.elapsed();
     for node in &cluster.nodes {
         // Not entries: receipts are entries too, and a stored entry may not be merged yet.
-        wait_for_metric(node.api(), "fasti_events ", BURST)?;
+        wait_for_count(node.api(), "events", BURST)?;
     }
     let took = start.elapsed();
     cluster.wait_until_equal()?;
@@ -301,7 +301,12 @@ pub(crate) fn metric(api: &Api, prefix: &str) -> anyhow::Result<f64> {
 }
 
 fn entries(api: &Api) -> anyhow::Result<u64> {
-    Ok(metric(api, "fasti_entries")? as u64)
+    count(api, "entries")
+}
+
+/// A count from the status. A scrape of `/metrics` can wait half a second for the overdue policies, which would distort a time.
+fn count(api: &Api, name: &str) -> anyhow::Result<u64> {
+    api.get("/v1/status")?[name].as_u64().with_context(|| format!("the status has no {name}"))
 }
 
 fn bytes_in(api: &Api) -> anyhow::Result<u64> {
@@ -309,12 +314,12 @@ fn bytes_in(api: &Api) -> anyhow::Result<u64> {
 }
 
 pub(crate) fn wait_for_entries(api: &Api, target: u64) -> anyhow::Result<()> {
-    wait_for_metric(api, "fasti_entries", target)
+    wait_for_count(api, "entries", target)
 }
 
-fn wait_for_metric(api: &Api, prefix: &str, target: u64) -> anyhow::Result<()> {
+fn wait_for_count(api: &Api, name: &str, target: u64) -> anyhow::Result<()> {
     let start = Instant::now();
-    while metric(api, prefix)? < target as f64 {
+    while count(api, name)? < target {
         anyhow::ensure!(
             start.elapsed() < Duration::from_secs(300),
             "not all entries came within five minutes"

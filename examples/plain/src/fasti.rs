@@ -138,9 +138,8 @@ impl Network for Fasti {
     }
 
     fn policies(&self, node: usize) -> anyhow::Result<usize> {
-        let metrics = self.get(node, "/metrics")?.read_to_string()?;
-        let count = metrics.lines().find_map(|line| line.strip_prefix("fasti_events "));
-        Ok(count.context("the metric fasti_events is missing")?.parse()?)
+        let status: Value = serde_json::from_str(&self.get(node, "/v1/status")?.read_to_string()?)?;
+        Ok(status["events"].as_u64().context("the status has no events")?.try_into()?)
     }
 
     fn add_receiver(&mut self) -> anyhow::Result<Instant> {
