@@ -319,7 +319,8 @@ pub fn is_uid(uid: &str) -> bool {
 /// The object again. Where one side made a member a leaf and the other put something into it, what is
 /// inside shows: it says more.
 pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -> Object {
-    let mut object = Object::new();
+    // Most events fit, and growing the map costs more than filling it.
+    let mut object = Object::with_capacity(14);
     for (path, leaf) in fields {
         let mut at = &mut object;
         let mut keys = keys(path);

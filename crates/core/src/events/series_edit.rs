@@ -71,6 +71,7 @@ pub(crate) fn combine(base: &Flat, current: &Flat, edits: &FieldEdits) -> Option
 /// A warning if an edit leaves changed occurrences that the series no longer has.
 pub(crate) fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<String> {
     edits.keys().find(|path| time_fields::is_of_series(path))?;
+    before.keys().chain(edits.keys()).find(|path| path.starts_with(OVERRIDES))?;
     let mut after = event::edited(before.clone(), edits);
     after.retain(|path, _| !is_response(path));
     let orphans = fasti_calendar::lost(&event::unflatten(&after));
