@@ -2,18 +2,12 @@
 //! an entry together with its fix.
 
 use super::oracles::Fault;
-use super::oracles::Rule::*;
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // Stays before a policy's first day, or on it, act on other days than the writer sees.
-    (Fault(WritesReadBack, "a publication"), &[2278]),
-    // The cause is not known.
-    (Fault(WritesReadBack, "an event in a synced calendar"), &[1_000_003]),
-];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     KNOWN.iter().any(|(known, _)| *known == fault) || rare().any(|rare| rare == (fault, seed))
