@@ -1,7 +1,7 @@
 //! Copies the journal's rows into their tables on another thread, so that commits do not wait for a checkpoint.
 //!
-//! A flush leaves the database's mark as it is. Replaying the journal over the flushed rows gives the same state, so a
-//! crash during or after a flush needs no other recovery. The checkpoint that follows has only the later rows to write.
+//! A flush leaves the database's mark as it is, and records how far it copied. Replaying a journal that reaches at least
+//! that far gives the same state as without the flush. The checkpoint that follows has only the later rows to write.
 
 use std::io;
 use std::thread::{self, JoinHandle};
@@ -13,6 +13,8 @@ use crate::error::CommitError;
 /// Dropping it waits for its thread.
 pub(crate) struct Flush {
     thread: Option<JoinHandle<Result<(), CommitError>>>,
+    /// The thread's error, until it is returned.
+    error: Option<CommitError>,
     /// The writes that the journal took since the flush began.
     later: Vec<Write>,
 }
@@ -23,7 +25,7 @@ impl Flush {
         copy: impl FnOnce() -> Result<(), CommitError> + Send + 'static,
     ) -> io::Result<Self> {
         let thread = thread::Builder::new().name("flush".into()).spawn(copy)?;
-        Ok(Self { thread: Some(thread), later: Vec::new() })
+        Ok(Self { thread: Some(thread), error: None, later: Vec::new() })
     }
 
     pub(crate) fn add_later(&mut self, writes: &[Write]) {
@@ -35,17 +37,22 @@ impl Flush {
         if self.thread.as_ref().is_some_and(|thread| !thread.is_finished()) {
             return Ok(false);
         }
-        self.wait().map(|()| true)
+        self.wait();
+        self.error.take().map_or(Ok(true), Err)
     }
 
-    pub(crate) fn wait(&mut self) -> Result<(), CommitError> {
-        let result = self.thread.take().map(JoinHandle::join);
-        result.map_or(Ok(()), |result| result.unwrap_or(Err(CommitError::NotReopened)))
+    /// Returns false if there is an error for [`Self::poll`].
+    pub(crate) fn wait(&mut self) -> bool {
+        if let Some(thread) = self.thread.take() {
+            self.error = thread.join().unwrap_or(Err(CommitError::NotReopened)).err();
+        }
+        self.error.is_none()
     }
 
     /// Waits for the flush, and returns the writes that it did not copy.
     pub(crate) fn finish(mut self) -> Result<Vec<Write>, CommitError> {
-        self.wait()?;
+        self.wait();
+        self.poll()?;
         let mut later = std::mem::take(&mut self.later);
         // The sort is stable, so a row's last write stays last.
         later.sort_by_key(|write| write.table);
@@ -55,6 +62,6 @@ impl Flush {
 
 impl Drop for Flush {
     fn drop(&mut self) {
-        let _ = self.wait();
+        self.wait();
     }
 }

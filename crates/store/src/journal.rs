@@ -74,10 +74,11 @@ impl Journal {
         Ok(Self { file, position, capacity, mark, end: BLOCK, rows: JournaledRows::default() })
     }
 
-    /// Reads the journal that a crash left.
+    /// Reads the journal that a crash left. `flushed` is the [`Self::position`] of the database's last flush.
     pub(crate) fn recover(
         location: &Location,
         mark: Mark,
+        flushed: Option<&[u8]>,
         condition: &Condition,
     ) -> Result<Self, ReadError> {
         let damaged = |what: &str| ReadError::Damaged { what: format!("fasti.journal {what}") };
@@ -92,7 +93,8 @@ impl Journal {
         if !bytes.starts_with(&mark.salt) {
             return Err(damaged("belongs to another database"));
         }
-        let Scan { rows, end, is_complete, is_torn } = scan(&bytes, mark, location.position());
+        let Scan { rows, end, is_complete, is_torn } =
+            scan(&bytes, mark, location.position(), flushed);
         if !is_complete {
             return Err(damaged("lacks acknowledged records, or is newer than the database"));
         }
@@ -156,16 +158,25 @@ impl Journal {
         self.record_position();
     }
 
+    /// The end of the last record, encoded.
+    pub(crate) fn position(&self) -> Vec<u8> {
+        Position { mark: self.mark, end: self.end as u64 }.to_bytes()
+    }
+
     fn record_position(&self) {
         if let Some(file) = &self.position {
             // The commit is durable either way, and an earlier position stays true.
-            let _ = file.write(0, &Position { mark: self.mark, end: self.end as u64 }.to_bytes());
+            let _ = file.write(0, &self.position());
         }
     }
 }
 
 /// The writes of all readable records that continue a database, and whether no commit is missing.
-pub(crate) fn salvage(location: &Location, mark: Option<Mark>) -> (Vec<Write>, bool) {
+pub(crate) fn salvage(
+    location: &Location,
+    mark: Option<Mark>,
+    flushed: Option<&[u8]>,
+) -> (Vec<Write>, bool) {
     let position = location.position();
     let Some(start) = mark.or(position.map(|position| position.mark)) else {
         return (Vec::new(), location.is_missing());
@@ -177,7 +188,7 @@ pub(crate) fn salvage(location: &Location, mark: Option<Mark>) -> (Vec<Write>, b
             is_readable &= file.read(offset, block).is_ok();
         }
     }
-    let found = scan(&bytes, start, position);
+    let found = scan(&bytes, start, position, flushed);
     let is_end_known = match position {
         Some(position) => position.allows(mark),
         None => is_readable && bytes.starts_with(&start.salt),
@@ -195,7 +206,7 @@ struct Scan {
     is_torn: bool,
 }
 
-fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>) -> Scan {
+fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>, flushed: Option<&[u8]>) -> Scan {
     let mut found =
         Scan { rows: JournaledRows::default(), end: BLOCK, is_complete: true, is_torn: false };
     let mut records = Vec::new();
@@ -215,8 +226,8 @@ fn scan(bytes: &[u8], mark: Mark, acknowledged: Option<Position>) -> Scan {
     }
     records.sort_by_key(|(generation, _)| *generation);
     records.iter().for_each(|(_, writes)| found.rows.insert(writes));
-    found.is_complete &=
-        acknowledged.is_none_or(|last| last.mark != mark || last.end <= found.end as u64);
+    let mut known = acknowledged.into_iter().chain(flushed.and_then(Position::from_bytes));
+    found.is_complete &= known.all(|last| last.mark != mark || last.end <= found.end as u64);
     found
 }
 

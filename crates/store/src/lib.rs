@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `store`, `snapshot` | writing, and reading a state |
 //! | `reopenable`, `tables`, `change` | the open database, what it consists of, and what a transaction changes |
-//! | `journal` | small commits, until a checkpoint moves their rows into the tables |
+//! | `journal`, `flush` | small commits, and the thread that copies their rows into the tables |
 //! | `sealed`, `packed` | rows under checksums, and compressed ones |
 //! | `renewal` | giving back the room of what was deleted, and leaving nothing of it |
 //! | `backup`, `bundle`, `blocks` | files that go elsewhere: all that an office needs; a report with its proof |

@@ -121,7 +121,13 @@ impl Open {
         };
         if self.flush.is_none() && journal.needs_flush() {
             let (database, rows) = (Arc::clone(&self.database), journal.rows().clone());
-            let copy = move || transact(&database, |txn| apply(txn, &rows.to_writes()));
+            let position = journal.position();
+            let copy = move || {
+                transact(&database, |txn| {
+                    apply(txn, &rows.to_writes())?;
+                    tables::put_flushed(txn, &position)
+                })
+            };
             // Without a thread, the checkpoint of a full journal copies the rows.
             self.flush = Flush::start(copy).ok();
         }
@@ -246,8 +252,11 @@ impl Reopenable {
             let what = "it lacks acknowledged commits; if you put back an older copy on purpose, delete fasti.position".into();
             return Err(OpenError::Damaged { path: self.path.clone(), what });
         }
-        let journal =
-            mark.map(|mark| Journal::recover(&self.journal, mark, &self.condition)).transpose();
+        let recover = |mark| {
+            let flushed = tables::read_flushed(now.txn())?;
+            Journal::recover(&self.journal, mark, flushed.as_deref(), &self.condition)
+        };
+        let journal = mark.map(recover).transpose();
         new.journal = journal.map_err(|error| read_error(&self.path, error))?;
         let Some(journal) = &new.journal else {
             let _ = self.journal.remove();
@@ -367,10 +376,10 @@ impl Reopenable {
         &self,
     ) -> Result<Option<(Snapshot, PageFile, Option<Pointer>)>, ReadError> {
         let mut open = self.writer();
-        let open = open.as_mut().ok_or(ReadError::Closed)?;
-        open.failed |= open.flush.as_mut().is_some_and(|flush| flush.wait().is_err());
-        if open.failed {
-            return Err(ReadError::Closed);
+        let open = open.as_mut().filter(|open| !open.failed).ok_or(ReadError::Closed)?;
+        if let Some(flush) = &mut open.flush {
+            let _writing = self.condition.begin_write();
+            flush.wait().then_some(()).ok_or(ReadError::Closed)?;
         }
         if open.inode.is_none() || !open.is_at(&self.path) {
             return Ok(None);

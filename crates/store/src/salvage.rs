@@ -89,7 +89,7 @@ impl Store {
             None => false,
         };
         let location = Location::beside(&path);
-        let (writes, has_journal) = journal::salvage(&location, rows.mark());
+        let (writes, has_journal) = journal::salvage(&location, rows.mark(), rows.flushed());
         store.commit(&writes)?;
         // With a position, the journal's check also shows whether this commit is recent enough.
         let is_newest = age == 0 && commits.len() == 2 || location.position().is_some();

@@ -23,6 +23,8 @@ const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 pub(crate) const SETTINGS: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("settings");
 
 const META_JOURNAL: &str = "journal";
+/// The position in the journal up to which a flush has copied rows. The next checkpoint removes it.
+const META_FLUSHED: &str = "flushed";
 const META_NETWORK: &str = "network";
 const META_OFFICE: &str = "office";
 const META_NAME: &str = "name";
@@ -86,6 +88,10 @@ impl MetaRows {
         Mark::from_bytes(self.field(META_JOURNAL)?)
     }
 
+    pub(crate) fn flushed(&self) -> Option<&[u8]> {
+        self.0.get(META_FLUSHED.as_bytes()).map(Vec::as_slice)
+    }
+
     pub(crate) fn meta(&self) -> Option<Meta> {
         Some(Meta {
             network: NetworkId(self.field(META_NETWORK)?.try_into().ok()?),
@@ -103,6 +109,7 @@ pub(crate) fn put_mark(txn: &WriteTransaction, mark: Option<Mark>) -> Result<(),
     let mut table = txn.open_table(META).map_err(CommitError::storage)?;
     let format = if mark.is_some() { FORMAT | WITH_JOURNAL } else { FORMAT };
     table.insert(META_FORMAT, &format.to_be_bytes()[..]).map_err(CommitError::storage)?;
+    table.remove(META_FLUSHED).map_err(CommitError::storage)?;
     let sealed = mark.map(|mark| seal(META_JOURNAL.as_bytes(), &mark.to_bytes()));
     let written = match sealed {
         Some(sealed) => table.insert(META_JOURNAL, &sealed[..]),
@@ -120,6 +127,16 @@ pub(crate) fn read_mark(txn: &ReadTransaction) -> Result<Option<Mark>, ReadError
     let row = row.ok_or_else(|| damaged(META_JOURNAL))?;
     let mark = Mark::from_bytes(unseal(META_JOURNAL.as_bytes(), row.value())?);
     mark.map(Some).ok_or_else(|| damaged(META_JOURNAL))
+}
+
+pub(crate) fn put_flushed(txn: &WriteTransaction, position: &[u8]) -> Result<(), CommitError> {
+    let mut table = txn.open_table(META).map_err(CommitError::storage)?;
+    table.insert(META_FLUSHED, position).map(drop).map_err(CommitError::storage)
+}
+
+pub(crate) fn read_flushed(txn: &ReadTransaction) -> Result<Option<Vec<u8>>, ReadError> {
+    let table = txn.open_table(META).map_err(ReadError::storage)?;
+    Ok(table.get(META_FLUSHED).map_err(ReadError::storage)?.map(|row| row.value().to_vec()))
 }
 
 /// Makes all tables, so that readers always find them, and says what the store is of.

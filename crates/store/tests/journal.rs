@@ -224,6 +224,19 @@ fn a_missing_damaged_or_mismatched_journal_is_refused() {
     }
 }
 
+#[test]
+fn a_journal_that_ends_before_the_flushed_rows_is_refused() {
+    let disk = Disk::default();
+    let (_store, _) = fill_journal_beside_a_stalled_flush(&disk);
+    let syncs = disk.syncs();
+    disk.set_stalled(false);
+    wait_for(|| (disk.syncs() > syncs).then_some(()));
+    // As in a copy of a running node, which has an earlier journal than its database.
+    let mut image = disk.after_power_cut(0);
+    image[3 * 4096..16 * 4096].fill(0);
+    assert!(matches!(Disk::with(image).open(), Err(OpenError::Damaged { .. })));
+}
+
 /// The fixture has the files of a process that was killed after these commits. `FASTI_RECORD_JOURNAL=1` records it.
 #[test]
 fn a_recorded_journal_opens_whole() {

@@ -46,7 +46,7 @@ fn acts() -> Vec<Act> {
     let mut acts = Vec::new();
     for round in 0..4 {
         acts.push(Act::Bootstrap(&b"boston"[round..]));
-        acts.push(Act::Commit(events(0..30, 500 + round)));
+        acts.push(Act::Commit(events(0..30, 1500 + round)));
         for number in 0..8 {
             let [new, old] = [number, number + 2].map(|number| number.to_string());
             acts.push(Act::Commit(vec![

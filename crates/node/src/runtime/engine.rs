@@ -408,7 +408,11 @@ impl Engine {
             message: format!("{:#}", anyhow::Error::from(error)),
             bytes,
         };
-        let effects = persisted.map_err(failure)?;
+        // Reads fail after a flush has failed, and only its error has the cause.
+        let effects = persisted.map_err(|error| match store.failure() {
+            None | Some(CommitError::NotReopened) => failure(error),
+            Some(cause) => failure(cause),
+        })?;
         services.monitor.set_entries(self.core.entries());
         services
             .monitor

@@ -210,11 +210,20 @@ impl StorageBackend for Disk {
     }
 
     fn sync_data(&self) -> io::Result<()> {
+        self.sync_file(false)
+    }
+}
+
+impl Disk {
+    /// The journal and the database are separate files, so a sync of one leaves the other's writes at risk.
+    fn sync_file(&self, is_journal: bool) -> io::Result<()> {
         let mut state = self.lock();
         state.pass()?;
         state.syncs += 1;
         if !state.sync_lies {
-            for op in std::mem::take(&mut state.unsynced) {
+            let is_in_file =
+                |op: &mut Op| matches!(op, Op::Write(offset, _) if *offset < JOURNAL) == is_journal;
+            for op in Vec::from_iter(state.unsynced.extract_if(.., is_in_file)) {
                 match op {
                     Op::SetLen(length) => state.synced.resize(length, 0),
                     Op::Write(offset, data) => {
@@ -246,7 +255,7 @@ impl StorageBackend for JournalPart {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.0.sync_data()
+        self.0.sync_file(true)
     }
 }
 
