@@ -193,7 +193,9 @@ impl Core {
         let Self { log, calendars, gossip, .. } = self;
         gossip.turn(log, now);
         calendars.set_time(log.graph(), now.wall);
-        let (first_new, is_result) = (log.graph().len(), matches!(input, Input::Tried(_)));
+        // A connector reads its receipt from the disk before its next import.
+        let is_result = matches!(&input, Input::Tried(tried) if !tried.outcome.has_receipt());
+        let first_new = log.graph().len();
         match input {
             Input::Command(request, command) if command.writes() => {
                 self.parked.push((request, command));
@@ -222,10 +224,6 @@ impl Core {
             Input::Tried(tried) => self.outbox.tried(now, tried),
             Input::Tick => {}
         }
-        let mut new = first_new..self.log.graph().len();
-        let is_receipts =
-            !new.is_empty() && new.all(|at| self.log.graph().node(at).kind == RECEIPT);
-        self.has_urgent_input |= !(is_result || is_receipts);
         self.gossip.tick(&mut self.log, now);
         self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
         self.collect_alarms();
@@ -242,10 +240,14 @@ impl Core {
             self.upkeep.run(log, calendars, notes, gossip, gate, now);
         }
         self.write_receipt(now);
+        let graph = self.log.graph();
+        let is_evidence = (is_result || first_new < graph.len())
+            && (first_new..graph.len()).all(|at| graph.node(at).kind == RECEIPT);
+        self.has_urgent_input |= !is_evidence;
     }
 
     /// Whether the next step can wait briefly for further inputs. That is so if the inputs since the last step were only
-    /// evidence, which are the results of deliveries and other offices' receipts, and no reply, frame or delivery waits.
+    /// evidence, which are the results of deliveries and offices' receipts, and no reply, frame or delivery waits.
     pub fn may_delay_step(&self, now: Now) -> bool {
         !self.has_urgent_input
             && self.replies.is_empty()

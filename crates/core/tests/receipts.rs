@@ -189,7 +189,14 @@ fn only_evidence_may_wait_for_a_later_commit() {
     world.settle();
     assert_eq!(receipts(&world, core), BTreeMap::from([(second, 1), (third, 1)]));
     let steps = |id| world.delayable.iter().filter(|office| **office == id).count();
-    assert_eq!([core, second, third].map(steps), [2, 1, 1], "one for each receipt of a peer");
+    assert_eq!([core, second, third].map(steps), [2, 2, 2], "one for each receipt");
+
+    world.publish(core, "B", "2024-04-01");
+    world.deliver();
+    world.delayable.clear();
+    let [synced] = &sent(&mut world)[..] else { panic!("not one delivery") };
+    answer(&mut world, second, synced, Outcome::Confirmed { applied: None, receipt: vec![1] });
+    assert_eq!(world.delayable, [], "a connector's receipt");
 }
 
 #[test]

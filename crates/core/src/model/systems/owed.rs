@@ -159,6 +159,10 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    pub(crate) fn has_receipt(&self) -> bool {
+        matches!(self, Self::Confirmed { receipt, .. } | Self::Skipped { receipt } if !receipt.is_empty())
+    }
+
     /// The problem with a confirmation that names a version older than the one sent.
     pub fn behind(&self, sent: u64) -> Option<String> {
         let Self::Confirmed { applied: Some(applied), .. } = self else { return None };
