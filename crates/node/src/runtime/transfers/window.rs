@@ -29,6 +29,8 @@ pub(super) struct Window {
     round_trip: Option<Duration>,
     last_prompt: Option<Instant>,
     arrivals: VecDeque<(Instant, u32)>,
+    /// The most bytes that have arrived in a round trip and a margin.
+    peak: u32,
     bytes: u32,
 }
 
@@ -47,8 +49,10 @@ impl Window {
         let span = round_trip + margin;
         self.arrivals.retain(|(time, _)| arrived - *time < span);
         let total: u32 = self.arrivals.iter().map(|(_, bytes)| bytes).sum();
-        let share = if is_full { (round_trip + MARGIN_FULL).div_duration_f64(span) } else { 1.0 };
-        self.bytes = (f64::from(total) * share) as u32;
+        self.peak = self.peak.max(total);
+        // The best rate counts, or a queue of other traffic would shrink the window with every round trip.
+        let limit = f64::from(self.peak) * (round_trip + MARGIN_FULL).div_duration_f64(span);
+        self.bytes = if is_full { total.min(limit as u32) } else { total };
     }
 
     pub(super) fn is_measured(&self) -> bool {
@@ -71,7 +75,8 @@ mod tests {
     const ROUND_TRIP: Duration = Duration::from_millis(120);
 
     /// Models 25 MB over a link with an unlimited queue. Returns the total time, and the queue's length after each request, sorted.
-    fn transfer(bytes_per_second: u32) -> (Duration, Vec<Duration>) {
+    /// After two seconds, other traffic adds `delay` to every round trip.
+    fn transfer(bytes_per_second: u32, delay: Duration) -> (Duration, Vec<Duration>) {
         let (start, mut window) = (Instant::now(), Window::default());
         let (mut now, mut link_free, mut waits) = (start, start, Vec::new());
         let (mut open, mut requested) = (VecDeque::from([(start, start + ROUND_TRIP, 0)]), 0);
@@ -85,7 +90,9 @@ mod tests {
                 link_free =
                     link_free.max(now) + Duration::from_secs(length.into()) / bytes_per_second;
                 waits.push(link_free - now);
-                open.push_back((now, link_free + ROUND_TRIP, length));
+                let delay =
+                    if now - start > Duration::from_secs(2) { delay } else { Duration::ZERO };
+                open.push_back((now, link_free + ROUND_TRIP + delay, length));
                 requested += length;
             }
         }
@@ -94,9 +101,17 @@ mod tests {
     }
 
     #[test]
+    fn a_queue_of_other_traffic_leaves_over_half_of_the_speed() {
+        for milliseconds in [30, 60, 100] {
+            let (time, _) = transfer(1_000_000, Duration::from_millis(milliseconds));
+            assert!(time < Duration::from_secs(50), "{milliseconds}: {time:?}");
+        }
+    }
+
+    #[test]
     fn the_window_fills_a_link_of_any_speed_and_keeps_its_queue_short() {
         for rate in [125_000, 250_000, 1_000_000, 5_000_000, 25_000_000] {
-            let (time, waits) = transfer(rate);
+            let (time, waits) = transfer(rate, Duration::ZERO);
             let (wait, median) = (waits[waits.len() - 1], waits[waits.len() / 2]);
             let ideal = Duration::from_secs(25_000_000) / rate;
             // TCP's slow start also takes about a dozen round trips.
