@@ -3,12 +3,15 @@
 
 use fasti_calendar::ical;
 use fasti_core::command::{
-    Condition, CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation, Patch,
-    PersonRole, PrivateVisibility, Provenance, Put, Scheduling, SetPrivateVisibility,
+    AsOf, Condition, CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation,
+    Patch, PersonRole, PrivateVisibility, Propose, Provenance, Put, ReadScope, Reject, Revoke,
+    Scheduling, SetPrivateVisibility,
 };
 use fasti_core::outbox::{DeliveryState, Filter, SubscriptionId, agreed, edit_notes};
+use fasti_core::policy::Standing;
 use serde_json::{Value, json};
 
+use crate::common::planned::{disk, plan};
 use crate::common::systems::confirm_all;
 use crate::effective::offices::{Offices, UID};
 
@@ -49,6 +52,19 @@ fn copy_of(offices: &Offices, uid: &str) -> Object {
     let mut event = offices.reader(1).item_of(uid).unwrap().unwrap().event;
     event.retain(|name, _| !name.starts_with("fasti:"));
     ical::as_read(&event)
+}
+
+/// Today's standing and payload at the first office.
+fn terms(offices: &mut Offices, policy: &str) -> (Standing, Value) {
+    let office = offices.all[0];
+    let plan = plan(&mut offices.world, office, ReadScope::One(policy.into()));
+    let terms = plan.terms(&disk(&offices.world, office), None, None, AsOf::Now).unwrap();
+    (terms.standing, terms.payload.into())
+}
+
+fn revoke(offices: &mut Offices) {
+    offices.world.ask(offices.all[0], Revoke { policy: "YSP".into() }).unwrap();
+    offices.world.settle();
 }
 
 #[test]
@@ -111,6 +127,42 @@ fn canceling_a_policys_copy_is_held_like_deleting_it() {
         import(&mut offices, item, versions, observed);
         assert_eq!(stored(&offices, UID)["status"], "cancelled");
     }
+}
+
+#[test]
+fn an_edited_copy_without_a_common_version_does_not_publish_a_proposal() {
+    let mut offices = Offices::new();
+    let item = (offices.subscribe(1, ANN, "{}", Filter::default()), "policy-B");
+    let proposal = json!({"policy_id": "B", "title": "Travel", "start_date": "2023-11-01", "fasti:review": "proposal"});
+    offices.publish("policy_start", proposal).unwrap();
+    let mut copy = copy_of(&offices, "policy-B");
+    copy.insert("description".into(), json!("Edited"));
+    import(&mut offices, item, [None, Some(&copy)], observation(Some(Provenance::Copy)));
+    assert_eq!(stored(&offices, "policy-B")["description"], "Edited");
+    assert_eq!(terms(&mut offices, "B").0, Standing::Draft);
+
+    let update = offices.publish("policy_update", json!({"policy_id": "B", "limit": 9000}));
+    assert!(update.unwrap().pending);
+    offices
+        .world
+        .ask(offices.all[0], Propose { policy: "B".into(), condition: Condition::Always })
+        .unwrap();
+    let reject = Reject { policy: "B".into(), reason: "No".into(), condition: Condition::Always };
+    offices.world.ask(offices.all[0], reject).unwrap();
+}
+
+#[test]
+fn an_edited_copy_without_a_common_version_does_not_change_a_revoked_policys_terms() {
+    let mut offices = Offices::new();
+    let item = (offices.subscribe(1, ANN, "{}", Filter::default()), UID);
+    let mut copy = copy_of(&offices, UID);
+    revoke(&mut offices);
+    let before = terms(&mut offices, "YSP");
+    copy.insert("status".into(), json!("cancelled"));
+    copy.insert("description".into(), json!("Edited"));
+    import(&mut offices, item, [None, Some(&copy)], observation(Some(Provenance::Copy)));
+    assert_eq!(stored(&offices, UID)["description"], "Edited");
+    assert_eq!(terms(&mut offices, "YSP"), before);
 }
 
 /// RFC 8984, section 4.4.6: a server does not mail a participant whose `scheduleAgent` is `client`.

@@ -273,11 +273,8 @@ fn edit_shared_layer(
             let stamps = complete_responses(log, calendars, &target, writer, &mut edits);
             edits.extend(stamps.unwrap_or_default());
             mark_amendments(log, calendars, &target, &mut edits)?;
-            // Its base may precede the requirement.
-            if after.contains_key(Policy::FIELD)
-                && calendars.settings().requires_approval(log.graph(), &|_| true)
-            {
-                edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+            if after.contains_key(Policy::FIELD) {
+                terms::keep_branch_pending(log, calendars, target.uid(), &mut edits);
             }
             Ok(Edit::with_unknown_result(target, edits, None, Some(branch), after))
         }

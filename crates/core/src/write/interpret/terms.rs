@@ -134,6 +134,25 @@ pub(super) fn check_stay(
     }
 }
 
+/// Makes an edit on a branch await approval where an edit of the current version would.
+///
+/// Adoption reads only an edit's ancestors. A branch can precede the requirement or the revocation, and without a common
+/// version it does not even descend from the draft or the first proposal.
+pub(super) fn keep_branch_pending(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    edits: &mut FieldEdits,
+) {
+    let record = PolicyRecord::now(log, calendars, uid);
+    let is_unpublished = record.scope.edits(uid).iter().all(|at| record.awaiting.contains(at));
+    if is_unpublished || calendars.settings().requires_approval(log.graph(), &|_| true) {
+        edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+    } else {
+        keep_revoked_past(log, calendars, uid, edits);
+    }
+}
+
 /// Makes edits of a revoked policy await approval. If it was never approved, they would otherwise change its past terms.
 pub(super) fn keep_revoked_past(
     log: &Replica,
