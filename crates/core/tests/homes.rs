@@ -165,6 +165,27 @@ fn an_edited_copy_without_a_common_version_does_not_change_a_revoked_policys_ter
     assert_eq!(terms(&mut offices, "YSP"), before);
 }
 
+#[test]
+fn a_canceled_copy_without_a_common_version_does_not_cancel_a_hidden_policy() {
+    for is_draft in [true, false] {
+        let mut offices = Offices::new();
+        let item = (offices.subscribe(1, ANN, "{}", Filter::default()), UID);
+        let (core, mut copy) = (offices.all[0], copy_of(&offices, UID));
+        if is_draft {
+            revoke(&mut offices);
+            offices.world.ask(core, Erase { uids: [UID.into()].into(), keep: true }).unwrap();
+            offices.world.settle();
+        } else {
+            offices.publish("policy_update", json!({"fasti:offices": ["Core"]})).unwrap();
+        }
+        let before = terms(&mut offices, "YSP");
+        copy.insert("status".into(), json!("cancelled"));
+        import(&mut offices, item, [None, Some(&copy)], observation(Some(Provenance::Copy)));
+        assert_eq!(terms(&mut offices, "YSP"), before);
+        assert_eq!(offices.world.event(core, UID).unwrap().event["status"], "confirmed");
+    }
+}
+
 /// RFC 8984, section 4.4.6: a server does not mail a participant whose `scheduleAgent` is `client`.
 #[test]
 fn only_the_guests_that_the_server_invited_are_left_to_it() {

@@ -33,8 +33,9 @@ use crate::replication::replica::erasures::is_erased;
 use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::history;
+use crate::state::calendars::rows::Effective;
 use crate::state::rules::privacy::has_private_part;
+use crate::state::rules::{effective, history};
 
 pub(super) fn compare(
     log: &Replica,
@@ -88,7 +89,12 @@ fn resolve(
         return organizer::replace_external(calendars, target, current, copy)
             .map(Resolved::Current);
     }
-    let effective = target.effective(log, calendars);
+    let Effective { event: effective, is_hidden, .. } = effective::of(log, calendars, current);
+    // Fasti itself cancels the copy of a policy that this office must not show. A restored node has no record of that.
+    let is_canceled = import.event.as_ref().is_some_and(Status::has_cancellation);
+    if is_hidden && is_canceled && import.before.is_none() {
+        return Ok(Resolved::Outdated(history::heads(log, calendars, uid)));
+    }
     let shown = &effective.as_ref().unwrap_or(current).event;
     let mut wanted = difference(shown, import)?;
     wanted.retain(|path, _| !path.starts_with(UNVERIFIED));
