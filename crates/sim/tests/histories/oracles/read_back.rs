@@ -102,6 +102,17 @@ pub(crate) fn cancellation(
     }
 }
 
+/// A decision that is refused as invalid names a member of its request, which the user can correct.
+pub(crate) fn refusal(request: &Value, response: &Response, findings: &mut Findings) {
+    let member = response.json["path"].as_str().and_then(|path| path.split('/').next());
+    if response.status == 422 && member.is_none_or(|name| request.get(name).is_none()) {
+        findings.add(
+            fault("a refused decision"),
+            format!("The error is about no part of {request}: {}", response.json["detail"]),
+        );
+    }
+}
+
 pub(crate) fn decision(
     world: &mut World,
     by: Actor,

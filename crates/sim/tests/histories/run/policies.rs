@@ -197,7 +197,7 @@ impl Run {
             self.world.send(by, &format!("GET /v1/policies/{policy}/compare"), &Value::Null);
         let response = self.write(by, &format!("POST /v1/policies/{policy}/{action}"), body);
         if !response.is_success() {
-            return;
+            return read_back::refusal(body, &response, &mut self.findings);
         }
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&response.json, [&before, &after], &mut self.findings);
@@ -227,7 +227,7 @@ impl Run {
         let before = Snapshot::take(&mut self.world, by.0);
         let response = self.write(by, &format!("POST /v1/policies/{policy}/{action}"), &body);
         if !response.is_success() {
-            return;
+            return read_back::refusal(&body, &response, &mut self.findings);
         }
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&response.json, [&before, &after], &mut self.findings);
