@@ -3782,9 +3782,19 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /** @description A bounded list of effects. */
         SeriesParts: {
             preceding: components["schemas"]["EventView"];
             following: components["schemas"]["EventView"];
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description The surprising effects. Absent if there are none. */
+            warnings?: string[];
         };
         /** @description The caller's identity. An anonymous caller gets only `role` and `sign_on`. */
         Session: {
