@@ -25,19 +25,28 @@ pub struct Schedule {
     has_overrides: bool,
 }
 
+/// An event's start or, for a task without one, its due time.
+pub(crate) fn anchor(event: &Object) -> Option<DateTime> {
+    event.get("start").or_else(|| event.get("due"))?.as_str()?.parse().ok()
+}
+
+/// See [`Schedule::is_all_day`].
+pub(crate) fn is_all_day(event: &Object) -> bool {
+    event.get("showWithoutTime") == Some(&Value::Bool(true))
+}
+
 impl Schedule {
     /// Reads the schedule of a JSCalendar object.
     pub fn of(event: &Object) -> Self {
         let text = |name: &str| event.get(name).and_then(Value::as_str);
-        let anchor = event.get("start").or_else(|| event.get("due")).and_then(Value::as_str);
         Self {
-            anchor: anchor.and_then(|time| time.parse().ok()),
+            anchor: anchor(event),
             duration: text("duration").and_then(|duration| duration.parse().ok()),
             time_zone: text("timeZone").map(str::to_owned),
             booking_zone: text(ZONE).map(str::to_owned),
             has_start: event.contains_key("start"),
             has_due: event.contains_key("due"),
-            is_all_day: event.get("showWithoutTime") == Some(&Value::Bool(true)),
+            is_all_day: is_all_day(event),
             has_rules: event.contains_key("recurrenceRules"),
             has_overrides: event.contains_key("recurrenceOverrides"),
         }

@@ -12,7 +12,7 @@ use crate::base::error::{CommandError, Object, invalid};
 use crate::events::event::{self, Flat, Leaf};
 use crate::events::overrides::OVERRIDES;
 use crate::events::policy_terms::Policy;
-use crate::events::schedule::Schedule;
+use crate::events::schedule::{Schedule, anchor as start_of, is_all_day};
 use crate::events::time_fields::{DURATION, RULES, START};
 
 /// How many occurrences of a rule are searched for a day: over 250 years of daily meetings.
@@ -31,10 +31,9 @@ enum Shape {
 
 impl Shape {
     fn of(event: &Object) -> Self {
-        let schedule = Schedule::of(event);
         if rules(event).next().is_some() {
             Self::Series
-        } else if schedule.is_all_day() {
+        } else if is_all_day(event) {
             Self::Span
         } else {
             Self::Timed
@@ -308,10 +307,6 @@ fn postpone(event: &Object, start: DateTime, first: Date) -> Object {
 fn rules(event: &Object) -> impl Iterator<Item = Rule> {
     let rules = event.get(RULES).and_then(Value::as_array).into_iter().flatten();
     rules.filter_map(|rule| Rule::from_json(rule, "").ok())
-}
-
-fn start_of(event: &Object) -> Option<DateTime> {
-    Schedule::of(event).local_span().map(|(start, _)| start)
 }
 
 fn start_patch(start: DateTime) -> (String, Value) {

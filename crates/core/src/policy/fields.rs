@@ -203,8 +203,9 @@ pub(super) fn optional() -> impl Iterator<Item = &'static Term> {
 /// The fields that were probably meant for Fasti, each with the valid names for it.
 pub(super) fn near_misses(payload: &Object) -> Vec<(String, String)> {
     let miss = |found: &String| {
+        let plain = plain(found);
         let meant =
-            TERMS.iter().find(|term| !payload.contains_key(term.name) && resembles(found, term));
+            TERMS.iter().find(|term| resembles(&plain, term) && !payload.contains_key(term.name));
         let valid = match meant {
             Some(term) if !term.name.starts_with(PREFIX) => term.name.to_owned(),
             None if !found.to_lowercase().starts_with(PREFIX) => return None,
@@ -216,21 +217,23 @@ pub(super) fn near_misses(payload: &Object) -> Vec<(String, String)> {
     custom.filter_map(miss).take(TERMS.len()).collect()
 }
 
-/// Ignores case and punctuation, and allows one typo or swapped letters. A basic field may also be shortened.
+/// Without case and punctuation.
+fn plain(name: &str) -> String {
+    let mut plain = name.to_lowercase();
+    plain.retain(char::is_alphanumeric);
+    plain
+}
+
+/// Compares a [`plain`] name with a term's, and allows one typo or swapped letters. A basic field may also be shortened.
 fn resembles(found: &str, &Term { name, member, .. }: &Term) -> bool {
-    let plain = |text: &str| {
-        let mut plain = text.to_lowercase();
-        plain.retain(char::is_alphanumeric);
-        plain
-    };
     let sorted = |text: &str| {
         let mut letters: Vec<char> = text.chars().collect();
         letters.sort_unstable();
         letters
     };
-    let (found, known) = (plain(found), plain(name));
+    let known = plain(name);
     let is_short = name.split_once('_').is_some_and(|(word, _)| found == word || found == member);
     is_short
         || found.len().abs_diff(known.len()) <= 1
-            && (typos(&found, &known) <= 1 || sorted(&found) == sorted(&known))
+            && (typos(found, &known) <= 1 || sorted(found) == sorted(&known))
 }

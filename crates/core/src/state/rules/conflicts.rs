@@ -10,6 +10,8 @@ pub(crate) mod schedules;
 pub(crate) mod splits;
 mod writes;
 
+use std::collections::BTreeSet;
+
 pub(crate) use self::listing::{is_open, open, slice};
 use super::adoption::Scope;
 use super::history;
@@ -79,7 +81,12 @@ pub(crate) fn detect(
     let (graph, documents) = (log.graph(), calendars.documents());
     let known: Vec<Mark> = calendars.conflicts().marks_of(uid).collect();
     let contested = documents.contested(graph, uid);
-    let mut paths = changed.paths.clone();
+    let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
+    // Any other field neither gains nor loses a mark.
+    let may_change =
+        |path: &&String| !known.is_empty() || contested.contains(*path) || is_amended(path);
+    let mut paths = BTreeSet::new();
+    paths.extend(changed.paths.iter().filter(may_change).cloned());
     if changed.is_rebuilt {
         paths.extend(documents.paths(graph, uid));
     }
@@ -113,7 +120,6 @@ pub(crate) fn detect(
         marks.push((Mark::Split, splits::is_open(log, calendars, uid)));
     }
 
-    let is_amended = |path: &String| path.starts_with(event::AMENDMENTS);
     if paths.iter().any(is_amended) {
         // Removing an amendment also ends the conflicts within it.
         let stored = calendars.shared_fields(graph, uid);

@@ -197,7 +197,8 @@ pub(super) fn apply(
     }
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
     let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
-    let edit = tx.log().graph().index(&entry).filter(|at| !history::only_sets_type(tx.log(), *at));
+    let edit = tx.log().graph().index(&entry);
+    let edit = edit.filter(|at| before.is_none() || !history::only_sets_type(tx.log(), *at));
     let mut written =
         if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }, edit) };
     tx.report(outcomes, written.pending, &mut written.warnings);
