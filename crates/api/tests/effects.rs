@@ -196,6 +196,17 @@ fn history_and_every_report_format_keep_earlier_dates_and_removals() {
 }
 
 #[test]
+fn history_lists_a_rejection_after_the_revert_that_it_wrote() {
+    let node = start();
+    for limit in 1..=12 {
+        publish(&node, "A", json!({ "limit": limit, "fasti:review": "proposal" }));
+        send(&node, "POST /v1/policies/A/reject", &json!({ "reason": "Too little" }));
+        let edits = get(&node, "/v1/events/policy-A/history").json()["edits"].take();
+        assert_eq!(edits.as_array().unwrap().last().unwrap()["decision"], "rejected", "{edits}");
+    }
+}
+
+#[test]
 fn every_report_format_says_what_an_earlier_rejection_refused() {
     let node = start();
     publish(&node, "A", json!({ "limit": 5000, "fasti:review": "proposal" }));

@@ -83,7 +83,13 @@ pub(crate) fn history(
     all.retain(|at, _| before.is_none_or(|before| u64::from(*at) < before));
     let first = all.len().saturating_sub(limit.clamp(1, PAGE_MAX));
     let next = all.keys().nth(first).filter(|_| first > 0).map(|at| u64::from(*at));
-    let edits = all.into_iter().skip(first).map(|(at, decision)| {
+    let mut page = Vec::from_iter(all.into_iter().skip(first));
+    // Nodes receive entries in different orders. Those of one transaction have the same time.
+    page.sort_by_cached_key(|(at, _)| {
+        let node = log.graph().node(*at);
+        (node.time, node.depth, node.hash)
+    });
+    let edits = page.into_iter().map(|(at, decision)| {
         let set = match log.statement(at) {
             Some(Statement::Edit(edit)) => edit.fields,
             _ => Vec::new(),
@@ -92,10 +98,7 @@ pub(crate) fn history(
         let fields = set.map(|it| it.0).collect();
         WrittenView { by: history::signature(log, at), fields, decision }
     });
-    let mut edits: Vec<WrittenView> = edits.collect();
-    // Nodes hold entries in the order in which they came.
-    edits.sort_by_key(|it| (it.by.time, it.by.entry));
-    Some(Page { items: edits, next })
+    Some(Page { items: edits.collect(), next })
 }
 
 fn decision(what: &What) -> Decision {
