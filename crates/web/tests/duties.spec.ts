@@ -12,10 +12,13 @@ test.beforeEach(async ({ browser }) => {
 });
 test.afterEach(() => core.close());
 
+/** Uses the user's session, but not the web UI. */
+const publishAs = async ({ page }: Office, data: object) => expect((await page.request.post('/v1/publish', { data, headers: { 'x-requested-with': 'fasti' } })).ok()).toBe(true);
+
 test('the responsible user sees an overdue sign-off, and an author sees a rejection', async () => {
   const payload = { policy_id: 'MEALS', title: 'Meals', start_date: dayFromToday(-60), 'fasti:implement_by': dayFromToday(-9) };
   await core.post('/v1/publish', { type: 'policy_start', payload });
-  await core.post('/v1/users', { name: 'Kim', role: 'approver' });
+  const kim = await core.user('Kim', 'approver');
   const dana = await core.user('Dana');
   await dana.go('today');
   await expect(dana.page.getByText('You’re all caught up.')).toBeVisible();
@@ -28,9 +31,13 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await core.dismiss('“Dana” was updated.');
 
   const data = { type: 'policy_update', payload: { policy_id: 'MEALS', description: 'Up to $75.', 'fasti:review': 'proposal' } };
-  await dana.page.evaluate((body) => fetch('/v1/publish', { method: 'POST', body, headers: { 'content-type': 'application/json', 'x-requested-with': 'fasti' } }), JSON.stringify(data));
+  await publishAs(dana, data);
+  await kim.go('today');
+  await expect(kim.page.getByRole('article').filter({ hasText: 'pending your approval' })).toHaveCount(1);
+  await kim.close();
+  // The node's token wrote the published terms, so it cannot give their first approval.
   await core.go('today');
-  await expect(core.page.getByRole('article').filter({ hasText: 'pending your approval' })).toHaveCount(1);
+  await expect(core.page.getByRole('article', { name: 'Meals' })).toHaveText([/^Overdue: your office’s sign-off/]);
   await core.post('/v1/policies/MEALS/reject', { reason: 'The budget allows $60.' });
   const duties = dana.page.getByRole('article', { name: 'Meals' });
   await expect(duties).toHaveText([/^Overdue: your office’s sign-off/, /rejected your proposal.*The budget allows \$60/]);
@@ -102,7 +109,7 @@ test('a duty signs its own request, and views tell current terms from future one
 test('an author gets a discarded draft back, and staff manage only their own events', async () => {
   const ann = await core.user('Ann Lee');
   const data = { type: 'policy_start', payload: { policy_id: 'LAYOFFS', title: 'Layoffs', start_date: dayFromToday(30), 'fasti:review': 'draft' } };
-  await ann.page.evaluate((body) => fetch('/v1/publish', { method: 'POST', body, headers: { 'content-type': 'application/json', 'x-requested-with': 'fasti' } }), JSON.stringify(data));
+  await publishAs(ann, data);
   await core.post('/v1/publish', { type: 'policy_cancel', payload: { policy_id: 'LAYOFFS' } });
   await ann.go('today');
   const duty = ann.page.getByRole('article', { name: 'Layoffs' });
