@@ -42,11 +42,11 @@ fn is_refused(folder: &TempDir) -> bool {
 }
 
 /// Checkpoints and journaled commits that overwrite and delete rows, so that an outdated page gives wrong answers.
-fn acts() -> Vec<Act> {
+fn acts(event_bytes: usize) -> Vec<Act> {
     let mut acts = Vec::new();
     for round in 0..4 {
         acts.push(Act::Bootstrap(&b"boston"[round..]));
-        acts.push(Act::Commit(events(0..30, 1500 + round)));
+        acts.push(Act::Commit(events(0..30, event_bytes + round)));
         for number in 0..8 {
             let [new, old] = [number, number + 2].map(|number| number.to_string());
             acts.push(Act::Commit(vec![
@@ -59,7 +59,8 @@ fn acts() -> Vec<Act> {
 }
 
 fn run(seeds: Range<u64>) {
-    let (folder, acts) = (tempdir().unwrap(), acts());
+    // Thirty such events are too large for the journal.
+    let (folder, acts) = (tempdir().unwrap(), acts(1500));
     let store = Store::create(folder.path(), &meta(), &[], &[]).unwrap();
     let (mut model, mut history) = (Model::default(), Vec::new());
     for act in &acts {
@@ -207,7 +208,7 @@ fn recorded_files_of_format_8_open_whole() {
         fixtures = directory.into();
         let folder = tempdir().unwrap();
         let store = Store::create(folder.path(), &meta(), &[], &[]).unwrap();
-        acts().iter().for_each(|act| act.play_on(&store).unwrap());
+        acts(500).iter().for_each(|act| act.play_on(&store).unwrap());
         for name in Store::FILES {
             let packed = zstd::encode_all(fs::File::open(folder.path().join(name)).unwrap(), 19);
             fs::write(fixtures.join(format!("{name}.zst")), packed.unwrap()).unwrap();
@@ -221,7 +222,7 @@ fn recorded_files_of_format_8_open_whole() {
     let emptied = copy(folder.path());
     edit(&emptied, JOURNAL, |bytes| bytes[4096..].fill(0));
     assert!(is_refused(&emptied));
-    acts().iter().for_each(|act| expected.play(act));
+    acts(500).iter().for_each(|act| expected.play(act));
     assert!(Model::of(&salvage(&folder).unwrap().store).unwrap() == expected);
     assert!(Model::of(&Store::open(folder.path(), CACHE_BYTES).unwrap()).unwrap() == expected);
 }
