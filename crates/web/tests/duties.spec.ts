@@ -13,7 +13,7 @@ test.beforeEach(async ({ browser }) => {
 test.afterEach(() => core.close());
 
 /** Uses the user's session, but not the web UI. */
-const publishAs = async ({ page }: Office, data: object) => expect((await page.request.post('/v1/publish', { data, headers: { 'x-requested-with': 'fasti' } })).ok()).toBe(true);
+const publishAs = async ({ page, node }: Office, data: object) => expect((await page.request.post('/v1/publish', { data, headers: { origin: node.http } })).ok()).toBe(true);
 
 test('the responsible user sees an overdue sign-off, and an author sees a rejection', async () => {
   const payload = { policy_id: 'MEALS', title: 'Meals', start_date: dayFromToday(-60), 'fasti:implement_by': dayFromToday(-9) };
