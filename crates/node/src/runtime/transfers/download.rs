@@ -99,7 +99,8 @@ impl Download {
         &mut self,
         events: &mut mpsc::Receiver<(Key, PeerEvent)>,
     ) -> io::Result<Option<Outcome>> {
-        while let Some(range) = self.next_request() {
+        let now = Instant::now();
+        while let Some(range) = self.next_request(now) {
             self.open.push_back((range, Instant::now()));
             if !Message::Request(range).send(&self.net, self.peer).await {
                 return Ok(Some(Outcome::PeerFailed));
@@ -111,7 +112,8 @@ impl Download {
                 false => self.finish().await.map(Some),
             };
         };
-        let event = timeout(LINK_CHECK_INTERVAL, events.recv()).await.ok().flatten();
+        let pause = self.window.pause_until(now).map_or(LINK_CHECK_INTERVAL, |end| end - now);
+        let event = timeout(pause.min(LINK_CHECK_INTERVAL), events.recv()).await.ok().flatten();
         match event.filter(|(peer, _)| *peer == self.peer).map(|(_, event)| event) {
             Some(PeerEvent::Linked) => Ok(Some(Outcome::Interrupted)),
             Some(PeerEvent::Chunk { range, bytes, requests_max }) if range == expected => {
@@ -133,12 +135,13 @@ impl Download {
         }
     }
 
-    fn next_request(&mut self) -> Option<Range> {
+    fn next_request(&mut self, now: Instant) -> Option<Range> {
         let Self { hash, offset, .. } = *self;
         let end = if self.open.is_empty() { u64::MAX } else { self.size };
         if self.is_pausing
             || u64::from(offset) > end.min(DOCUMENT_BYTES_MAX)
             || self.open.len() >= usize::from(self.requests_max)
+            || !self.open.is_empty() && self.window.pause_until(now).is_some()
         {
             return None;
         }
@@ -148,6 +151,7 @@ impl Download {
         }
         let open_bytes = self.open.iter().map(|(range, _)| range.length).sum();
         let length = self.window.next_length(open_bytes, self.requests_max)?;
+        self.window.record_request(now, length);
         self.offset += length;
         Some(Range { hash, offset, length })
     }

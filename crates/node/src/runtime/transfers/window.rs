@@ -1,8 +1,8 @@
 //! Decides how many bytes of a document may be requested and not yet received.
 //!
-//! The window is what the link recently delivered in a round trip plus a margin. On a link with spare capacity, that
-//! grows with every round trip. On a full link, the queue in front of log entries is about as long as the margin, so the
-//! margin is short while a queue stands. As in CoDel (RFC 8289), a queue stands if no reply has been prompt for a while.
+//! The window is what the link recently delivered in a round trip plus a margin, so it grows with every round trip. Once the
+//! rate stays at its peak and no reply is prompt, the link is full and a queue stands in front of log entries. Requests are
+//! then paced below that rate for a while, which keeps the queue empty, before the window probes for more.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -12,14 +12,15 @@ use super::message::{CHUNK_BYTES_MAX, REQUESTS_MAX};
 const CHUNK_BYTES_MIN: u32 = 4 << 10;
 const BYTES_MIN: u32 = 32 << 10;
 const BYTES_MAX: u32 = REQUESTS_MAX as u32 * CHUNK_BYTES_MAX;
-/// Without a standing queue, the margin is one round trip, and at least this.
+/// The margin is one round trip, and at least this.
 const MARGIN_MIN: Duration = Duration::from_millis(100);
-/// The margin while a queue stands.
-const MARGIN_FULL: Duration = Duration::from_millis(20);
 /// A prompt reply takes at most this much longer than the shortest round trip.
 const DELAY_MAX: Duration = Duration::from_millis(10);
-/// A retransmission delays replies for fewer round trips than this.
-const STANDING_ROUND_TRIPS: u32 = 6;
+/// A retransmission delays replies for fewer margins than this.
+const STANDING_MARGINS: u32 = 5;
+/// The share of the best rate that a transfer takes on a full link, and for how long.
+const FULL_SHARE: f64 = 0.75;
+const FULL_TIME: Duration = Duration::from_secs(15);
 /// Chunks are a small part of the window, so that requests flow evenly and an outage loses little.
 const CHUNKS: u8 = 16;
 
@@ -27,10 +28,17 @@ const CHUNKS: u8 = 16;
 pub(super) struct Window {
     /// The shortest time from a request to its reply.
     round_trip: Option<Duration>,
-    last_prompt: Option<Instant>,
     arrivals: VecDeque<(Instant, u32)>,
     /// The most bytes that have arrived in a round trip and a margin.
     peak: u32,
+    /// The peak when it had last grown by a quarter.
+    step: u32,
+    /// The last such growth, prompt reply, or rate well below the peak, which loss or other traffic causes.
+    last_slack: Option<Instant>,
+    full_until: Option<Instant>,
+    /// The bytes per second that may be requested on a full link.
+    pace: Option<f64>,
+    next_request: Option<Instant>,
     bytes: u32,
 }
 
@@ -39,20 +47,40 @@ impl Window {
         let latency = arrived - requested;
         let round_trip = self.round_trip.map_or(latency, |shortest| shortest.min(latency));
         self.round_trip = Some(round_trip);
-        self.arrivals.push_back((arrived, bytes));
-        if latency <= round_trip + DELAY_MAX {
-            self.last_prompt = Some(arrived);
-        }
         let margin = round_trip.max(MARGIN_MIN);
-        let is_full =
-            self.last_prompt.is_some_and(|time| arrived - time > margin * STANDING_ROUND_TRIPS);
-        let span = round_trip + margin;
-        self.arrivals.retain(|(time, _)| arrived - *time < span);
+        self.arrivals.push_back((arrived, bytes));
+        self.arrivals.retain(|(time, _)| arrived - *time < round_trip + margin);
         let total: u32 = self.arrivals.iter().map(|(_, bytes)| bytes).sum();
         self.peak = self.peak.max(total);
-        // The best rate counts, or a queue of other traffic would shrink the window with every round trip.
-        let limit = f64::from(self.peak) * (round_trip + MARGIN_FULL).div_duration_f64(span);
-        self.bytes = if is_full { total.min(limit as u32) } else { total };
+
+        let has_grown = self.peak > self.step + self.step / 4;
+        if has_grown {
+            self.step = self.peak;
+        }
+        if has_grown || latency <= round_trip + DELAY_MAX || total < self.peak / 5 * 4 {
+            self.last_slack = Some(arrived);
+        } else if self.last_slack.is_some_and(|time| arrived - time > margin * STANDING_MARGINS) {
+            self.full_until = Some(arrived + FULL_TIME);
+        }
+        let is_full = self.full_until.is_some_and(|end| arrived < end);
+        let rate = f64::from(self.peak) / (round_trip + margin).as_secs_f64();
+        self.pace = is_full.then_some(rate * FULL_SHARE);
+        self.bytes = match is_full {
+            true => total.min((rate * round_trip.max(DELAY_MAX).as_secs_f64()) as u32),
+            false => total,
+        };
+    }
+
+    /// The earliest time for the next request, if that is in the future.
+    pub(super) fn pause_until(&self, now: Instant) -> Option<Instant> {
+        self.next_request.filter(|time| now < *time)
+    }
+
+    pub(super) fn record_request(&mut self, now: Instant, bytes: u32) {
+        // A late timer must not lower the rate.
+        let start = self.next_request.filter(|time| now < *time + DELAY_MAX).unwrap_or(now);
+        self.next_request =
+            self.pace.map(|rate| start + Duration::from_secs_f64(f64::from(bytes) / rate.max(1.0)));
     }
 
     pub(super) fn is_measured(&self) -> bool {
@@ -84,9 +112,13 @@ mod tests {
             now = arrival;
             window.record(sent, now, bytes);
             while requested < 25_000_000
+                && let time = window.pause_until(now).unwrap_or(now)
+                && open.front().is_none_or(|(_, next, _)| time < *next)
                 && let Some(length) =
                     window.next_length(open.iter().map(|(.., bytes)| bytes).sum(), REQUESTS_MAX)
             {
+                now = time;
+                window.record_request(now, length);
                 link_free =
                     link_free.max(now) + Duration::from_secs(length.into()) / bytes_per_second;
                 waits.push(link_free - now);
@@ -109,18 +141,17 @@ mod tests {
     }
 
     #[test]
-    fn the_window_fills_a_link_of_any_speed_and_keeps_its_queue_short() {
+    fn the_window_takes_most_of_a_link_of_any_speed_and_leaves_no_queue() {
         for rate in [125_000, 250_000, 1_000_000, 5_000_000, 25_000_000] {
             let (time, waits) = transfer(rate, Duration::ZERO);
             let (wait, median) = (waits[waits.len() - 1], waits[waits.len() / 2]);
             let ideal = Duration::from_secs(25_000_000) / rate;
             // TCP's slow start also takes about a dozen round trips.
-            assert!(time < ideal * 11 / 10 + 12 * ROUND_TRIP, "{rate}: {time:?}");
+            assert!(time < ideal * 3 / 2 + 12 * ROUND_TRIP, "{rate}: {time:?}");
             assert!(wait < 5 * ROUND_TRIP / 2, "{rate}: {wait:?}");
-            // The smallest window overfills the slowest link, and the fastest one is done before a queue stands.
-            if (250_000..=5_000_000).contains(&rate) {
-                assert!(median < ROUND_TRIP / 4, "{rate}: {median:?}");
-            }
+            // Each request waits for its own bytes. The fastest link is done before a queue stands.
+            let chunk = Duration::from_secs(CHUNK_BYTES_MIN.into()) / rate;
+            assert!(rate > 5_000_000 || median <= chunk + DELAY_MAX, "{rate}: {median:?}");
         }
     }
 }
