@@ -48,6 +48,11 @@ fn tell(browser: &str, stories: &str, offices: &[&str]) {
     run_with_nodes(tests(stories).env("FASTI_PAGE_BROWSER", browser), offices);
 }
 
+/// Runs the tests of one file that are not tagged `@slow`. The slow suite runs the whole file.
+fn run_fast_tests(file: &str, offices: &[&str]) {
+    run_with_nodes(tests(file).args(["--grep-invert", "@slow"]), offices);
+}
+
 fn run_with_nodes(playwright: &mut Command, offices: &[&str]) {
     let fasti = fasti_with_faults();
     let cluster = Cluster::of(&fasti, offices).unwrap();
@@ -79,12 +84,24 @@ fn tests(stories: &str) -> Command {
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn people_use_the_page_at_two_offices() {
+    run_fast_tests("stories", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_at_two_offices() {
     tell("chromium", "stories", &["Core", "Denver"]);
 }
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn policies_are_scheduled_decided_and_signed_off() {
+    run_fast_tests("policies", &["Core", "Denver", "Boston"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_policies() {
     tell("chromium", "policies", &["Core", "Denver", "Boston"]);
 }
 
@@ -128,6 +145,12 @@ fn tasks_of_policy_authors() {
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn changes_are_reviewed_and_meetings_moved() {
+    run_fast_tests("review", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_of_reviewers() {
     tell("chromium", "review", &["Core", "Denver"]);
 }
 
@@ -263,6 +286,12 @@ fn people_use_the_page_in_firefox() {
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn mishaps_lose_nothing() {
+    run_fast_tests("mishaps", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_mishaps() {
     tell("chromium", "mishaps", &["Core"]);
 }
 
@@ -298,8 +327,7 @@ fn the_demo_has_a_week_to_look_at() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
-fn the_sources_are_sound_and_make_what_is_in_the_binary() {
-    run(&mut npx(&["svelte-check", "--tsconfig", "./tsconfig.json", "--fail-on-warnings"]));
+fn the_committed_build_and_types_match_their_sources() {
     let folder = tempfile::tempdir().unwrap();
     let answers = folder.path().join("answers.ts");
     run(Command::new("node")

@@ -1,7 +1,7 @@
 //! Days pass at real nodes, and every output must match the reference model in `tests/cases/timeline`.
 //!
 //! The scripts in `timeline_model/` generate the steps and compare. This module runs the nodes for them.
-//! `FASTI_POLICY_SEED=N` runs the short test with another seed.
+//! `FASTI_POLICY_SEED=N` runs the test with another seed.
 #![allow(clippy::unwrap_used)]
 
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -13,13 +13,7 @@ use serde_json::{Value, json};
 #[test]
 #[ignore = "needs Python and libfaketime: .ci/test installs them"]
 fn every_output_follows_the_timeline() {
-    run(std::env::var("FASTI_POLICY_SEED").map_or(1, |seed| seed.parse().unwrap()), 9);
-}
-
-#[test]
-#[ignore = "needs Python and libfaketime: .ci/test installs them"]
-fn many_policies() {
-    run(10, 24);
+    run(std::env::var("FASTI_POLICY_SEED").map_or(10, |seed| seed.parse().unwrap()), 24);
 }
 
 fn run(seed: u64, policies: usize) {

@@ -71,7 +71,7 @@ test('what arrived while its answer was lost is there once, and can be taken bac
   await expect(panel.getByRole('heading')).toHaveText('Once');
 });
 
-test('on a slow line, save follows save, and the panel goes along with its event', async () => {
+test('on a slow line, save follows save, and the panel goes along with its event', { tag: '@slow' }, async () => {
   const { page, panel } = core;
   await core.post('/v1/events', event('Quick', 3, '10:00', { uid: 'quick' }));
   await core.calendar('Day', dayFromToday(3));
@@ -92,7 +92,7 @@ test('on a slow line, save follows save, and the panel goes along with its event
   await expect(panel).toHaveAccessibleName(/Quicker/);
 });
 
-test('undo takes back nothing that others did, and a date that was left out comes back', async () => {
+test('undo takes back nothing that others did, and a date that was left out comes back', { tag: '@slow' }, async () => {
   const { page, panel } = core;
   await core.post('/v1/events', event('Round', 40, '09:00', { uid: 'round', ...daily(4) }));
   await core.calendar('List', dayFromToday(40));
@@ -117,7 +117,7 @@ test('undo takes back nothing that others did, and a date that was left out come
   await saved('round').toMatchObject({ title: 'Theirs' });
 });
 
-test('a series keeps its room when it is changed from some day on, and when that is taken back', async () => {
+test('a series keeps its room when it is changed from some day on, and when that is taken back', { tag: '@slow' }, async () => {
   await core.post('/v1/resources', { name: 'Gym' });
   await core.post('/v1/bookings', { resource: 'Gym', event: event('Yoga', 50, '09:00', daily(4)) });
   const booked = async () =>
@@ -153,7 +153,7 @@ test('a series keeps its room when it is changed from some day on, and when that
   await expect.poll(rooms).toHaveLength(4);
 });
 
-test('the choice of occurrences applies to fields that were changed before it', async () => {
+test('the choice of occurrences applies to fields that were changed before it', { tag: '@slow' }, async () => {
   await core.post('/v1/events', event('Swim', 170, '09:00', { uid: 'swim', ...daily(3) }));
   // An address that names a day and a series opens that day's.
   await core.go(`calendar/list/${dayFromToday(171)}/swim`);
@@ -168,7 +168,7 @@ test('the choice of occurrences applies to fields that were changed before it', 
   await expect(core.event('Swim')).toHaveText(Array(3).fill(/^10:00.*!/));
 });
 
-test('what others do to a series while somebody types in it makes no double, and isn’t lost', async () => {
+test('what others do to a series while somebody types in it makes no double, and isn’t lost', { tag: '@slow' }, async () => {
   const { panel } = core;
   await core.post('/v1/events', event('Drill', 90, '09:00', { uid: 'drill', ...daily(4) }));
   await core.calendar('List', dayFromToday(90));
@@ -191,7 +191,7 @@ test('what others do to a series while somebody types in it makes no double, and
   await expect(core.event('Drill')).toHaveText([/Drill/, /outside/, /later/, /later/]);
 });
 
-test('this and following keeps the count in a crowded calendar, also when the response is lost', async () => {
+test('this and following keeps the count in a crowded calendar, also when the response is lost', { tag: '@slow' }, async () => {
   const { page, panel } = core;
   const recurrenceRules = [{ '@type': 'RecurrenceRule', frequency: 'weekly', count: 52 }];
   await core.post('/v1/events', event('Review', 400, '09:00', { uid: 'review', recurrenceRules }));
@@ -223,7 +223,7 @@ test('this and following keeps the count in a crowded calendar, also when the re
   await expect.poll(() => found('retrospective')).toMatchObject([{ event: { locations: { 1: { name: 'Annex' } }, recurrenceRules: [{ count: 12 }] } }]);
 });
 
-test('a series keeps its exceptions when it is moved, and its weekday in another zone', async () => {
+test('a series keeps its exceptions when it is moved, and its weekday in another zone', { tag: '@slow' }, async () => {
   const recurrenceOverrides = { [at(131, '09:00')]: { title: 'Watch, long' }, [at(132, '09:00')]: { excluded: true } };
   await core.post('/v1/events', event('Watch', 130, '09:00', { uid: 'watch', recurrenceOverrides, ...daily(4) }));
   const weekly = { '@type': 'RecurrenceRule', frequency: 'weekly' };
@@ -306,7 +306,7 @@ test('an approver previews everything that a signature covers, can cancel, and s
   await expect(page.locator('ins')).toContainText('triple');
 });
 
-test('a policy without a last day stays in force, as it was approved', async () => {
+test('a policy without a last day stays in force, as it was approved', { tag: '@slow' }, async () => {
   await publish('Quiet');
   await core.calendar('Week');
   await core.approve('Quiet');

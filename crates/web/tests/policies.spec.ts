@@ -147,7 +147,7 @@ test('a draft is previewed as Markdown without HTML, submitted and approved', as
   await expect(page.getByRole('link', { name: 'Version 1' })).toBeVisible();
 });
 
-test('a policy shows one text, even if its payload has an older one', async () => {
+test('a policy shows one text, even if its payload has an older one', { tag: '@slow' }, async () => {
   const terms = { id: 'MEALS', type: 'policy_start', start: '2032-03-01', payload: { description: 'Meals up to $25' } };
   const schedule = { start: '2032-03-01T00:00:00', duration: 'P1D', showWithoutTime: true };
   await core.post('/v1/events', { uid: 'policy-MEALS', title: 'Meals', description: 'Meals up to $50', ...schedule, 'fasti:calendar': 'policies', 'fasti:policy': terms });
@@ -163,7 +163,7 @@ test('a policy shows one text, even if its payload has an older one', async () =
   await core.approve('MEALS');
 });
 
-test('rules are described in words, and the form keeps one that it cannot edit', async ({ browser }) => {
+test('rules are described in words, and the form keeps one that it cannot edit', { tag: '@slow' }, async ({ browser }) => {
   await publish('RULES');
   await core.go('policies/RULES');
   for (const [fields, words] of [
@@ -209,7 +209,7 @@ test('rules are described in words, and the form keeps one that it cannot edit',
   await workingCopy('policy-RULES').not.toHaveProperty(['fasti:policy', 'meetings']);
 });
 
-test('Today, rooms and search show approved meetings while a change is pending', async () => {
+test('Today, rooms and search show approved meetings while a change is pending', { tag: '@slow' }, async () => {
   await core.post('/v1/resources', { name: 'Hall', capacity: 1 });
   const fields = { start_date: dayFromToday(1), end_date: dayFromToday(1) };
   await publish('ROLL', { ...fields, title: 'Attendance', 'fasti:meeting': { ...MEETING, rule: 'FREQ=DAILY', title: 'Roll call', room: 'Hall' } });
@@ -230,7 +230,7 @@ test('Today, rooms and search show approved meetings while a change is pending',
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
 });
 
-test('the calendar reads every page of bookings, and follows policies without loading their content', async () => {
+test('the calendar reads every page of bookings, and follows policies without loading their content', { tag: '@slow' }, async () => {
   const { page } = denver;
   const day = '2033-05-02';
   for (const [room, title] of [['North', 'Chess'], ['South', 'Choir'], ['South', 'Drama']]) {
@@ -253,7 +253,7 @@ test('the calendar reads every page of bookings, and follows policies without lo
   expect(lists).toEqual([]);
 });
 
-test('dragging or deleting an approved series is a pending change that can be undone', async () => {
+test('dragging or deleting an approved series is a pending change that can be undone', { tag: '@slow' }, async () => {
   const uid = 'policy-DRILL';
   await publish('DRILL', { title: 'Drill', start_date: '2031-06-02', end_date: '2031-06-30', description: 'Meet outside.', form: 'https://example.org/drill' });
   await core.patch(uid, { start: '2031-06-02T09:00:00', duration: 'PT1H', timeZone: 'America/Denver', showWithoutTime: null, recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'weekly' }] });
@@ -299,7 +299,7 @@ test('dragging or deleting an approved series is a pending change that can be un
   await workingCopy(uid).toMatchObject({ title: 'Fire drill', status: 'confirmed' });
 });
 
-test('editing a proposed event never stores its label, note or tentative status', async () => {
+test('editing a proposed event never stores its label, note or tentative status', { tag: '@slow' }, async () => {
   await core.post('/v1/events', event('Hearing', 3, '10:00', { uid: 'hearing', description: 'Room 4.' }));
   await core.post('/v1/policies/hearing/propose', {});
   await core.calendar('Day', dayFromToday(3));
@@ -319,7 +319,7 @@ test('editing a proposed event never stores its label, note or tentative status'
   expect(await core.get('/v1/events/hearing')).not.toHaveProperty('status');
 });
 
-test('an offline edit of an approved event is sent later, and keeps another pending change', async () => {
+test('an offline edit of an approved event is sent later, and keeps another pending change', { tag: '@slow' }, async () => {
   const { page, panel } = core;
   await core.post('/v1/events', event('Audit', 4, '10:00', { uid: 'audit', description: 'Annual.' }));
   await core.approve('audit');
@@ -382,7 +382,7 @@ test('approvers reject a proposal and a pending change with a reason', async () 
   await Promise.all([kim.close(), dan.close()]);
 });
 
-test('withdrawing a request never ends an approval, and withdrawing the policy cancels it', async () => {
+test('withdrawing a request never ends an approval, and withdrawing the policy cancels it', { tag: '@slow' }, async () => {
   await publish('POOL', { start_date: '2031-11-03', end_date: '2031-11-30', 'fasti:meeting': MEETING });
   await core.post('/v1/policies/POOL/propose', {});
   await core.go('policies/POOL');
@@ -492,7 +492,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
 });
 
 // Last, because it removes Boston from the network.
-test('the report keeps and marks a sign-off that a removal cut off', async ({ browser }) => {
+test('the report keeps and marks a sign-off that a removal cut off', { tag: '@slow' }, async ({ browser }) => {
   const boston = await Office.open(browser, nodes()[2]!);
   await publish('KEYS');
   await core.approve('KEYS');

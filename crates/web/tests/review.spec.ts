@@ -128,7 +128,7 @@ test('surprising effects need a confirmation before a save and a decision', asyn
   await Promise.all([dan.close(), sue.close()]);
 });
 
-test('an undo with a surprising effect needs a confirmation', async () => {
+test('an undo with a surprising effect needs a confirmation', { tag: '@slow' }, async () => {
   await publish('UNDO', { 'fasti:implement_by': '2020-06-01' });
   await core.approve('UNDO');
   await update('UNDO', { 'fasti:implement_by': '2080-06-01' });
@@ -147,7 +147,7 @@ test('an undo with a surprising effect needs a confirmation', async () => {
   await eve.close();
 });
 
-test('an approved event that is not a policy shows the changes between its versions', async () => {
+test('an approved event that is not a policy shows the changes between its versions', { tag: '@slow' }, async () => {
   const { page } = core;
   await core.post('/v1/events', event('Gala', 40, '18:00', { uid: 'gala', description: 'Tickets cost $10.' }));
   await core.approve('gala');
@@ -295,7 +295,7 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await denver.close();
 });
 
-test('a clash in a series is shown before saving, and marks only its own day', async () => {
+test('a clash in a series is shown before saving, and marks only its own day', { tag: '@slow' }, async () => {
   const { page } = core;
   const { id } = await core.post('/v1/resources', { name: 'Hall' });
   await core.post('/v1/bookings', { resource: 'Hall', event: event('Choir', 9, '09:30') });

@@ -72,7 +72,7 @@ test('an event is added with quick add, dragged and resized at one office, seen 
   await expect(denver.event('Standup')).toBeHidden();
 });
 
-test('one line says what it has understood', async () => {
+test('one line says what it has understood', { tag: '@slow' }, async () => {
   await core.calendar('Week');
   for (const [line, ...chips] of [
     ['Yoga every Tue and Thu 10-11 starting Jan 2, 2036 until Feb 28', 'Yoga', 'Thu, Jan 3, 10:00 AM – 11:00 AM', 'Weekly', 'Tue, Thu', 'Repeat until Thu, Feb 28'],
@@ -92,7 +92,7 @@ test('one line says what it has understood', async () => {
   await expect(core.panel.getByLabel('Title')).toHaveValue('Call');
 });
 
-test('an event of several days is drawn in a month, dragged in a week, and given hours', async () => {
+test('an event of several days is drawn in a month, dragged in a week, and given hours', { tag: '@slow' }, async () => {
   const { page, panel } = core;
   const drag = async (from: string, to: string) => {
     for (const [day, then] of [[from, 'down'], [to, 'up']] as const) {
@@ -195,7 +195,7 @@ test('one of a series is changed, then this and all that follow, then one is del
   await expect(core.event('Series, anew')).toHaveCount(3);
 });
 
-test('a series on some weekdays, every other week', async () => {
+test('a series on some weekdays, every other week', { tag: '@slow' }, async () => {
   await core.calendar('Week');
   await core.page.getByRole('button', { name: 'New event' }).click();
   const { panel } = core;
@@ -214,7 +214,7 @@ test('a series on some weekdays, every other week', async () => {
   expect([rule.frequency, rule.interval, rule.byDay.length]).toEqual(['weekly', 2, 2]);
 });
 
-test('an event is deleted at one office and gone at the other, and can be brought back', async () => {
+test('an event is deleted at one office and gone at the other, and can be brought back', { tag: '@slow' }, async () => {
   await core.post('/v1/events', event('Call <b onclick=alert(1)>off</b>', 0, '19:00', { uid: 'off' }));
   await core.calendar('List');
   await denver.calendar('List');
@@ -254,7 +254,7 @@ test('concurrent changes keep typed input, and only the same field prompts', asy
   await expect.poll(async () => (await core.get('/v1/events/contested')).title).toBe('Mine');
 });
 
-test('typed input survives session expiry, a lost connection and a reload', async () => {
+test('typed input survives session expiry, a lost connection and a reload', { tag: '@slow' }, async () => {
   await core.post('/v1/events', event('Kept', 0, '17:00', { uid: 'kept' }));
   await core.calendar('Week');
   await core.edit(core.event('Kept'));
@@ -342,7 +342,7 @@ test('whoever wants it is told by the browser what needs them while they look el
   await expect(denver.page.getByText('Resolved')).toBeVisible();
 });
 
-test('a series is moved at one office and one of it at another: it takes place once, where somebody says', async () => {
+test('a series is moved at one office and one of it at another: it takes place once, where somebody says', { tag: '@slow' }, async () => {
   const weekly = [{ '@type': 'RecurrenceRule', frequency: 'weekly' }];
   await core.post('/v1/events', event('Choir', 1, '09:00', { uid: 'choir', recurrenceRules: weekly }));
   await apart('choir', { start: at(1, '10:00') }, { recurrenceOverrides: { [at(8, '09:00')]: { start: at(8, '14:00') } } });
@@ -361,7 +361,7 @@ test('a series is moved at one office and one of it at another: it takes place o
   await expect(core.event('Choir')).toContainText('2:00 –');
 });
 
-test('an event that one office moves while another makes it longer asks with both whole times', async () => {
+test('an event that one office moves while another makes it longer asks with both whole times', { tag: '@slow' }, async () => {
   await core.post('/v1/events', event('Review', 2, '09:00', { uid: 'review' }));
   await apart('review', { start: at(2, '14:00') }, { duration: 'PT2H' });
   await core.go('today');
@@ -416,7 +416,7 @@ test('room availability is shown before saving; a time is found, and the room ch
   await expect.poll(async () => (await core.get('/v1/bookings')).bookings.some((it: any) => it.title === 'Tea')).toBe(true);
 });
 
-test('a room that two offices book while they are cut off: who lost it is told, and has other times', async () => {
+test('a room that two offices book while they are cut off: who lost it is told, and has other times', { tag: '@slow' }, async () => {
   await core.post('/v1/resources', { name: 'Hall' });
   await expect.poll(async () => (await denver.get('/v1/resources')).resources.some((it: any) => it.name === 'Hall')).toBe(true);
   await core.cut(denver);
@@ -436,7 +436,7 @@ test('a room that two offices book while they are cut off: who lost it is told, 
   await expect(denver.event('Chess')).toHaveAccessibleName(/11:00.AM –/);
 });
 
-test('events stay in sight however many policies run, and a day says how many more it has', async () => {
+test('events stay in sight however many policies run, and a day says how many more it has', { tag: '@slow' }, async () => {
   for (const number of [1, 2, 3, 4, 5]) {
     await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: `LONG-${number}`, title: `Long ${number}`, start_date: dayFromToday(-60), end_date: dayFromToday(120) } });
     await core.approve(`LONG-${number}`);
@@ -458,7 +458,7 @@ test('events stay in sight however many policies run, and a day says how many mo
   await expect(core.event('Visit 11')).toBeAttached();
 });
 
-test('a policy is published with its text, read by its approver, signed, changed and signed again', async ({ browser }) => {
+test('a policy is published with its text, read by its approver, signed, changed and signed again', { tag: '@slow' }, async ({ browser }) => {
   const { page } = denver;
   await denver.go('policies');
   await page.getByRole('button', { name: 'New policy' }).click();
@@ -655,7 +655,7 @@ test('whoever comes first is led through; an app password logs in, and is worth 
   await ann.close();
 });
 
-test('the network shows who is away and behind', async () => {
+test('the network shows who is away and behind', { tag: '@slow' }, async () => {
   await core.go('offices');
   const row = core.page.getByRole('row', { name: /^Denver/ });
   await expect(row).toContainText('Online', { timeout: 40_000 });
@@ -668,7 +668,7 @@ test('the network shows who is away and behind', async () => {
   await expect(row).toContainText('Up to date', { timeout: 40_000 });
 });
 
-test('on a slow line, however fast one leafs through the calendar, every week has its events', async () => {
+test('on a slow line, however fast one leafs through the calendar, every week has its events', { tag: '@slow' }, async () => {
   for (const day of [0, 7, 14, 21, 28, 35]) await core.post('/v1/events', event(`Market ${day}`, day, '10:00'));
   await core.calendar('Week');
   await expect(core.event('Market 0')).toBeVisible();
@@ -682,7 +682,7 @@ test('on a slow line, however fast one leafs through the calendar, every week ha
   }
 });
 
-test('on a slow line the report says what it is of, while its day is typed as well', async () => {
+test('on a slow line the report says what it is of, while its day is typed as well', { tag: '@slow' }, async () => {
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'SLOW-1', start_date: '2026-01-01' } });
   await core.go('report');
   const { page } = core;
