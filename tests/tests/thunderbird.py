@@ -102,7 +102,14 @@ const commands = {
   async busy(guest, from, to) {
     const found = await new Promise(resolve => {
       const [start, end] = [from, to].map(it => cal.createDateTime(it));
-      const onResult = (_, times) => resolve(times ?? []);
+      // Each calendar reports separately, and only the server's first one asks.
+      const all = [];
+      const onResult = (operation, times) => {
+        all.push(...times);
+        if (!operation.isPending) {
+          resolve(all);
+        }
+      };
       cal.freeBusyService.getFreeBusyIntervals(guest, start, end, Ci.calIFreeBusyInterval.BUSY_ALL, { onResult });
     });
     return found.map(it => it.interval.start.icalString).join();
