@@ -382,7 +382,7 @@ test('approvers reject a proposal and a pending change with a reason', async () 
   await Promise.all([kim.close(), dan.close()]);
 });
 
-test('withdrawing a request never ends an approval, and withdrawing the policy cancels it', { tag: '@slow' }, async () => {
+test('withdrawing a request never ends an approval, and withdrawing the policy cancels it', async () => {
   await publish('POOL', { start_date: '2031-11-03', end_date: '2031-11-30', 'fasti:meeting': MEETING });
   await core.post('/v1/policies/POOL/propose', {});
   await core.go('policies/POOL');

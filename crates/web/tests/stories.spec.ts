@@ -416,7 +416,7 @@ test('room availability is shown before saving; a time is found, and the room ch
   await expect.poll(async () => (await core.get('/v1/bookings')).bookings.some((it: any) => it.title === 'Tea')).toBe(true);
 });
 
-test('a room that two offices book while they are cut off: who lost it is told, and has other times', { tag: '@slow' }, async () => {
+test('a room that two offices book while they are cut off: who lost it is told, and has other times', async () => {
   await core.post('/v1/resources', { name: 'Hall' });
   await expect.poll(async () => (await denver.get('/v1/resources')).resources.some((it: any) => it.name === 'Hall')).toBe(true);
   await core.cut(denver);
