@@ -49,6 +49,10 @@ fn simplify(schema: &mut Schema) {
     if schema.get("format").and_then(Value::as_str).is_some_and(|name| name.starts_with("uint")) {
         schema.insert("format".into(), "int64".into());
     }
+    // Both forms allow any item, but generators reject the Boolean one.
+    if schema.get("items") == Some(&Value::Bool(true)) {
+        schema.insert("items".into(), json!({}));
+    }
     // Empty defaults tell the reader nothing, and generators reject objects as defaults.
     let is_useful = |default: &Value| match default {
         Value::Bool(_) | Value::Number(_) => true,
