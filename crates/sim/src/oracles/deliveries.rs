@@ -62,6 +62,8 @@ pub(crate) struct Deliveries {
     last: BTreeMap<Key, Last>,
     /// What each office owed before its latest transaction.
     before: BTreeMap<usize, BTreeMap<Key, u64>>,
+    /// The version that a restored backup shows as confirmed. Its system was emptied, and has no record of it.
+    confirmed_in_backup: BTreeMap<Key, u64>,
 }
 
 impl Deliveries {
@@ -206,6 +208,8 @@ impl Oracles {
         let row = outbox::confirmed(&*world.offices[at].disk.store, *id, uid).ok().flatten();
         let Some(row) = row else { return Ok(()) };
         match world.systems.confirmed(key, row.version) {
+            // Queuing a delivery stores the row again, with a confirmation that was checked before the backup.
+            None if self.deliveries.confirmed_in_backup.get(key) == Some(&row.version) => Ok(()),
             None => broken(format!("office {at} says that {id} confirmed {uid} as {row:?}")),
             // Attempts of one plain call can differ in their state, and arrive in any order.
             Some(_) if world.scenario.systems.plain => Ok(()),
@@ -288,7 +292,7 @@ impl Oracles {
     /// An office gets an older disk. What its systems were told since then is void: they are emptied, and told all again
     /// when somebody asks for it.
     pub(crate) fn forget_deliveries(&mut self, world: &mut World, at: usize, backup: &Disk) {
-        let Deliveries { known, last, .. } = &mut self.deliveries;
+        let Deliveries { known, last, confirmed_in_backup, .. } = &mut self.deliveries;
         known.retain(|_, it| it.at != at);
         for (id, it) in &backup.outbox.subscriptions {
             let (filter, from) = (it.filter.clone(), backup.rows.len());
@@ -297,6 +301,10 @@ impl Oracles {
             known.insert(*id, it);
             last.retain(|key, _| key.0 != *id);
             world.systems.all.remove(id);
+            let rows = outbox::confirmed_after(&*backup.store, *id, "", usize::MAX);
+            for (uid, row) in rows.unwrap_or_default() {
+                confirmed_in_backup.insert((*id, uid), row.version);
+            }
         }
     }
 
