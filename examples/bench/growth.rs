@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 
 use crate::browsers::{self, APPROVED_POLICIES, join};
 use crate::large::memory;
-use crate::network::{percentiles, round};
+use crate::network::{count, percentiles, round, wait_for_count};
 use crate::pages;
 
 const ROOMS: u32 = 50;
@@ -64,7 +64,8 @@ const ROUTES: [&str; 41] = [
     "/v1/search?words=nowhere",
     "/v1/people",
     "/v1/report/overview?limit=100",
-    "/v1/records?person=user0@example.org&limit=100",
+    // An attendee whose address is not also the name of the browsers' removed users.
+    "/v1/records?person=user100@example.org&limit=100",
     "/v1/records?person=nobody@example.org",
     "/v1/policies/P0",
     "/v1/policies?limit=100",
@@ -128,6 +129,8 @@ pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
 /// Completes an erasure, which needs the second office, then restarts the first alone.
 fn restart_with_compaction_due(cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.nodes[1].start()?;
+    // The second office missed the timed writes, which can take it several minutes to merge.
+    wait_for_count(cluster.nodes[1].api(), "events", count(cluster.nodes[0].api(), "events")?)?;
     cluster.wait_until_equal()?;
     let api = cluster.nodes[0].api();
     erase_new_event(api, "erased-last")?;
@@ -313,7 +316,8 @@ fn time_routes(api: &Api, paths: &[&str]) -> anyhow::Result<Value> {
     let mut figures = Map::new();
     for &path in paths {
         let (mut times, mut bytes) = (Vec::new(), 0);
-        while times.len() < 101 && times.iter().sum::<Duration>() < ROUTE_TIME {
+        // The first request builds any index that the route uses, so its time does not count toward the limit.
+        while times.len() < 101 && times.iter().skip(1).sum::<Duration>() < ROUTE_TIME {
             let began = Instant::now();
             let body = api.bytes(path)?;
             times.push(began.elapsed());
@@ -321,9 +325,8 @@ fn time_routes(api: &Api, paths: &[&str]) -> anyhow::Result<Value> {
             let start = String::from_utf8_lossy(&body[..bytes.min(500)]);
             anyhow::ensure!(!start.contains("urn:fasti:problem"), "{path}: {start}");
         }
-        // The first request builds any index that the route uses.
         let first_ms = round(times[0].as_secs_f64() * 1000.0);
-        let ms = percentiles(&mut times)["p50"].clone();
+        let ms = percentiles(&mut times[1..])["p50"].clone();
         figures.insert(path.into(), json!({ "ms": ms, "first_ms": first_ms, "bytes": bytes }));
     }
     Ok(figures.into())

@@ -305,7 +305,7 @@ fn entries(api: &Api) -> anyhow::Result<u64> {
 }
 
 /// A count from the status. A scrape of `/metrics` can wait half a second for the overdue policies, which would distort a time.
-fn count(api: &Api, name: &str) -> anyhow::Result<u64> {
+pub(crate) fn count(api: &Api, name: &str) -> anyhow::Result<u64> {
     api.get("/v1/status")?[name].as_u64().with_context(|| format!("the status has no {name}"))
 }
 
@@ -317,7 +317,7 @@ pub(crate) fn wait_for_entries(api: &Api, target: u64) -> anyhow::Result<()> {
     wait_for_count(api, "entries", target)
 }
 
-fn wait_for_count(api: &Api, name: &str, target: u64) -> anyhow::Result<()> {
+pub(crate) fn wait_for_count(api: &Api, name: &str, target: u64) -> anyhow::Result<()> {
     let start = Instant::now();
     while count(api, name)? < target {
         anyhow::ensure!(
