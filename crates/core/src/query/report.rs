@@ -257,7 +257,8 @@ fn describe(
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
-    let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
+    let is_before_selections = question.is_before_selections();
+    let scope = Scope { includes: &has, is_before_selections, ..Scope::now(log, calendars) };
     let today = scope.day_at(cut.time(log.graph(), question));
     let day = on.unwrap_or(today);
     let audience = Offices::new(log, calendars, cut, day).only(office);
@@ -282,7 +283,6 @@ fn describe(
             && !calendars.awaits_merge(log, uid);
         let mut record = PolicyRecord::at(scope, uid, today);
         (record.ignoring, record.is_brief) = (ignoring, !is_full);
-        record.is_before_selections = question.is_before_selections();
         if let Some(copy) = is_stored.then(|| calendars.projection().working_copy(uid)).flatten() {
             record = record.with_working(copy);
         }

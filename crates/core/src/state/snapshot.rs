@@ -63,11 +63,13 @@ impl Snapshot {
         today: Date,
     ) -> (Effects, Vec<String>) {
         let pending = after.and_then(|after| after.pending.as_ref());
-        let standing = |side: &Self| (side.is_adopted, side.adopted.timeline.is_draft);
-        let stays_unadopted = after.is_some_and(|after| {
-            !after.is_adopted && before.is_none_or(|before| standing(before) == standing(after))
+        // A revoked policy still has a past, which a successor can change.
+        let standing = |side: &Self| (side.adopted.has_applied, side.adopted.timeline.is_draft);
+        let never_applied = after.is_some_and(|after| {
+            !after.adopted.has_applied
+                && before.is_none_or(|before| standing(before) == standing(after))
         });
-        if !stays_unadopted {
+        if !never_applied {
             let [old, new] = [before, after].map(|side| side.map(|side| &side.adopted));
             let comparison = Comparison::new(old, new, today);
             let effects = comparison.effects(detail);

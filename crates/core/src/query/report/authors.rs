@@ -28,7 +28,7 @@ pub(super) fn written(
         .unwrap_or_default();
     // The approved values of the parts whose changes the approval left pending.
     let mut unchanged = Flat::new();
-    if !record.view().approved.is_empty() && !record.is_before_selections {
+    if !record.view().approved.is_empty() && !record.scope.is_before_selections {
         let merged = event::unflatten(&history::visible(fields.clone()));
         let [old, new] = [content, &merged]
             .map(|version| substance(version, record.ignoring).unwrap_or_default());

@@ -27,6 +27,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) includes: &'a dyn Fn(Index) -> bool,
     /// Whether erased edits and decisions count while their bodies remain. Only a legal hold may bring them back.
     pub(crate) with_erased: bool,
+    /// Whether it is for a bundle of release 0.3 or earlier, whose report keeps the rules of its release.
+    pub(crate) is_before_selections: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +49,13 @@ impl Basis {
 
 impl<'a> Scope<'a> {
     pub(crate) fn now(log: &'a Replica, calendars: &'a CalendarState) -> Self {
-        Self { log, calendars, includes: &|_| true, with_erased: false }
+        Self {
+            log,
+            calendars,
+            includes: &|_| true,
+            with_erased: false,
+            is_before_selections: false,
+        }
     }
 
     /// Whether an entry is in the scope and valid.
@@ -180,7 +188,7 @@ impl<'a> Scope<'a> {
     }
 
     /// The open or refused proposals that put the whole policy up for approval. Only its author can do that, and only until
-    /// an office has signed it off.
+    /// an office has signed it off or an approver has revoked it.
     pub(crate) fn first_proposals(
         self,
         uid: &str,
@@ -207,8 +215,11 @@ impl<'a> Scope<'a> {
             };
             let entries = history::entries(self.calendars, uid).into_iter();
             let sign_offs = entries.filter(|at| is_sign_off(log.graph().node(*at).kind));
+            let revocations = matching(policy, |what| matches!(what, What::Withdrawn));
+            let revocations = revocations.filter(|_| !self.is_before_selections);
+            let mut obstacles = sign_offs.chain(revocations).chain(awaiting.iter().copied());
             self.edits(uid).first().is_some_and(is_own)
-                && !sign_offs.chain(awaiting.iter().copied()).any(|at| self.precedes(at, proposal))
+                && !obstacles.any(|at| self.precedes(at, proposal))
                 && !self.requires_approval(proposal)
         };
         let proposals = matching(policy, |what| matches!(what, What::Proposed(_)));

@@ -59,8 +59,6 @@ pub(crate) struct PolicyRecord<'a> {
     pub(crate) awaiting: BTreeSet<Index>,
     /// An old bundle keeps the rules of its release.
     pub(crate) ignoring: Ignoring,
-    /// Whether it is for a bundle of release 0.3 or earlier, in whose report a decision reviews every earlier edit.
-    pub(crate) is_before_selections: bool,
     /// Whether [`Self::versions`] may list only the newest one.
     pub(crate) is_brief: bool,
     has_status_edits: bool,
@@ -121,7 +119,6 @@ impl<'a> PolicyRecord<'a> {
             is_revoked,
             awaiting,
             ignoring: Ignoring::ResponsesAndForm,
-            is_before_selections: false,
             is_brief: false,
             has_status_edits: notable.values().any(|edit| *edit == Notable::Status),
             is_current: false,

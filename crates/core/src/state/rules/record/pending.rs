@@ -46,7 +46,7 @@ impl Pending {
         let reviews = reviews(record);
         let discarded = discards::edits(record, &reviews);
         let mut pending = Self { reviews, discarded, ..Self::default() };
-        if !record.is_before_selections {
+        if !record.scope.is_before_selections {
             pending.find_changes(record);
         }
         pending
