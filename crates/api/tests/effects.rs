@@ -338,3 +338,38 @@ fn lists_have_every_due_date_and_a_correction_keeps_its_sign_offs() {
         json!(["A", "2090-02-01", "2090-01-15", null])
     );
 }
+
+#[test]
+fn a_revoked_policy_keeps_its_past_until_a_successor_replaces_it() {
+    let node = start();
+    let standing = || get(&node, "/v1/policies/A/terms?on=2021-06-01").json()["standing"].take();
+    send(&node, "POST /v1/policies/A/revoke", &json!({}));
+    send(&node, "POST /v1/policies/A/propose", &json!({}));
+    assert_eq!(standing(), "in_force");
+
+    publish(&node, "B", json!({ "start_date": "2021-01-01" }));
+    let approval =
+        send(&node, "POST /v1/policies/B/approve", &json!({ "supersedes": ["A"] })).json();
+    assert_eq!(standing(), "superseded");
+    assert!(
+        lines(&approval).iter().any(|line| line.ends_with("in force -> superseded")),
+        "{approval}"
+    );
+}
+
+#[test]
+fn restoring_one_form_of_the_first_day_restores_the_other() {
+    for field in ["start", "fasti:policy/start"] {
+        let node = start();
+        let first = get(&node, "/v1/events/policy-A/history").json()["edits"][0]["entry"].take();
+        publish(&node, "A", json!({ "start_date": "2020-02-01" }));
+        send(
+            &node,
+            "POST /v1/events/policy-A/restore",
+            &json!({ "as_of": first, "fields": [field] }),
+        );
+        let event = get(&node, "/v1/events/policy-A").json();
+        assert_eq!(event["start"], "2020-01-01T00:00:00", "{field}");
+        assert_eq!(event["fasti:policy"]["start"], "2020-01-01", "{field}");
+    }
+}

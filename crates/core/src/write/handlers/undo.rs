@@ -17,8 +17,10 @@ use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::overwrite;
 use crate::events::place::is_calendar;
 use crate::events::status::Status;
+use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::command::{Restore, Undo};
 use crate::model::{AsOf, KeptFieldView, UndoOutcome, UndoneView};
+use crate::policy::days::{self, Authority};
 use crate::policy::marks;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -73,7 +75,31 @@ pub(crate) fn restore(
         !event::is_kept(path)
             && (fields.is_empty() || fields.iter().any(|field| is_inside(path, field)))
     });
+    if !fields.is_empty() {
+        let has_day = [FIRST_DAY, LAST_DAY].iter().any(|path| edits.contains_key(*path));
+        let authority = if has_day { Authority::Terms } else { Authority::Calendar };
+        align_days(&target, &mut edits, authority)?;
+    }
     write(tx, uid, Change::Fields(edits), condition)
+}
+
+/// Keeps a policy's days and its calendar schedule the same when only some of their fields return to earlier values.
+fn align_days(
+    target: &Target<'_>,
+    edits: &mut FieldEdits,
+    authority: Authority,
+) -> Result<(), CommandError> {
+    let (uid, before) = (target.uid(), target.fields());
+    let after = event::edited(before.clone(), edits);
+    // A difference that the policy already has is a conflict, and stays.
+    let [was_aligned, is_aligned] =
+        [before, &after].map(|fields| !days::disagree(uid, &event::unflatten(fields)));
+    if was_aligned && !is_aligned {
+        let reversed = || CommandError::NotAllowed("the policy would end before it starts".into());
+        *edits =
+            event::replace(before, &days::repair(uid, &after, authority).ok_or_else(reversed)?);
+    }
+    Ok(())
 }
 
 /// Undoes one batch of events. Also returns whether there are more.
@@ -204,6 +230,9 @@ fn undo_event(
     } else {
         FieldEdits::new()
     };
+    let mut problem =
+        align_days(&target, &mut edits, Authority::Terms).err().map(|error| error.to_string());
+    edits.retain(|_, _| problem.is_none());
     let made = !existed && !edits.is_empty();
     let reversal = approvals::plan(tx, &uid, &|at| selection.contains(log, at), made).transpose();
     let Reopening { needs_review, needs_proposal } =
@@ -217,13 +246,19 @@ fn undo_event(
     let mut kept = Vec::new();
     for at in &later {
         let paths = paths_of(at).filter(|path| !existed || selected_paths.contains(path));
+        let paths = paths.filter(|path| !edits.contains_key(path));
         kept.extend(paths.map(|field| KeptFieldView { field, by: history::signature(log, *at) }));
     }
-    if edits.is_empty() && kept.is_empty() && reversal.is_none() && !needs_proposal {
+    if edits.is_empty()
+        && kept.is_empty()
+        && reversal.is_none()
+        && !needs_proposal
+        && problem.is_none()
+    {
         return None;
     }
     let (title, mut fields) = (event.title().to_owned(), Vec::from_iter(edits.keys().cloned()));
-    let (is_preview, mut problem) = (selection.request.preview, None);
+    let is_preview = selection.request.preview;
     let is_reopened = needs_review && !edits.is_empty();
     if is_reopened {
         edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
