@@ -119,7 +119,12 @@ pub(super) fn resolve(
 ) -> Result<(Resolved, Vec<FieldOutcome>), CommandError> {
     let (uid, fields) = (target.uid(), target.fields());
     let save = |edits, saw_effective: bool| {
-        let edits = target.complete(terms::resolve(log, calendars, fields, edits)?)?;
+        let named = terms::resolve(log, calendars, fields, edits)?;
+        let names_end = saw_effective || named.contains_key(LAST_DAY);
+        let mut edits = target.complete(named)?;
+        if !names_end && edits.contains_key(LAST_DAY) {
+            terms::keep_days_pending(log, calendars, uid, &mut edits);
+        }
         let record = saw_effective.then(|| PolicyRecord::now(log, calendars, uid));
         let adopted = record.as_ref().and_then(PolicyRecord::protected).map(event::flatten);
         let outcomes =

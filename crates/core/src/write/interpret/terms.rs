@@ -170,6 +170,21 @@ pub(super) fn keep_revoked_past(
     }
 }
 
+/// Makes edits await approval if the working copy's days do. A last day that follows from them would otherwise apply at once.
+pub(super) fn keep_days_pending(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    edits: &mut FieldEdits,
+) {
+    let record = PolicyRecord::now(log, calendars, uid);
+    let [adopted, working] =
+        [record.timeline(), record.working_timeline()].map(|days| (days.first, days.last));
+    if record.basis == adoption::Basis::Published && adopted != working {
+        edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+    }
+}
+
 /// The stored form of a stay.
 pub(super) fn stay(log: &Replica, path: &str, value: &Value) -> Result<Leaf, CommandError> {
     match value {
