@@ -1,6 +1,6 @@
 //! Warnings about an edit of a policy that may do less than its author expects.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 use serde_json::Value;
@@ -9,9 +9,9 @@ use super::amendments::{self, ORIGINAL, locate};
 use super::dating::Dated;
 use super::display::label;
 use super::duties::Request;
-use super::fields::{DUE, END, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
+use super::fields::{DUE, END, FROM, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
 use super::timeline::Timeline;
-use super::{PolicyEvent, carry, parts};
+use super::{PolicyEvent, carry, parse_day, parts};
 use crate::base::error::Object;
 use crate::events::event::{self, FieldEdits};
 
@@ -34,6 +34,37 @@ fn after_last_day(timeline: &Timeline, from: Date) -> Option<String> {
     })
 }
 
+/// Warns if a later amendment sets a field too. `is_new` says whether the same write sets it there.
+fn overridden(
+    all: &BTreeMap<Date, &Object>,
+    period: Date,
+    path: &str,
+    is_new: &dyn Fn(&Date) -> bool,
+) -> Option<String> {
+    let mut later = all.range(period..).filter(|(day, _)| **day > period && !is_new(day));
+    let (day, _) = later.find(|(_, fields)| amendments::sets(fields, path))?;
+    let label = label(path.split('/').next().unwrap_or(path));
+    Some(format!("the amendment from {day} overrides this change to {label:?} from that day on"))
+}
+
+/// Warns about the overridden fields of a publication with `fasti:from`. [`on_edit`] misses those that it only repeats.
+pub(crate) fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
+    let from = publication.terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
+    let dated = Dated::of(publication, Some(after)).map(|dated| dated.amendments);
+    let (given, all) = (dated.unwrap_or_default(), amendments::all(after));
+    let Some((from, Some(fields))) = from.and_then(|from| given.get_key_value(&from)) else {
+        return BTreeSet::new();
+    };
+    let warning = |path: String| {
+        let is_new = |day: &Date| {
+            given.get(day).into_iter().flatten().any(|fields| amendments::sets(fields, &path))
+        };
+        overridden(&all, *from, &path, &is_new)
+    };
+    let paths = event::flatten(fields).unwrap_or_default().into_keys();
+    paths.filter(|path| path != DUE.name).filter_map(warning).collect()
+}
+
 /// `before` and `after` are the working copy.
 pub(crate) fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<String> {
     let (all, timeline, mut warnings) =
@@ -50,13 +81,7 @@ pub(crate) fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BT
         }
         changes_terms |= name != SUSPENDED.name;
         let is_new = |day: &Date| edits.contains_key(&amendments::path_in(*day, path));
-        let mut later = all.range(period..).filter(|(day, _)| **day > period && !is_new(day));
-        if let Some((day, _)) = later.find(|(_, fields)| amendments::sets(fields, path)) {
-            warnings.insert(format!(
-                "the amendment from {day} overrides this change to {:?} from that day on",
-                label(name)
-            ));
-        }
+        warnings.extend(overridden(&all, period, path, &is_new));
         warnings.extend(after_last_day(&timeline, period));
     }
     warnings.extend(on_removal(before, after));

@@ -7,7 +7,7 @@ use crate::events::meeting::Meeting;
 use crate::events::place::{CALENDAR_UIDS, Place};
 use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
-use crate::policy::fields::SUSPENDED;
+use crate::policy::fields::{FROM, SUSPENDED};
 use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
 use crate::replication::log::graph::Index;
 use crate::state::rules::adoption::Basis;
@@ -55,8 +55,8 @@ pub(super) fn publish_as(
         }
         warnings.extend(advice);
     }
-    let has_stay =
-        matches!(change, Change::Publish(_)) && publication.terms.contains_key(SUSPENDED.member);
+    let is_dated = matches!(change, Change::Publish(_))
+        && [SUSPENDED, FROM].iter().any(|term| publication.terms.contains_key(term.member));
     let written = match change {
         Change::Publish(fields) if publisher::adopts(tx, publication) => {
             publisher::adopt(tx, publication, || Change::Publish(fields))
@@ -72,8 +72,10 @@ pub(super) fn publish_as(
         }
         other => other,
     })?;
-    if has_stay && let Ok(after) = tx.event(&uid) {
+    if is_dated && let Ok(after) = tx.event(&uid) {
         warnings.extend(advice::on_stay(publication, after.event.object(), tx.calendars().today()));
+        let overridden = advice::on_dated(publication, after.event.object()).into_iter();
+        warnings.extend(overridden.filter(|warning| !written.warnings.contains(warning)));
     }
     if dating::is_proposal(publication) {
         submission::submit(tx, &uid, true)?;
