@@ -210,6 +210,10 @@ impl Outbox {
         replay: Replay,
     ) -> Result<u64, CommandError> {
         let (id, now) = (self.find(&replay.system)?, cx.now);
+        // The receiver may have been repaired, so one attempt need not wait for the pause after its failures.
+        self.lines
+            .entry(id)
+            .and_modify(|line| line.rests_until = line.rests_until.min(now.monotonic));
         let line = &self.lines[&id];
         let resends = line.subscription.target.is_mail();
         match replay.what {
