@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use fasti_calendar::{Object, ical};
 use fasti_core::EntryHash;
 use fasti_core::command::{CopyOutcome, CopyOwner, Provenance, Scheduling, Version};
-use fasti_core::domain::Privacy;
+use fasti_core::domain::{Privacy, Status};
 use fasti_core::outbox::Direction;
 use fasti_core::query::Reader;
 use fasti_core::scheduling::remove_room_labels;
@@ -126,7 +126,11 @@ impl Importer {
         observed.invited = invited;
         observed.needs_delivery =
             self.rereads.contains(&receipt.href) && receipt.is_busy_policy(&uid);
-        let mut before = agreed.and_then(|(it, heads)| Some((self.last_version(&it).ok()?, heads)));
+        let mut before = agreed.and_then(|(last, heads)| {
+            // An erased event's item is unchanged while it is canceled, even if another event now has the UID.
+            let is_remnant = last.text.is_empty() && Status::has_cancellation(&event);
+            Some((if is_remnant { event.clone() } else { self.last_version(&last).ok()? }, heads))
+        });
         // Another office that shares the calendar has written its placeholder over this office's details.
         let echo = echo.or_else(|| {
             let (last, heads) = before
