@@ -5,6 +5,7 @@ mod policies;
 mod roles;
 
 use std::collections::BTreeMap;
+use std::mem::Discriminant;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ use super::node::Storage;
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
 use super::oracles::outcomes::{self, SentTimes};
 use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
-use super::step::{Actor, Fields, GUEST, Office, POLICIES, Row, Step, User, policy_uid};
+use super::step::{Actor, Edit, Fields, GUEST, Office, POLICIES, Row, Step, User, policy_uid};
 use super::views::Snapshot;
 use super::world::{Response, World, items, text};
 
@@ -44,6 +45,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         registers: BTreeMap::new(),
         node_backups: BTreeMap::new(),
         calendar_backups: BTreeMap::new(),
+        last_edits: BTreeMap::new(),
     };
     let result = catch_unwind(AssertUnwindSafe(|| {
         let wants = |rules: &[Rule]| {
@@ -92,6 +94,8 @@ struct Run {
     registers: BTreeMap<Office, Vec<Row>>,
     node_backups: BTreeMap<Office, Storage>,
     calendar_backups: BTreeMap<Office, CalendarServer>,
+    /// The kind of the last edit of each item in each calendar.
+    last_edits: BTreeMap<String, Discriminant<Edit>>,
 }
 
 impl Run {

@@ -6,7 +6,7 @@ use axum::http::{Request, Response};
 use serde_json::Value;
 
 use super::calendar_server::{CalendarServer, status};
-use super::step::{Format, Office, Version};
+use super::step::{Fields, Format, Office, Version};
 
 #[derive(Default)]
 pub(crate) struct Systems {
@@ -29,8 +29,8 @@ pub(crate) struct Webhook {
 #[derive(Clone)]
 pub(crate) struct Record {
     pub(crate) body: Value,
-    /// Whether the system has written back a change to it.
-    pub(crate) is_edited: bool,
+    /// The fields of the system's last write-back of it.
+    pub(crate) edits: Option<Fields>,
 }
 
 impl Systems {
@@ -60,7 +60,7 @@ impl Webhook {
     }
 
     fn receive(&mut self, body: Value) {
-        let record = Record { body, is_edited: false };
+        let record = Record { body, edits: None };
         let all = self.records.entry(record.data()["uid"].as_str().unwrap().into()).or_default();
         if all.last().is_none_or(|last| last.version() < record.version()) {
             all.push(record);

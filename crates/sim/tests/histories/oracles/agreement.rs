@@ -328,6 +328,10 @@ impl Subject {
             return findings.compare(fault("a webhook's policies"), &name, "proposed", status);
         }
         let (mut expected, mut held) = (plain(&self.terms["payload"]), plain(record.payload()));
+        // A delivery has the fields as they were published, and the title is the ID by default.
+        for terms in [&mut expected, &mut held] {
+            terms.entry("title").or_insert(json!(self.id));
+        }
         // A successor sets the last day that a system sees.
         if self.periods.0.iter().any(|period| period.2 == "superseded") {
             expected.remove("end_date");

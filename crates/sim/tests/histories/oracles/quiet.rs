@@ -82,7 +82,10 @@ fn unedited_deliveries(world: &World) -> Vec<(Office, Value)> {
     for webhook in &world.systems.borrow().webhooks {
         for records in POLICIES.iter().filter_map(|id| webhook.records.get(&policy_uid(id))) {
             let edited = Vec::from_iter(
-                records.iter().filter(|record| record.is_edited).map(|record| &record.body["base"]),
+                records
+                    .iter()
+                    .filter(|record| record.edits.is_some())
+                    .map(|record| &record.body["base"]),
             );
             let ends = records.first().into_iter().chain(records.last());
             let echoes = ends.filter(|record| {

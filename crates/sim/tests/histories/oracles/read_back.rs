@@ -171,6 +171,10 @@ pub(crate) struct CalendarEdit<'a> {
     pub(crate) original: Option<&'a Calendar>,
     pub(crate) saved: &'a [Calendar],
     pub(crate) before: &'a BTreeSet<Occurrence>,
+    /// Whether the item's previous edit was of the same kind, so that it gets the same note.
+    pub(crate) is_repeat: bool,
+    /// Whether it moves a policy, which then shows the title that applies on its new first day.
+    pub(crate) moves_policy: bool,
 }
 
 impl CalendarEdit<'_> {
@@ -179,10 +183,12 @@ impl CalendarEdit<'_> {
         let original = self.original.map(Calendar::occurrences).unwrap_or_default();
         let saved = views::occurrences(self.saved);
         // The product may give the result other UIDs, and adds its own labels.
+        let name = |item: &Occurrence| match self.moves_policy {
+            true => item.uid.clone(),
+            false => without_label(&item.title).to_owned(),
+        };
         let entries = |all: &BTreeSet<Occurrence>| {
-            BTreeSet::from_iter(
-                all.iter().map(|item| (item.start, without_label(&item.title).to_owned())),
-            )
+            BTreeSet::from_iter(all.iter().map(|item| (item.start, name(item))))
         };
         let others = entries(&(self.before - &original));
         let (original, saved) = (entries(&original), entries(&saved));
@@ -190,8 +196,10 @@ impl CalendarEdit<'_> {
         let (added, removed) = (&saved - &original, &(&original - &saved) - &others);
         let has_note = self.original.is_some_and(|original| {
             let mut current = after.iter().filter(|object| object.uid() == original.uid());
-            current
-                .any(|object| object.description().contains("[Fasti]") && is_news(object, original))
+            current.any(|object| {
+                object.description().contains("[Fasti]")
+                    && (self.is_repeat || is_news(object, original))
+            })
         });
         if !has_note {
             let actual = &(&added | &removed) & &shown;

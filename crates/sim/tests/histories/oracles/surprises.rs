@@ -144,7 +144,7 @@ pub(crate) fn amendment(
     findings: &mut Findings,
 ) {
     // An amendment that precedes the first day leaves no earlier days.
-    let has_earlier_days = terms[0][0]["standing"] != "upcoming";
+    let has_earlier_days = day(&terms[1][2]["payload"]["start_date"]) < day(&terms[1][2]["on"]);
     let [[old_past, old_eve, old], [new_past, _, new]] =
         terms.map(|all| all.map(|terms| plain(&terms["payload"])));
     let deadlines = |terms: &Fields| terms.get("fasti:deadlines").cloned();

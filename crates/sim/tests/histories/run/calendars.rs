@@ -1,6 +1,7 @@
 //! Steps that people take in calendar apps and in their office's own calendar server.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 
 use serde_json::json;
 
@@ -45,12 +46,15 @@ impl Run {
         if !self.save(place, found.map(|(path, _)| path.as_str()), &saved) {
             return;
         }
+        let kind = discriminant(edit);
+        let is_repeat = self.last_edits.insert(format!("{place:?} {item:?}"), kind) == Some(kind);
         self.settle();
         let is_down = matches!(place, Place::Synced(office) if self.world.systems.borrow().down.contains(&office));
         if is_down || self.conflicts(place.office()) > conflicts || self.lists_a_problem(place) {
             return;
         }
-        if let (Item::Policy(policy), Edit::Reschedule(_)) = (item, edit)
+        let moves_policy = matches!((item, edit), (Item::Policy(_), Edit::Reschedule(_)));
+        if let (Item::Policy(policy), true) = (item, moves_policy)
             && self.starts_in_a_stay(place.office(), policy, &saved[0])
         {
             return;
@@ -64,7 +68,7 @@ impl Run {
             (Place::Synced(_), Item::Event(_)) => "an event in a synced calendar",
         };
         let (before, after) = (views::occurrences(objects.values()), self.calendar(place).unwrap());
-        CalendarEdit { input, original, saved: &saved, before: &before }
+        CalendarEdit { input, original, saved: &saved, before: &before, is_repeat, moves_policy }
             .check(&Vec::from_iter(after.values()), &mut self.findings);
     }
 

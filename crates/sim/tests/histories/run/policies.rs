@@ -19,8 +19,8 @@ struct Change<'a> {
     input: &'static str,
     /// Named as in a publication.
     fields: &'a Fields,
-    /// The delivery that a write-back is based on.
-    base: Option<&'a Value>,
+    /// The delivery that a write-back is based on, and the fields of its previous write-back.
+    base: Option<(&'a Value, &'a Fields)>,
     /// Whether it starts or cancels the policy.
     sets_status: bool,
 }
@@ -59,7 +59,7 @@ impl Run {
         else {
             return;
         };
-        record.is_edited = true;
+        let earlier = record.edits.replace(fields.clone()).unwrap_or_default();
         let delivery = record.body.clone();
         drop(systems);
         let mut body = json!({ "type": delivery["type"], "payload": delivery["payload"], "base": delivery["base"] });
@@ -74,7 +74,7 @@ impl Run {
             policy,
             input: "a write-back",
             fields: &changed,
-            base: Some(&delivery),
+            base: Some((&delivery, &earlier)),
             sets_status: false,
         };
         self.change(&change, |run| run.write(change.by, "POST /v1/publish", &body));
@@ -268,8 +268,9 @@ impl Run {
         let Change { by: Actor(office, _), policy, input, fields, base, .. } = *change;
         let before = Snapshot::take(&mut self.world, office);
         // A write-back corrects the terms that it was delivered.
-        let delivered = base
-            .map(|delivery| zone().to_datetime(text(&delivery["time"]).parse().unwrap()).date());
+        let delivered = base.map(|(delivery, _)| {
+            zone().to_datetime(text(&delivery["time"]).parse().unwrap()).date()
+        });
         let day = read_back::day_of(fields, delivered.unwrap_or(before.today));
         let is_dated = fields.contains_key("fasti:from");
         let read = |run: &mut Self| {
@@ -314,7 +315,14 @@ impl Run {
         let new = read(self);
         read_back::terms(input, fields, &new[2], &mut self.findings);
         let old_terms = &plain(&old[2]["payload"]);
-        surprises::Write { policy, fields, before: &before, after: &after, old_terms }
+        // A second write-back of a delivery also names the fields that return to their delivered values.
+        let mut named = fields.clone();
+        if let Some((delivery, earlier)) = base {
+            for name in earlier.keys() {
+                named.entry(name).or_insert(delivery["payload"][name].clone());
+            }
+        }
+        surprises::Write { policy, fields: &named, before: &before, after: &after, old_terms }
             .check(&mut self.findings);
         if is_dated && before.is_adopted(policy) {
             surprises::amendment(fields, base.is_some(), [old, new], &mut self.findings);
