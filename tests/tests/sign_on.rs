@@ -178,3 +178,14 @@ fn a_request_has_the_operators_parameters_and_no_unneeded_scope() {
         );
     }
 }
+
+#[test]
+fn the_last_mapping_of_a_group_decides_whether_it_is_staff() {
+    let roles = "all=reader;all=staff;guests=staff;guests=reader;finance=editor";
+    let office = Office::start(&["--sign-on-role", roles]);
+    office.provider.set_scopes("openid profile email groups", "openid profile email groups");
+    assert_eq!(office.sign_in("kim", json!({ "groups": ["all", "guests"] })), "staff");
+    assert_eq!(office.sign_in("lee", json!({ "groups": ["guests"] })), "reader");
+    assert_eq!(office.sign_in("sam", json!({ "groups": ["all", "finance"] })), "editor");
+    office.refuses("max", json!({ "groups": ["other"] }), "not in a group");
+}

@@ -32,7 +32,8 @@ use axum::extract::{Extension, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::{PersonRole, RemoteUsers, Resources};
+use fasti_core::UserRole;
+use fasti_core::command::{RemoteUsers, Resources};
 use fasti_core::{CommandError, DiskError, Who};
 
 use self::data::Wanted;
@@ -53,37 +54,37 @@ const CAPABILITIES: HeaderValue = HeaderValue::from_static(
 );
 
 /// What can be asked, and which role it takes. Other methods are not allowed.
-pub(crate) const METHODS: [(&str, PersonRole); 13] = [
-    ("OPTIONS", PersonRole::Reader),
-    ("GET", PersonRole::Reader),
-    ("HEAD", PersonRole::Reader),
-    ("PUT", PersonRole::Reader),
-    ("DELETE", PersonRole::Reader),
-    ("COPY", PersonRole::Staff),
-    ("MOVE", PersonRole::Staff),
-    ("PROPFIND", PersonRole::Reader),
-    ("PROPPATCH", PersonRole::Reader),
-    ("REPORT", PersonRole::Reader),
-    ("POST", PersonRole::Reader),
-    ("MKCALENDAR", PersonRole::Editor),
-    ("MKCOL", PersonRole::Editor),
+pub(crate) const METHODS: [(&str, UserRole); 13] = [
+    ("OPTIONS", UserRole::Reader),
+    ("GET", UserRole::Reader),
+    ("HEAD", UserRole::Reader),
+    ("PUT", UserRole::Reader),
+    ("DELETE", UserRole::Reader),
+    ("COPY", UserRole::Staff),
+    ("MOVE", UserRole::Staff),
+    ("PROPFIND", UserRole::Reader),
+    ("PROPPATCH", UserRole::Reader),
+    ("REPORT", UserRole::Reader),
+    ("POST", UserRole::Reader),
+    ("MKCALENDAR", UserRole::Editor),
+    ("MKCOL", UserRole::Editor),
 ];
 
 /// Whoever has the node's token, as a principal.
 const OPERATOR: &str = "operator";
 
 /// The role that a method takes. Readers respond and keep personal data; the core refuses their other writes.
-pub(crate) fn role_for(method: &Method) -> PersonRole {
-    METHODS.iter().find(|it| it.0 == method.as_str()).map_or(PersonRole::Reader, |it| it.1)
+pub(crate) fn role_for(method: &Method) -> UserRole {
+    METHODS.iter().find(|it| it.0 == method.as_str()).map_or(UserRole::Reader, |it| it.1)
 }
 
 /// Gives the refusal for a missing role the form that apps understand (RFC 3744, section 7.1.1).
-pub(crate) fn as_webdav_error(role: PersonRole, response: Response) -> Response {
+pub(crate) fn as_webdav_error(role: UserRole, response: Response) -> Response {
     let has_passed = response.extensions().get::<Took>().is_some();
-    if has_passed || response.status() != StatusCode::FORBIDDEN || role == PersonRole::Reader {
+    if has_passed || response.status() != StatusCode::FORBIDDEN || role == UserRole::Reader {
         return response;
     }
-    let refusal = CommandError::Only { who: Who::People(role), what: "do this".into() };
+    let refusal = CommandError::Only { who: Who::from(role), what: "do this".into() };
     let (mut parts, _) = response.into_parts();
     let (error, body) = Refusal::from(refusal).into_response().into_parts();
     parts.headers.extend(error.headers);

@@ -6,8 +6,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use fasti_core::command::{
-    ConflictCursor, CountConflicts, PlanPolicyCalendar, PlanRead, PolicyOutline, PolicyRange,
-    PolicyView, ReadPlan, ReadScope, Request, StatusView, StatusWithoutConflicts,
+    ConflictCursor, CountConflicts, DescribeNode, NodeSummary, PlanPolicyCalendar, PlanRead,
+    PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Request,
 };
 use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
 use fasti_core::{CommandError, Disk, Reply};
@@ -126,8 +126,8 @@ impl Client {
     }
 
     /// The node's status. Its conflicts are counted last, so they reflect at least the entries of its frontier.
-    pub(crate) async fn status(&self) -> Result<StatusView, CommandError> {
-        let mut status = self.ask(StatusWithoutConflicts).await?;
+    pub(crate) async fn status(&self) -> Result<NodeSummary, CommandError> {
+        let mut status = self.ask(DescribeNode).await?;
         let mut next = Some(ConflictCursor::default());
         while let Some(from) = next {
             let counts = self.ask(CountConflicts { from }).await?;

@@ -6,13 +6,13 @@ mod host;
 mod network;
 
 use fasti_core::OfficeId;
-use fasti_core::command::{AwaitedOffice, StatusView, SubscriptionView};
+use fasti_core::command::{AwaitedOffice, NodeSummary, SubscriptionView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::background::database;
 pub use self::host::{backups, disk};
-pub use self::network::duplicate_names;
+pub use self::network::{duplicate_names, duplicate_names_in_use};
 use crate::services::{AuditFailures, BackgroundFacts, Backups, HostFacts, Metric};
 
 /// The maximum number of offices or systems that a summary names.
@@ -88,7 +88,7 @@ pub(crate) struct Facts {
     pub(crate) own_keys: Vec<OfficeId>,
     pub(crate) is_catching_up: bool,
     /// The core's status, or the reason that it did not respond.
-    pub(crate) status: Result<StatusView, String>,
+    pub(crate) status: Result<NodeSummary, String>,
     /// The names of subscriptions with a flagged attempt that is not resolved.
     pub(crate) flagged: Vec<String>,
     /// The IDs of the policies with a recent sync loop.
@@ -162,7 +162,7 @@ pub(crate) fn audit_log(failures: &AuditFailures) -> Check {
     }
 }
 
-fn required_approval(status: &StatusView, is_required: bool) -> Check {
+fn required_approval(status: &NodeSummary, is_required: bool) -> Check {
     const ID: &str = "required_approval";
     match (is_required, status.members.len()) {
         (true, _) => Check::ok(ID, "Every policy edit awaits approval."),

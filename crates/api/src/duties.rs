@@ -6,9 +6,10 @@ mod policies;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fasti_core::UserRole;
 use fasti_core::command::{
-    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, Members, OwnKeys,
-    POLICIES_AT_ONCE, Person, PersonRole, PolicyRange, ReadScope, SignatureView, Subscriptions,
+    Act, CONFLICTS_AT_ONCE, ConflictKind, ConflictView, ConflictsQuery, DescribeMembers, OwnKeys,
+    POLICIES_AT_ONCE, PersonRole, PolicyRange, ReadScope, SignatureView, Subscriptions,
 };
 use fasti_core::query::{ListConflicts, Page, Viewer};
 use fasti_core::statement::Role;
@@ -33,7 +34,7 @@ pub struct Assignee {
     /// The user's current and former author names. Empty for the whole office.
     pub(crate) authors: Vec<String>,
     /// The role of each enabled user, by their author names.
-    pub(crate) roles: Arc<BTreeMap<String, PersonRole>>,
+    pub(crate) roles: Arc<BTreeMap<String, UserRole>>,
     pub(crate) signs_off: bool,
     /// The IDs of dismissed rejections.
     pub(crate) dismissed: Vec<String>,
@@ -58,12 +59,12 @@ impl Assignee {
 
     /// Whether the assignee answers for edits by these local authors. Operators answer for programs, for departed users,
     /// and for users who lack the role that the duty needs.
-    fn answers_for(&self, authors: &[Option<String>], needed: PersonRole) -> bool {
+    fn answers_for(&self, authors: &[Option<String>], needed: UserRole) -> bool {
         let names = || authors.iter().flatten();
         let can_act = |name: &String| self.roles.get(name).is_some_and(|role| *role >= needed);
         self.authors.is_empty()
             || names().any(|name| self.authors.contains(name))
-            || self.viewer.role() == PersonRole::Operator && !names().any(can_act)
+            || self.viewer.user_role() == UserRole::Operator && !names().any(can_act)
     }
 }
 
@@ -87,18 +88,18 @@ impl Duties {
     ) -> Result<Page<Duty>, CommandError> {
         let mut page = Collector { after, limit: limit.max(1), items: Vec::new() };
         let client = Client::new(handle, assignee.viewer.clone());
-        let role = assignee.viewer.role();
+        let role = assignee.viewer.user_role();
         let own_keys = client.ask(OwnKeys).await?;
-        let own = client.ask(Members).await?.into_iter().find(|member| member.this);
-        let Some(own) = own.filter(|_| role >= PersonRole::Staff) else {
+        let own = client.ask(DescribeMembers).await?.into_iter().find(|member| member.this);
+        let Some(own) = own.filter(|_| role >= UserRole::Staff) else {
             return Ok(page.finish());
         };
-        let edits_policies = role >= PersonRole::Editor && own.roles != [Role::Auditor];
-        let approves = role >= PersonRole::Approver && own.roles.contains(&Role::Approver);
+        let edits_policies = role >= UserRole::Editor && own.roles != [Role::Auditor];
+        let approves = role >= UserRole::Approver && own.roles.contains(&Role::Approver);
         if edits_policies && page.resume(REVISIONS).is_some() {
             add_indexed(&*self.index(handle).await?, assignee, &own_keys, &mut page);
         }
-        if role == PersonRole::Operator {
+        if role == UserRole::Operator {
             for subscription in client.ask(Subscriptions {}).await? {
                 let cannot_read = handle.services().targets.read_problem(subscription.id).is_some();
                 if let Some(duty) = Duty::repair(&subscription, cannot_read) {
@@ -167,7 +168,7 @@ fn add_indexed(
     let mut add_revision = |duty: Duty, authors: &[SignatureView]| {
         let authors = Vec::from_iter(authors.iter().filter_map(local_name));
         if !authors.is_empty()
-            && assignee.answers_for(&authors, PersonRole::Editor)
+            && assignee.answers_for(&authors, UserRole::Editor)
             && !assignee.dismissed.contains(&duty.id)
         {
             page.add(REVISIONS, &duty.id.clone(), duty);
@@ -217,7 +218,7 @@ async fn is_assigned(
     let local =
         conflict.values.iter().skip(skipped).filter(|value| own_keys.contains(&value.office));
     let mut authors: Vec<_> = local.map(|value| value.person.clone()).collect();
-    if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, PersonRole::Staff) {
+    if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, UserRole::Staff) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
@@ -226,13 +227,13 @@ async fn is_assigned(
         authors.extend(creation.map(|edit| edit.by.person));
     }
     // A former editor who is now staff can resolve only the conflicts of their own events.
-    let mut needed = PersonRole::Editor;
-    let is_staff = |name: &&String| assignee.roles.get(*name) == Some(&PersonRole::Staff);
+    let mut needed = UserRole::Editor;
+    let is_staff = |name: &&String| assignee.roles.get(*name) == Some(&UserRole::Staff);
     for name in authors.iter().flatten().filter(is_staff) {
-        let author = Viewer::Person(Person { name: name.clone(), role: PersonRole::Staff });
+        let author = Viewer::Staff(name.clone());
         let (author, uid) = (Client::new(client, author), conflict.uid.clone());
         if author.read(move |reader| reader.owns_event(&uid).map_err(CommandError::from)).await? {
-            needed = PersonRole::Staff;
+            needed = UserRole::Staff;
         }
     }
     Ok(assignee.answers_for(&authors, needed))

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_core::CommandError;
-use fasti_core::command::{AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView};
+use fasti_core::command::{
+    AsOf, NodeSummary, PolicyRange, PolicySettings, ReadScope, ReportDetail,
+};
 use fasti_core::policy::DutyState;
 use tokio::sync::Mutex;
 
@@ -34,7 +36,7 @@ struct LastCount {
 }
 
 impl OverdueCounts {
-    pub(crate) async fn metrics(&self, client: &Client, status: &StatusView) -> Vec<Metric> {
+    pub(crate) async fn metrics(&self, client: &Client, status: &NodeSummary) -> Vec<Metric> {
         self.refresh(client, status).await;
         let help = "Policies for which an office's sign-off is overdue.";
         let metric = |(office, count): (&String, &u32)| Metric {
@@ -44,7 +46,7 @@ impl OverdueCounts {
         self.counts.lock().await.iter().map(metric).collect()
     }
 
-    async fn refresh(&self, client: &Client, status: &StatusView) {
+    async fn refresh(&self, client: &Client, status: &NodeSummary) {
         let Ok(mut last) = Arc::clone(&self.last).try_lock_owned() else { return };
         let Ok(settings) = client.ask(PolicySettings {}).await else { return };
         let (inputs, started) = ((status.frontier.to_string(), settings.today), Instant::now());

@@ -9,7 +9,8 @@ use axum::http::{StatusCode, Uri, header};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, any, get};
-use fasti_core::command::{Object, PersonRole};
+use fasti_core::UserRole;
+use fasti_core::command::Object;
 
 use crate::access::scopes;
 use crate::guard::{audit_log, auth, browser, private_access};
@@ -49,12 +50,12 @@ struct Route {
 }
 
 /// Of what no role is asked.
-const ANYONE: Option<PersonRole> = None;
-const READER: Option<PersonRole> = Some(PersonRole::Reader);
-const STAFF: Option<PersonRole> = Some(PersonRole::Staff);
-const EDITOR: Option<PersonRole> = Some(PersonRole::Editor);
-const APPROVER: Option<PersonRole> = Some(PersonRole::Approver);
-const OPERATOR: Option<PersonRole> = Some(PersonRole::Operator);
+const ANYONE: Option<UserRole> = None;
+const READER: Option<UserRole> = Some(UserRole::Reader);
+const STAFF: Option<UserRole> = Some(UserRole::Staff);
+const EDITOR: Option<UserRole> = Some(UserRole::Editor);
+const APPROVER: Option<UserRole> = Some(UserRole::Approver);
+const OPERATOR: Option<UserRole> = Some(UserRole::Operator);
 
 macro_rules! routes {
     ($($role:ident $method:ident $path:literal $module:ident::{$handler:ident, $doc:ident};)*) => {
@@ -284,7 +285,7 @@ fn demo_routes(app: &ServerState) -> Router<ServerState> {
     Router::new()
         .route("/demo", demo::controls(controls))
         .route_layer(from_fn_with_state(dry_run::Rule::undescribed(), dry_run::guard))
-        .route_layer(from_fn_with_state((app.clone(), PersonRole::Operator, scopes), auth::require))
+        .route_layer(from_fn_with_state((app.clone(), UserRole::Operator, scopes), auth::require))
 }
 
 pub(crate) fn router(app: ServerState) -> Router {
@@ -356,12 +357,12 @@ mod tests {
     use super::*;
     use crate::testing::TestNode;
 
-    const ROLES: [PersonRole; 5] = [
-        PersonRole::Reader,
-        PersonRole::Staff,
-        PersonRole::Editor,
-        PersonRole::Approver,
-        PersonRole::Operator,
+    const ROLES: [UserRole; 5] = [
+        UserRole::Reader,
+        UserRole::Staff,
+        UserRole::Editor,
+        UserRole::Approver,
+        UserRole::Operator,
     ];
 
     fn endpoints() -> impl Iterator<Item = Endpoint> {
@@ -416,14 +417,14 @@ mod tests {
 
     /// What operators may besides, as the documentation has it.
     fn table_of_operators() -> String {
-        let routes = endpoints().filter(|it| it.role == Some(PersonRole::Operator));
+        let routes = endpoints().filter(|it| it.role == Some(UserRole::Operator));
         let row = |it: Endpoint| format!("| `{} {}` | {} |\n", it.method, it.path, it.doc.summary);
         routes.map(row).collect()
     }
 
     /// What the others may, as the documentation has it.
     fn table_of_people() -> String {
-        let row = |(role, may): (PersonRole, &str)| {
+        let row = |(role, may): (UserRole, &str)| {
             let routes = endpoints().filter(|it| it.role == Some(role));
             let routes: Vec<String> =
                 routes.map(|it| format!("`{} {}`", it.method, it.path)).collect();
@@ -509,7 +510,11 @@ mod tests {
                 assert_eq!(records.len(), usize::from(is_of_note), "{method} {path}: {records:?}");
                 for record in records {
                     assert_eq!(record.refused.is_some(), is_turned_away, "{record:?}");
-                    assert_eq!((record.role, record.status), (Some(*role), status), "{record:?}");
+                    assert_eq!(
+                        (record.user_role, record.status),
+                        (Some(*role), status),
+                        "{record:?}"
+                    );
                 }
             }
         }

@@ -1,5 +1,6 @@
 //! What every route may use.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
 use std::ops::Deref;
@@ -8,6 +9,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use fasti_calendar::Zone;
+use fasti_core::Requester;
 use fasti_core::command::{Person, PersonRole};
 use fasti_core::query::Viewer;
 use tokio::sync::{Mutex, watch};
@@ -45,6 +47,8 @@ pub struct Guard {
     pub behind_proxy: bool,
     /// Who says who people are, besides this node.
     pub sign_on: SignOn,
+    /// The single sign-on groups whose members are staff. Like those in [`SignOn::roles`], they restrict access.
+    pub staff_groups: BTreeSet<String>,
     /// The IANA time zone of the office: that of events without one, in calendars that name none.
     pub zone: String,
 }
@@ -71,8 +75,9 @@ impl FromRequestParts<ServerState> for AppState {
         parts: &mut Parts,
         server: &ServerState,
     ) -> Result<Self, Infallible> {
-        let caller = parts.extensions.get::<Arc<Person>>().map(|person| Person::clone(person));
-        let viewer = caller.map_or(Viewer::Public(PersonRole::Reader), Viewer::Person);
+        let caller =
+            parts.extensions.get::<Arc<Requester>>().map(|person| Requester::clone(person));
+        let viewer = caller.map_or(Viewer::Public(PersonRole::Reader), Viewer::from);
         Ok(Self { handle: Client::new(&server.node, viewer), server: server.clone() })
     }
 }
@@ -148,6 +153,7 @@ pub(crate) struct Shared {
     /// See [`crate::Guard::behind_proxy`].
     pub(crate) behind_proxy: bool,
     pub(crate) sign_on: Arc<SignOn>,
+    pub(crate) staff_groups: Arc<BTreeSet<String>>,
     /// See [`crate::Guard::zone`].
     pub(crate) zone: Zone,
     /// Becomes true when the server stops: answers without an end must end then.
@@ -189,7 +195,8 @@ impl ServerState {
             https: guard.tls.is_some(),
             names: guard.names.clone().into(),
             behind_proxy: guard.behind_proxy,
-            sign_on: Arc::new(guard.sign_on.clone()),
+            sign_on: Arc::new(guard.sign_on.clone().listing(&guard.staff_groups)),
+            staff_groups: Arc::new(guard.staff_groups.clone()),
             zone: Zone::iana(&guard.zone).unwrap_or_else(Zone::utc),
             stopping,
         })))

@@ -127,6 +127,7 @@ impl TestNode {
             names: Vec::new(),
             behind_proxy: false,
             sign_on: SignOn::default(),
+            staff_groups: [].into(),
             zone: "UTC".into(),
         };
         change(&mut guard);

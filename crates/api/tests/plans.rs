@@ -124,10 +124,10 @@ fn a_bookable_person_is_found_and_listed_until_the_resource_is_renamed() {
     let uid = format!("fasti:resource/{}", ids[0]);
     assert_eq!(
         outcomes(&pages(&operator, "/v1/erasures/people", &zelda, 10)),
-        json!([[uid, "keep", "resource"]])
+        json!([[uid, "keep", "text"]])
     );
     let erased = operator.ok("POST /v1/erasures/people", zelda.clone());
-    assert_eq!(erased["plan"]["kept"]["resource"]["examples"][&uid], "Zelda Quist");
+    assert_eq!(erased["plan"]["kept"]["text"]["examples"][&uid], "Zelda Quist");
 
     operator.ok(&format!("PATCH /v1/resources/{}", ids[0]), json!({ "name": "Former employee" }));
     let erased = operator.ok("POST /v1/erasures/people", zelda);

@@ -11,7 +11,7 @@ use std::time::Duration;
 use common::{Got, ask, json, send};
 use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
-use fasti_api::{Answered, Departure, Identity, Provider, SignOn};
+use fasti_api::{Answered, Departure, Guard, Identity, Provider};
 use fasti_core::command::PersonRole;
 use serde_json::json;
 use ureq::http::Request;
@@ -46,12 +46,12 @@ fn identity(subject: &str, name: &str, groups: &[&str]) -> Identity {
 }
 
 /// A node with a provider, and whom that lets in next.
-fn start(change: impl FnOnce(&mut SignOn)) -> (TestNode, Arc<Mutex<Identity>>) {
+fn start(change: impl FnOnce(&mut Guard)) -> (TestNode, Arc<Mutex<Identity>>) {
     let who = Arc::new(Mutex::new(identity("1", "kim", &["finance"])));
     let door = Door(Arc::clone(&who));
     let node = TestNode::start_with(|guard| {
         guard.sign_on.provider = Some(Arc::new(door));
-        change(&mut guard.sign_on);
+        change(guard);
     });
     (node, who)
 }
@@ -90,7 +90,8 @@ fn basic(name: &str, password: &str) -> String {
 
 #[test]
 fn who_signs_on_has_a_session_and_makes_passwords_that_edit_at_most() {
-    let (node, _) = start(|it| it.roles = [("finance".into(), PersonRole::Approver)].into());
+    let (node, _) =
+        start(|it| it.sign_on.roles = [("finance".into(), PersonRole::Approver)].into());
     assert_eq!(
         ask(&node, "GET /v1/session", &[], "").json(),
         json!({"role": null, "sign_on": true})
@@ -144,9 +145,10 @@ fn nobody_ends_what_another_browser_began() {
 
 #[test]
 fn a_group_can_map_to_staff_and_app_passwords_gain_nothing() {
-    let roles =
-        || [("finance".to_owned(), PersonRole::Editor), ("all".to_owned(), PersonRole::Staff)];
-    let (node, who) = start(|it| it.roles = roles().into());
+    let (node, who) = start(|it| {
+        it.sign_on.roles = [("finance".into(), PersonRole::Editor)].into();
+        it.staff_groups = ["all".into()].into();
+    });
     *who.lock().unwrap() = identity("1", "kim", &["all", "finance"]);
     let (_, cookie) = sign_on(&node);
     assert_eq!(role(&node, &cookie), "editor");
@@ -165,7 +167,7 @@ fn a_group_can_map_to_staff_and_app_passwords_gain_nothing() {
 fn who_is_in_no_group_any_more_is_out_everywhere() {
     let roles =
         || [("finance".to_owned(), PersonRole::Approver), ("staff".to_owned(), PersonRole::Reader)];
-    let (node, who) = start(|it| it.roles = roles().into());
+    let (node, who) = start(|it| it.sign_on.roles = roles().into());
     let (_, cookie) = sign_on(&node);
     let with = [("cookie", &*cookie), JSON, OWN];
     let made = ask(&node, "POST /v1/passwords", &with, r#"{"label":"phone"}"#).json();
@@ -202,7 +204,7 @@ fn a_name_is_one_person_s() {
 
 #[test]
 fn passwords_lapse_when_their_person_signs_on_no_more() {
-    let (node, _) = start(|it| it.lapse = Duration::from_secs(2));
+    let (node, _) = start(|it| it.sign_on.lapse = Duration::from_secs(2));
     let (_, cookie) = sign_on(&node);
     let with = [("cookie", &*cookie), JSON, OWN];
     let made = ask(&node, "POST /v1/passwords", &with, r#"{"label":"phone"}"#).json();
@@ -246,8 +248,8 @@ fn only_the_proxy_names_people() {
 #[test]
 fn unknown_groups_keep_a_role_only_until_the_last_checked_sign_in_lapses() {
     let (node, who) = start(|settings| {
-        settings.roles = [("finance".into(), PersonRole::Approver)].into();
-        settings.lapse = Duration::from_millis(200);
+        settings.sign_on.roles = [("finance".into(), PersonRole::Approver)].into();
+        settings.sign_on.lapse = Duration::from_millis(200);
     });
     assert_eq!(sign_on(&node).0.status, 303);
     *who.lock().unwrap() = Identity { groups_unknown: true, ..identity("1", "kim", &[]) };

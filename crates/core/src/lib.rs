@@ -53,6 +53,7 @@ pub use base::error::Who;
 pub use base::ids::{
     Digest, EntryHash, Incarnation, LogId, NetworkId, OfficeId, ResourceId, TicketId,
 };
+pub use base::person::{Requester, UserRole};
 pub use base::time::{Instant, Now};
 pub use compat::command::{Answer, Command, CommandError, Reply};
 pub use compat::*;
@@ -63,3 +64,8 @@ pub use replication::gossip::Load;
 pub use state::calendars::cleanup::destroyed;
 pub use state::rules::names;
 pub use write::handlers::found::{check_name, found, found_at_level};
+
+/// The request that imports one item of a file. It is not in [`command`], whose types cannot grow.
+pub mod import {
+    pub use crate::model::{ItemContext, ItemImport, ItemImported, RowStatus};
+}

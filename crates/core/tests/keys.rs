@@ -2,9 +2,9 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Erase, ErasureBacklog,
-    Introduce, Members, Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey,
-    RetractProposal,
+    AcceptIntroduction, ActivateLevel, AsOf, Condition, DescribeNode, EditMember, Erase,
+    ErasureBacklog, Introduce, Members, Offices, Policy, Propose, Reach, ReceiptProofQuery,
+    ReplaceKey, RetractProposal,
 };
 use fasti_core::level::Level;
 use fasti_core::message::Message;
@@ -408,8 +408,8 @@ fn both_sides_of_a_takeover_name_the_revoked_key() {
         link(&mut world, &[admin, new]);
         // An office that has only missed the replacement is no dispute.
         introduce(&mut world, new, erie);
-        assert_eq!(world.status(new).disputes, []);
-        assert_eq!(world.status(erie).disputes, []);
+        assert_eq!(world.ask(new, DescribeNode).unwrap().disputes, []);
+        assert_eq!(world.ask(erie, DescribeNode).unwrap().disputes, []);
 
         let mut thief = world.start_again_as(1, stolen);
         assert_eq!(thief, founder);
@@ -420,16 +420,20 @@ fn both_sides_of_a_takeover_name_the_revoked_key() {
         relay(&mut world, thief, erie);
         for genuine in [admin, new] {
             introduce(&mut world, genuine, erie);
-            let [dispute] = &world.status(genuine).disputes[..] else { panic!("expected one") };
+            let [dispute] = &world.ask(genuine, DescribeNode).unwrap().disputes[..] else {
+                panic!("expected one")
+            };
             assert_eq!(
                 (dispute.office, dispute.revoked_key, dispute.rejected_key),
                 (erie, founder, admin)
             );
         }
-        let [dispute] = &world.status(erie).disputes[..] else { panic!("expected one") };
+        let [dispute] = &world.ask(erie, DescribeNode).unwrap().disputes[..] else {
+            panic!("expected one")
+        };
         assert_eq!((dispute.revoked_key, dispute.rejected_key), (admin, thief));
         introduce(&mut world, waco, admin);
-        assert_eq!(world.status(waco).disputes, []);
+        assert_eq!(world.ask(waco, DescribeNode).unwrap().disputes, []);
     }
 }
 
@@ -447,6 +451,6 @@ fn removing_the_admin_after_its_replacement_of_a_key_is_no_dispute() {
     isolate(&mut world, &[waco, junior]);
     world.ask(new, Remove { office: junior }).unwrap();
     introduce(&mut world, new, waco);
-    assert_eq!(world.status(new).disputes, []);
-    assert_eq!(world.status(waco).disputes, []);
+    assert_eq!(world.ask(new, DescribeNode).unwrap().disputes, []);
+    assert_eq!(world.ask(waco, DescribeNode).unwrap().disputes, []);
 }

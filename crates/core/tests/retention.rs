@@ -2,7 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepEdit, KeepReason, PlanRetention, Split,
+    Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepEdit, KeepReason, ListRetentionPlan,
+    PlanRetention, PreviewRetention, Split,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
 use fasti_core::policy::PolicyEvent;
@@ -265,9 +266,10 @@ fn the_plan_predicts_the_expiry_and_the_audit_log_lists_it() {
     let (mut plan, mut cursor) = (ErasurePlan::default(), Some(String::new()));
     let mut listed = Vec::new();
     while let Some(after) = cursor {
-        let (page, next) =
-            world.ask(admin, PlanRetention { edit: period("policies", 12), after }).unwrap();
-        listed.extend(page.events.clone());
+        let edit = period("policies", 12);
+        let preview = PreviewRetention { only: None, edit: edit.clone(), after: after.clone() };
+        listed.extend(world.ask(admin, ListRetentionPlan { preview }).unwrap().items);
+        let (page, next) = world.ask(admin, PlanRetention { edit, after }).unwrap();
         plan.merge(page);
         cursor = next;
     }

@@ -16,6 +16,7 @@ use fasti_core::command::{
     RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts,
     SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
 };
+use fasti_core::import::ItemImport;
 use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
 use fasti_core::policy::PolicyEvent;
@@ -93,6 +94,13 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         SourceImport {
+            item: Box::new(SourceItem::Policy(Object::new())),
+            dry_run: true,
+            predictions: Default::default(),
+            context: Default::default(),
+        }
+        .into(),
+        ItemImport {
             item: Box::new(SourceItem::Policy(Object::new())),
             dry_run: true,
             predictions: Default::default(),

@@ -76,8 +76,15 @@ fn answer(node: &mut Node, request: Request<Body>) {
         let answer = async {
             let (token, names) = (TOKEN.into(), Vec::new());
             let sign_on = SignOn::default();
-            let guard =
-                Guard { token, tls: None, names, behind_proxy: false, sign_on, zone: "UTC".into() };
+            let guard = Guard {
+                token,
+                tls: None,
+                names,
+                behind_proxy: false,
+                sign_on,
+                staff_groups: [].into(),
+                zone: "UTC".into(),
+            };
             let answer = fasti_api::respond(handle, guard, request).await;
             let response = answer.expect("users that can be read");
             let (head, body) = response.into_parts();

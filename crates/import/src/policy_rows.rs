@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
-use fasti_core::command::RowStatus;
+use fasti_core::import::RowStatus;
 use fasti_core::policy::TERMS;
 use jiff::Timestamp;
 use jiff::civil::Date;

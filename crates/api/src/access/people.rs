@@ -19,7 +19,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use fasti_core::CommandError;
-use fasti_core::command::{Account, PersonRole, SetAccounts, UnusedTickets};
+use fasti_core::UserRole;
+use fasti_core::command::{Account, SetAccounts, UnusedTickets};
 use fasti_core::query::{Reader, Viewer};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
@@ -168,7 +169,7 @@ impl People {
         let mut users = self.users();
         let mut changed = users.clone();
         let user =
-            apply(&mut changed, User::new(PersonRole::default(), vec![kept], None), edit, &office)?;
+            apply(&mut changed, User::new(UserRole::default(), vec![kept], None), edit, &office)?;
         self.keep(&mut users, changed)?;
         Ok((user, password))
     }
@@ -280,7 +281,7 @@ fn apply(
     }
     user.role = edit.role.unwrap_or(user.role);
     user.responsible =
-        edit.responsible.unwrap_or(user.responsible) && user.role >= PersonRole::Editor;
+        edit.responsible.unwrap_or(user.responsible) && user.role >= UserRole::Editor;
     match edit.disabled {
         Some(true) => {
             user.disabled.get_or_insert_with(now);

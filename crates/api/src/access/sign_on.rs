@@ -1,13 +1,14 @@
 //! Who says who people are, where that isn't this node: an identity provider (OpenID Connect), to which their browsers are sent,
 //! or the proxy through which they come. What they may do follows from their groups there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use fasti_core::command::{Person, PersonRole};
+use fasti_core::command::PersonRole;
+use fasti_core::{Requester, UserRole};
 
 use crate::access::identity::{Identity, is_group_id};
 use crate::access::people::People;
@@ -79,12 +80,21 @@ impl Default for SignOn {
 }
 
 impl SignOn {
+    /// Lists staff groups as readers, so that every check and provider knows that they have access.
+    pub(crate) fn listing(mut self, staff_groups: &BTreeSet<String>) -> Self {
+        for group in staff_groups {
+            self.roles.entry(group.clone()).or_insert(PersonRole::Reader);
+        }
+        self
+    }
+
     /// Lets somebody in, as far as their groups go. Whether they weren't seen for a while, too.
     pub(crate) async fn admit(
         &self,
         people: &Arc<People>,
+        staff_groups: &BTreeSet<String>,
         who: Identity,
-    ) -> Result<(Person, bool), Problem> {
+    ) -> Result<(Requester, bool), Problem> {
         if who.groups_unknown && !self.roles.is_empty() {
             tracing::warn!(
                 name = who.name,
@@ -94,7 +104,7 @@ impl SignOn {
             let refusal = || Problem::new(StatusCode::FORBIDDEN, "no-group", detail);
             return Ok((people.last_verified(&who).ok_or_else(refusal)?, false));
         }
-        let role = self.role_of(&who);
+        let role = self.role_of(&who, staff_groups);
         if role.is_none() && !self.roles.is_empty() {
             let has_only_ids =
                 !who.groups.is_empty() && who.groups.iter().all(|group| is_group_id(group));
@@ -128,7 +138,7 @@ impl SignOn {
     }
 
     /// The highest role of a user's groups. Group IDs match in either case, and Keycloak's paths also without their first slash.
-    fn role_of(&self, who: &Identity) -> Option<PersonRole> {
+    fn role_of(&self, who: &Identity, staff_groups: &BTreeSet<String>) -> Option<UserRole> {
         let is_member = |listed: &str| {
             let is_id = is_group_id(listed);
             who.groups.iter().any(|group| {
@@ -137,7 +147,9 @@ impl SignOn {
                     || is_id && group.eq_ignore_ascii_case(listed)
             })
         };
-        self.roles.iter().filter(|(group, _)| is_member(group)).map(|(_, role)| *role).max()
+        let roles = self.roles.iter().map(|(group, role)| (group, UserRole::from(*role)));
+        let staff = staff_groups.iter().map(|group| (group, UserRole::Staff));
+        roles.chain(staff).filter(|(group, _)| is_member(group)).map(|(_, role)| role).max()
     }
 }
 

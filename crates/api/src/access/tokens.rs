@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use fasti_core::Requester;
 use fasti_core::command::{Person, PersonRole};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -48,12 +49,12 @@ impl Token {
     }
 
     /// The author that the token with this name acts as.
-    fn person(&self, name: &str) -> Person {
+    fn person(&self, name: &str) -> Requester {
         let role = match self.scope {
             Scope::Read | Scope::Metrics => PersonRole::Reader,
             Scope::Integration | Scope::Publisher => PersonRole::Editor,
         };
-        Person::token(name, role, self.scope == Scope::Publisher)
+        Person::token(name, role, self.scope == Scope::Publisher).into()
     }
 
     fn milliseconds_left(&self) -> i64 {
@@ -135,7 +136,7 @@ impl Tokens {
     }
 
     /// The token with this secret, even if it has expired, and the author that it acts as.
-    pub(crate) fn find(&self, secret: &str) -> Option<(Person, Token)> {
+    pub(crate) fn find(&self, secret: &str) -> Option<(Requester, Token)> {
         let (hash, stored) = (hash(secret), self.current.borrow());
         let mut all = stored.tokens.iter();
         let (name, token) =

@@ -6,11 +6,10 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Kind;
 use fasti_core::CommandError;
+use fasti_core::UserRole;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
-use fasti_core::command::{
-    CheckCalendarHold, Condition, Discard, EditCalendar, Object, PersonRole,
-};
+use fasti_core::command::{CheckCalendarHold, Condition, Discard, EditCalendar, Object};
 use fasti_core::policy::POLICIES;
 use fasti_core::query::Reader;
 use serde_json::{Value, json};
@@ -338,7 +337,7 @@ pub(crate) async fn remove_calendar(
     let calendar = id.to_owned();
     let is_own = asked.read(move |view| Ok(view.reader.owns_calendar(&calendar)?)).await?;
     let is_shared = stays || !events.is_empty() && !is_own;
-    if (is_shared || asked.role < PersonRole::Editor) && !caller.name.is_empty() {
+    if (is_shared || asked.role < UserRole::Editor) && !caller.name.is_empty() {
         hide(app, caller, id, true).await?;
         return Ok(StatusCode::NO_CONTENT.into_response());
     }

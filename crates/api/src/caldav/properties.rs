@@ -3,9 +3,9 @@
 
 use axum::http::StatusCode;
 use fasti_calendar::Kind;
+use fasti_core::UserRole;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::DEFAULT_CALENDAR;
-use fasti_core::command::PersonRole;
 use fasti_core::policy::POLICIES;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -314,8 +314,7 @@ impl View<'_> {
         // Staff create no calendars, and have no events among the policies.
         let is_open_to_staff =
             matches!(target, Target::Calendar(id) | Target::Object(id, _) if id != POLICIES);
-        let may_write =
-            self.may_write && (is_open_to_staff || self.asked.role >= PersonRole::Editor);
+        let may_write = self.may_write && (is_open_to_staff || self.asked.role >= UserRole::Editor);
         match target {
             Target::Home | Target::Calendar(_) | Target::Object(..) if may_write => &[
                 "d:read",

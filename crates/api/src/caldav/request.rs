@@ -6,7 +6,8 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::Zone;
-use fasti_core::command::{PersonRole, ResourceView};
+use fasti_core::UserRole;
+use fasti_core::command::ResourceView;
 use fasti_core::{CommandError, DiskError};
 
 use super::data::Wanted;
@@ -86,7 +87,7 @@ pub(crate) struct Asked {
     pub(crate) handle: Client,
     /// Who asks.
     pub(crate) person: String,
-    pub(crate) role: PersonRole,
+    pub(crate) role: UserRole,
     /// Calendars that they don't want to see.
     pub(crate) hidden: Arc<BTreeSet<String>>,
     /// The ids of messages that they have deleted.

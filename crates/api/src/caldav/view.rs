@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use axum::response::Response;
 use fasti_calendar::Kind;
-use fasti_core::command::{Object, PersonRole, ResourceView};
+use fasti_core::UserRole;
+use fasti_core::command::{Object, ResourceView};
 use fasti_core::policy::POLICIES;
 use fasti_core::query::Reader;
 use fasti_core::reader::ItemHead;
@@ -106,7 +107,7 @@ impl Asked {
 impl<'a> View<'a> {
     pub(crate) fn new(reader: Reader<'a>, asked: &'a Asked) -> Result<Self, DiskError> {
         let may_respond = reader.may_write()?;
-        let may_write = may_respond && asked.role >= PersonRole::Staff;
+        let may_write = may_respond && asked.role >= UserRole::Staff;
         Ok(Self { reader, asked, may_write, may_respond, office: reader.office_name()? })
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{DisputeView, MemberView, StatusView};
+use fasti_core::command::{DisputeView, MemberStatus, MemberView, NodeSummary};
 use fasti_core::level::Level;
 use fasti_core::statement::Role;
 
@@ -10,14 +10,23 @@ use super::{Check, Facts, list};
 
 /// The names that several members share, ignoring case.
 pub fn duplicate_names(members: &[MemberView]) -> Vec<&str> {
+    repeated(members.iter().map(|member| member.name.as_str()))
+}
+
+/// Like [`duplicate_names`], without new keys that are not in use yet.
+pub fn duplicate_names_in_use(members: &[MemberStatus]) -> Vec<&str> {
+    repeated(members.iter().filter(|member| !member.unused_key).map(|member| member.name.as_str()))
+}
+
+fn repeated<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let mut by_name: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for member in members.iter().filter(|member| !member.unused_key) {
-        by_name.entry(member.name.to_lowercase()).or_default().push(&member.name);
+    for name in names {
+        by_name.entry(name.to_lowercase()).or_default().push(name);
     }
     by_name.into_values().filter_map(|names| names.get(1).copied()).collect()
 }
 
-pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
+pub(super) fn membership(status: &NodeSummary, facts: &Facts) -> Check {
     const ID: &str = "membership";
     if let Some(reason) = &facts.not_admitted {
         Check::error(
@@ -54,7 +63,7 @@ pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
     }
 }
 
-pub(super) fn duplicate_nodes(status: &StatusView) -> Check {
+pub(super) fn duplicate_nodes(status: &NodeSummary) -> Check {
     const ID: &str = "duplicate_nodes";
     let duplicates = status.members.iter().filter(|member| member.duplicate);
     let names = list(duplicates.map(|member| &member.name));
@@ -69,7 +78,7 @@ pub(super) fn duplicate_nodes(status: &StatusView) -> Check {
     )
 }
 
-pub(super) fn revoked_keys(status: &StatusView) -> Check {
+pub(super) fn revoked_keys(status: &NodeSummary) -> Check {
     const ID: &str = "revoked_keys";
     let Some(first) = status.disputes.first() else {
         return Check::ok(ID, "No office is known to follow a revoked key.");
@@ -87,7 +96,7 @@ pub(super) fn revoked_keys(status: &StatusView) -> Check {
     )
 }
 
-pub(super) fn admins(status: &StatusView) -> Check {
+pub(super) fn admins(status: &NodeSummary) -> Check {
     const ID: &str = "single_admin";
     // By name, because an office has two keys during a rotation.
     let admins = status.members.iter().filter(|member| member.roles.contains(&Role::Admin));
@@ -113,7 +122,7 @@ pub(super) fn admins(status: &StatusView) -> Check {
     )
 }
 
-pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
+pub(super) fn peers(status: &NodeSummary, facts: &Facts) -> Check {
     const ID: &str = "peers";
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
                           changed or there is a new hub, run `fasti member address ADDRESS`.";
@@ -159,7 +168,7 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
     }
 }
 
-pub(super) fn clock(status: &StatusView) -> Check {
+pub(super) fn clock(status: &NodeSummary) -> Check {
     const ID: &str = "clock";
     let differences = status.clock_differences();
     match status.clock {
@@ -183,7 +192,7 @@ pub(super) fn clock(status: &StatusView) -> Check {
     }
 }
 
-pub(super) fn versions(status: &StatusView) -> Check {
+pub(super) fn versions(status: &NodeSummary) -> Check {
     const ID: &str = "versions";
     const UPGRADE: &str = "Upgrade every office to the newest release in use.";
     let level = &status.level;
@@ -214,7 +223,7 @@ pub(super) fn versions(status: &StatusView) -> Check {
     Check::ok(ID, "No office reports a different version.")
 }
 
-pub(super) fn time_zones(status: &StatusView) -> Check {
+pub(super) fn time_zones(status: &NodeSummary) -> Check {
     const ID: &str = "time_zones";
     match differing(status, |member| member.tzdb.as_deref()) {
         Some((own, others)) => Check::warning(
@@ -228,9 +237,9 @@ pub(super) fn time_zones(status: &StatusView) -> Check {
     }
 }
 
-pub(super) fn names(status: &StatusView) -> Check {
+pub(super) fn names(status: &NodeSummary) -> Check {
     const ID: &str = "duplicate_names";
-    let duplicates = duplicate_names(&status.members);
+    let duplicates = duplicate_names_in_use(&status.members);
     if duplicates.is_empty() {
         return Check::ok(ID, "Every office has its own name.");
     }
@@ -243,11 +252,11 @@ pub(super) fn names(status: &StatusView) -> Check {
 
 /// This node's value, and a list of the members that report another one.
 fn differing(
-    status: &StatusView,
-    value: fn(&MemberView) -> Option<&str>,
+    status: &NodeSummary,
+    value: fn(&MemberStatus) -> Option<&str>,
 ) -> Option<(&str, String)> {
     let own = status.members.iter().find(|member| member.this).and_then(value)?;
-    let describe = |member: &MemberView| {
+    let describe = |member: &MemberStatus| {
         let other = value(member).filter(|other| *other != own)?;
         Some(format!("{} ({other:.32})", member.name))
     };
@@ -263,7 +272,7 @@ mod tests {
     use super::*;
 
     /// This office, and others with these program and time zone database versions.
-    fn status(others: &[(&str, Option<&str>)]) -> StatusView {
+    fn status(others: &[(&str, Option<&str>)]) -> NodeSummary {
         let key = "00".repeat(32);
         let all = std::iter::once(&("0.2.0", Some("2026b"))).chain(others).enumerate();
         let members = all.map(|(number, (version, tzdb))| {

@@ -1,7 +1,7 @@
 //! Response extensions that tell the `audit_log` middleware what to record.
 
 use axum::Extension;
-use fasti_core::command::PersonRole;
+use fasti_core::UserRole;
 
 /// What was done, in words that go on after a name. Part of a response.
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub(crate) fn attempted(action: &str, reason: &str) -> Extension<Did> {
 
 /// Which role a request took. Part of a response.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Took(pub(crate) PersonRole);
+pub(crate) struct Took(pub(crate) UserRole);
 
 /// The account that a login names. Part of a response.
 #[derive(Clone, Debug)]

@@ -9,7 +9,8 @@ use axum::http::StatusCode;
 use axum::http::header::AUTHORIZATION;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use fasti_core::command::{Person, PersonRole};
+use fasti_core::UserRole;
+use fasti_core::command::Person;
 use jiff::Timestamp;
 
 use crate::access::refusals::Whom;
@@ -43,6 +44,7 @@ pub(crate) async fn write_internal(app: ServerState, did: String) {
         time: now(),
         person: None,
         role: None,
+        user_role: None,
         from: "local".into(),
         request: Record::INTERNAL.into(),
         did,
@@ -96,7 +98,7 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
                 && app.token_reads.is_first(&caller.name, source, uri.path(), Instant::now())
     });
     let is_of_note =
-        did.is_some() || is_notable_token || took.is_some_and(|it| it.0 >= PersonRole::Approver);
+        did.is_some() || is_notable_token || took.is_some_and(|it| it.0 >= UserRole::Approver);
     let unrecorded = match &refused {
         Some(_) => {
             let person = caller.as_ref().map(|it| Whom::Person(it.name.clone()));
@@ -112,7 +114,8 @@ async fn recorded(app: ServerState, request: Request, next: Next) -> Response {
             .map(|it| it.name.clone())
             .filter(|it| !it.is_empty())
             .or(claimed.map(|account| account.0)),
-        role: caller.as_ref().map(|it| it.role),
+        role: caller.as_ref().map(|caller| caller.role.into()),
+        user_role: caller.as_ref().map(|it| it.role),
         from: source.to_string(),
         request: asked,
         did: did.map(|it| it.0).unwrap_or_default(),

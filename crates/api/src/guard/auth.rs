@@ -10,8 +10,8 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use data_encoding::BASE64;
-use fasti_core::command::{Person, PersonRole};
 use fasti_core::{CommandError, Who};
+use fasti_core::{Requester, UserRole};
 use futures::future::BoxFuture;
 use serde::Serialize;
 use subtle::ConstantTimeEq;
@@ -36,7 +36,7 @@ use crate::state::ServerState;
 pub(crate) struct Peer(pub(crate) IpAddr);
 
 /// Who asks. Without a name it is whoever has the node's token.
-pub(crate) type Caller = Arc<Person>;
+pub(crate) type Caller = Arc<Requester>;
 
 /// By what somebody is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -80,7 +80,7 @@ impl Known {
     }
 
     /// A named token needs one of the scopes. Any other caller needs the role.
-    fn may(&self, role: PersonRole, scopes: &[Scope]) -> bool {
+    fn may(&self, role: UserRole, scopes: &[Scope]) -> bool {
         self.token.as_ref().map_or(self.caller.role >= role, |token| scopes.contains(&token.scope))
     }
 
@@ -94,12 +94,12 @@ impl Known {
 
 /// Whoever has the node's token.
 pub(crate) fn operator() -> Caller {
-    Arc::new(Person { name: String::new(), role: PersonRole::Operator })
+    Arc::new(Requester { name: String::new(), role: UserRole::Operator })
 }
 
 /// Lets those through who have this role, or a higher one, and named tokens with one of these scopes.
 pub(crate) async fn require(
-    State((app, role, scopes)): State<(ServerState, PersonRole, &'static [Scope])>,
+    State((app, role, scopes)): State<(ServerState, UserRole, &'static [Scope])>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -109,7 +109,7 @@ pub(crate) async fn require(
 /// The same, for whoever knows which role only when somebody asks.
 pub(crate) async fn pass(
     app: &ServerState,
-    role: PersonRole,
+    role: UserRole,
     scopes: &[Scope],
     mut request: Request,
     next: Next,
@@ -150,10 +150,8 @@ pub(crate) async fn pass(
             );
             Problem::new(StatusCode::FORBIDDEN, "out-of-scope", detail).into_response()
         }
-        Ok(_) => {
-            Problem::from(CommandError::Only { who: Who::People(role), what: "do this".into() })
-                .into_response()
-        }
+        Ok(_) => Problem::from(CommandError::Only { who: Who::from(role), what: "do this".into() })
+            .into_response(),
         Err(problem) => problem.clone().into_response(),
     };
     if let Ok(known) = known {
@@ -169,7 +167,7 @@ struct Visitor {
     caller: Caller,
     token: Option<Token>,
     proof: Option<Proof>,
-    role: PersonRole,
+    role: UserRole,
     /// For as long as it is being answered, if it is large.
     room: OnceLock<Room>,
     memory: OnceLock<tokio::sync::OwnedSemaphorePermit>,
@@ -302,7 +300,7 @@ async fn by_proxy(
     let who =
         Identity { subject: format!("{PROXY_SUBJECT}{name}"), name, groups, groups_unknown: false };
     let proof = Proof::Subject(who.subject.clone());
-    let (person, is_new) = app.sign_on.admit(&app.people, who).await?;
+    let (person, is_new) = app.sign_on.admit(&app.people, &app.staff_groups, who).await?;
     Ok(Some(Known { is_new, ..Known::new(person.into(), By::Proxy, Some(proof)) }))
 }
 
@@ -345,7 +343,7 @@ pub(crate) async fn check_sign_in(
     name: &str,
     password: Zeroizing<String>,
     source: Source,
-) -> Result<(Person, Proof), Problem> {
+) -> Result<(Requester, Proof), Problem> {
     let Some(chosen) = app.people.chosen_password(name) else {
         let hash = Hash::of(&password);
         return Ok((check_password(app, name, &hash, source)?, Proof::Password(hash)));
@@ -363,7 +361,7 @@ fn check_password(
     name: &str,
     password: &Hash,
     source: Source,
-) -> Result<Person, Problem> {
+) -> Result<Requester, Problem> {
     app.people.find(name, &Proof::Password(password.clone())).map_err(|why| match why {
         Unknown::Wrong => {
             wrong(app, source, || refused("invalid user name or password"))

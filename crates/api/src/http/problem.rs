@@ -219,7 +219,7 @@ fn name_of(who: Who) -> &'static str {
     match who {
         Who::Admins => "admin-only",
         Who::ApprovingOffices | Who::People(PersonRole::Approver) => "approver-only",
-        Who::People(PersonRole::Reader | PersonRole::Staff | PersonRole::Editor) => "editor-only",
+        Who::Staff | Who::People(PersonRole::Reader | PersonRole::Editor) => "editor-only",
         Who::People(PersonRole::Operator) => "operator-only",
         Who::Others => "four-eyes",
     }
@@ -248,7 +248,7 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::Only { who: Who::Admins | Who::ApprovingOffices, .. } => {
             "GET /v1/members lists the offices and their roles"
         }
-        CommandError::Only { who: Who::People(_), .. } => {
+        CommandError::Only { who: Who::People(_) | Who::Staff, .. } => {
             "an operator can change your role with PATCH /v1/users/{name}"
         }
         CommandError::Only { who: Who::Others, .. } => {

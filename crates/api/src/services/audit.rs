@@ -2,8 +2,9 @@
 
 use std::io;
 
+use fasti_core::UserRole;
 use fasti_core::command::PersonRole;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Stores audit records.
 pub trait AuditSink: Send + Sync + 'static {
@@ -31,13 +32,18 @@ pub struct AuditFailures {
 
 /// What somebody did, or wanted to: a line of the audit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Record {
     /// When it was answered (RFC 3339, UTC).
     pub time: String,
     /// The user; none for anonymous requests and the node token. Without a role, the account that failed to authenticate.
     pub person: Option<String>,
-    /// What they may do; none for strangers.
+    /// Like `user_role`, with staff as readers.
+    #[serde(skip)]
     pub role: Option<PersonRole>,
+    /// What they may do; none for strangers.
+    #[serde(rename = "role")]
+    pub user_role: Option<UserRole>,
     /// The address that it came from.
     pub from: String,
     /// Method and path.
@@ -60,6 +66,35 @@ impl Record {
     pub const INTERNAL: &'static str = "internal";
 }
 
+impl Serialize for Record {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, to)
+    }
+}
+
+impl<'de> Deserialize<'de> for Record {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let record = Self::deserialize(from)?;
+        Ok(Self { role: record.user_role.map(Into::into), ..record })
+    }
+}
+
 fn is_zero(count: &u64) -> bool {
     *count == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_keeps_the_staff_role_and_older_programs_see_a_reader() {
+        let line = r#"{"time":"2027-01-04T09:00:00Z","person":"kim","role":"staff","from":"local","request":"GET /","status":403}"#;
+        let record: Record = serde_json::from_str(line).unwrap();
+        assert_eq!(
+            (record.user_role, record.role),
+            (Some(UserRole::Staff), Some(PersonRole::Reader))
+        );
+        assert_eq!(serde_json::to_string(&record).unwrap(), line);
+    }
 }

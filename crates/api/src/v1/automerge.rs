@@ -7,7 +7,7 @@ mod upgrade;
 
 use axum::http::{HeaderValue, StatusCode};
 use axum::{Extension, Json};
-use fasti_core::command::PersonRole;
+use fasti_core::UserRole;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -74,7 +74,7 @@ pub(crate) async fn remove_url(
     let done = audit::did(format!("removed Automerge URL {id}"));
     let account = app.people.account(&caller.name);
     let may_remove = move |feed: &Feed| {
-        feed.is_automerge() && (caller.role == PersonRole::Operator || feed.belongs_to(&account))
+        feed.is_automerge() && (caller.role == UserRole::Operator || feed.belongs_to(&account))
     };
     let removed = tokio::task::spawn_blocking(move || {
         app.feeds

@@ -6,8 +6,8 @@ use std::time::Duration;
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ErasureBacklog, KeptView, OwnKeys, Policy, PolicySettings, StatusWithoutConflicts,
-    SubscriptionView, Subscriptions, SyncLoops,
+    DescribeNode, ErasureBacklog, KeptView, OwnKeys, Policy, PolicySettings, SubscriptionView,
+    Subscriptions, SyncLoops,
 };
 use fasti_core::outbox::{AttemptStatus, Target};
 use fasti_core::query::Viewer;
@@ -85,7 +85,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         let error = services.targets.read_problem(subscription.id);
         (subscription, error)
     };
-    let status = app.handle.ask(StatusWithoutConflicts).await.map_err(|error| error.to_string());
+    let status = app.handle.ask(DescribeNode).await.map_err(|error| error.to_string());
     let rules = status.as_ref().map_or(&[][..], |status| &status.kept);
     let unmatched = unmatched_names(app, &subscriptions, rules).await.unwrap_or_default();
     let facts = Facts {

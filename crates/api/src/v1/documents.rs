@@ -13,9 +13,8 @@ use axum::body::{Body, BodyDataStream};
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, StatusCode};
 use fasti_core::CommandError;
-use fasti_core::command::{
-    CheckAdmission, PersonRole, ReadPlan, ReadScope, StatusWithoutConflicts,
-};
+use fasti_core::UserRole;
+use fasti_core::command::{CheckAdmission, DescribeNode, ReadPlan, ReadScope};
 use fasti_core::level::{Feature, Level};
 use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
 use schemars::JsonSchema;
@@ -86,7 +85,7 @@ async fn receive(
     content: &mut BodyDataStream,
 ) -> Result<Document, Problem> {
     Document::check_name("name", &name)?;
-    let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
+    let active = app.handle.ask(DescribeNode).await?.level.active;
     if active < FEATURE.level {
         app.handle.ask(CheckAdmission).await?;
         return Err(CommandError::FeatureInactive { feature: FEATURE, active }.into());
@@ -155,7 +154,7 @@ pub(crate) async fn download(
     let hash: DocumentHash = hash.parse().map_err(|_| unknown())?;
     let name = name.as_deref().map(Document::file_name).transpose()?;
     let (inventory, is_editor) =
-        (app.handle.inventory()?, app.handle.viewer.role() >= PersonRole::Editor);
+        (app.handle.inventory()?, app.handle.viewer.user_role() >= UserRole::Editor);
     let opening = app.handle.read(move |reader| {
         let (files, reference) = (inventory.files(), status::visible_reference(reader, hash)?);
         let stored_name = match reference {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use axum::{Extension, Json};
 use fasti_core::EntryHash;
 use fasti_core::command::{
-    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once, Outcome,
-    PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
+    DescribeErasures, DescribeNode, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once,
+    Outcome, PersonErasureView, PersonErasures, PlanErasure, Subscriptions,
 };
 use fasti_core::outbox::{Target, TargetKind};
 use fasti_core::policy::Effects;
@@ -188,7 +188,7 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
             _ => {}
         }
     }
-    let status = app.handle.ask(StatusWithoutConflicts).await?;
+    let status = app.handle.ask(DescribeNode).await?;
     for system in status.systems.iter().filter(|system| system.office != status.office) {
         let name = format!("{:?} at {}", system.name, system.office_name);
         // Other offices report only the scheme, which feeds share with webhooks.

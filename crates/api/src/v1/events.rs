@@ -5,9 +5,10 @@ mod bodies;
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::{Extension, Json};
 use fasti_core::CommandError;
+use fasti_core::UserRole;
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Condition, EventText, EventView, EventsQuery, HistoryEntry,
-    Once, Patch, PersonRole, Put, ReadScope, Restore, Version,
+    Once, Patch, Put, ReadScope, Restore, Version,
 };
 use fasti_core::query::{Page, Reader};
 use fasti_core::reader;
@@ -81,10 +82,20 @@ pub(crate) struct EventPage {
     next: Option<String>,
 }
 
+/// The events in a time range, and their occurrences.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Agenda {
+    #[serde(flatten)]
+    agenda: AgendaView,
+    /// Only for staff: the UIDs of the events that they may change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    editable: Option<Vec<String>>,
+}
+
 responses! {
     pub(crate) enum ListResponse {
         Page(Rendered<Json<EventPage>>),
-        Agenda(Rendered<Json<AgendaView>>),
+        Agenda(Rendered<Json<Agenda>>),
     }
 }
 
@@ -144,11 +155,11 @@ async fn expanded(
     let limit = Paging::new(asked.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
     let query = AgendaQuery { limit, ..range(&from, &to, asked.zone)? };
     let is_audited = app.has_node_token();
-    let is_staff = app.handle.viewer.role() == PersonRole::Staff;
+    let is_staff = app.handle.viewer.user_role() == UserRole::Staff;
     let (version, is_long) = (asked.version.unwrap_or_default(), exceeds_a_week(&query));
     let read = move |reader: Reader<'_>| {
         let mut agenda = reader.with_only_mine(asked.mine).agenda(&query, version)?;
-        agenda.editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
+        let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
         if omits_documents {
             let events = agenda.events.iter_mut().map(|view| &mut view.event);
             let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());
@@ -156,7 +167,10 @@ async fn expanded(
         }
         let uids = agenda.events.iter().filter(|_| is_audited).map(|view| &view.uid);
         let action = private_access::describe(&reader, "read", uids)?;
-        Ok((action.map(audit::did), ListResponse::Agenda(Rendered::new(Json(agenda)))))
+        Ok((
+            action.map(audit::did),
+            ListResponse::Agenda(Rendered::new(Json(Agenda { agenda, editable }))),
+        ))
     };
     let pool = if is_long { &app.node.long_reads } else { &app.node.short_reads };
     app.handle.read_in(pool, read).await

@@ -1,10 +1,10 @@
 //! Gives a departing user's meetings to another user.
 
 use axum::{Extension, Json};
+use fasti_core::UserRole;
 use fasti_core::address;
 use fasti_core::command::{
-    Account, HandOver, HandOverOutcome, HandedEvent, PersonRole, PrivateHandOver, Subscriptions,
-    UserAddresses,
+    Account, HandOver, HandOverOutcome, HandedEvent, PrivateHandOver, Subscriptions, UserAddresses,
 };
 use fasti_core::outbox::TargetKind;
 use jiff::Timestamp;
@@ -147,7 +147,7 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor,
         Some(user) if user.is_disabled() => {
             return Err(invalid("to", format!("{} is disabled", user.label())));
         }
-        Some(user) if user.role < PersonRole::Staff => {
+        Some(user) if user.role < UserRole::Staff => {
             return Err(invalid(
                 "to",
                 format!("{} is a reader, and cannot edit meetings", user.label()),

@@ -10,9 +10,8 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_calendar::merge::Incoming;
-use fasti_core::command::{
-    ImportContext, Outcome, Predictions, SourceImport, SourceImported, SourceItem, SourceOutcome,
-};
+use fasti_core::command::{Outcome, Predictions, SourceItem, SourceOutcome};
+use fasti_core::import::{ItemContext, ItemImport, ItemImported};
 use fasti_core::policy::Standing;
 use fasti_import::{Item, Mapping, Message, Report, Subject};
 use jiff::Timestamp;
@@ -68,7 +67,7 @@ pub(crate) struct ImportResult {
     stopped: Option<ImportStop>,
     /// The rows of a dry run that would change a policy. They decide the effects of removing a missing row.
     #[serde(skip)]
-    predicted: Vec<SourceImport>,
+    predicted: Vec<ItemImport>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -177,7 +176,7 @@ async fn finish_source(
     let place = file_message(String::new());
     for batch in items.chunks(BATCH) {
         let mut requests = result.predicted.clone();
-        requests.extend(batch.iter().map(|item| SourceImport {
+        requests.extend(batch.iter().map(|item| ItemImport {
             item: Box::new(item.clone()),
             dry_run: false,
             predictions: Predictions::default(),
@@ -364,7 +363,7 @@ async fn write_batch(
 ) -> Result<(), Problem> {
     let is_last = Vec::from_iter(items.iter().map(|item| !item.is_followed));
     let items = legacy::find_former_uids(app, items).await?.into_iter();
-    let (places, requests): (Vec<Message>, Vec<SourceImport>) =
+    let (places, requests): (Vec<Message>, Vec<ItemImport>) =
         items.map(|item| request(item, query)).unzip();
     let is_kept = query.dry_run && query.cancel_missing && query.subject == Subject::Policies;
     let copies = if is_kept { requests.clone() } else { Vec::new() };
@@ -408,7 +407,7 @@ async fn write_batch(
 }
 
 /// The core's request, and a message without a reason that locates the item.
-fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
+fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
     let traits = item.traits().unwrap_or_default();
     let Item {
         content,
@@ -429,7 +428,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
         is_followed: _,
     } = item;
     let sheet = source.clone().unwrap_or_default();
-    let context = Box::new(ImportContext {
+    let context = Box::new(ItemContext {
         former_id,
         sheet,
         empty,
@@ -461,10 +460,10 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, SourceImport) {
     };
     let place = Message { source, line, item: name, reason: String::new(), is_error: false };
     let predictions = Predictions::default();
-    (place, SourceImport { item: Box::new(item), dry_run: false, predictions, context })
+    (place, ItemImport { item: Box::new(item), dry_run: false, predictions, context })
 }
 
-fn count(report: &mut Report, place: &Message, outcome: Outcome<SourceImported>) {
+fn count(report: &mut Report, place: &Message, outcome: Outcome<ItemImported>) {
     let Outcome { answer: imported, effects, warnings, .. } = outcome;
     report.effects.append(effects);
     let item = match &imported.outcome {

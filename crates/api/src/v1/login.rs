@@ -10,7 +10,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::{Extension, Json};
 use fasti_core::OfficeId;
-use fasti_core::command::PersonRole;
+use fasti_core::UserRole;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -104,7 +104,7 @@ impl Input for Credentials {
 #[derive(Default, Serialize, JsonSchema)]
 pub(crate) struct Session {
     /// Null for an anonymous caller.
-    role: Option<PersonRole>,
+    role: Option<UserRole>,
     /// The user's name. Null for the node's token.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
@@ -220,7 +220,7 @@ pub(crate) fn begin_session(
     app: &AppState,
     headers: &HeaderMap,
     whose: Whose,
-    role: PersonRole,
+    role: UserRole,
 ) -> Result<HeaderValue, Problem> {
     if let Whose::Person { name, proof } = &whose {
         app.people.note_use(name, proof);

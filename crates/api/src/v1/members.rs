@@ -1,9 +1,10 @@
 //! The network: its members and those who were, how the node stands to them, and invitations.
 
 use axum::{Extension, Json};
+use fasti_core::UserRole;
 use fasti_core::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, PersonRole,
-    StatusView,
+    DescribeMembers, EditMember, FormerMemberView, FormerMembers, MemberStatus, NodeSummary,
+    Offices,
 };
 use fasti_core::entry::Signature;
 use fasti_core::statement::{Invite, Remove, Role, Succeed};
@@ -33,7 +34,7 @@ const TTL_S_MAX: u64 = 365 * 24 * 60 * 60;
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct MemberList {
-    members: Vec<MemberView>,
+    members: Vec<MemberStatus>,
     #[serde(flatten)]
     next: Next,
 }
@@ -41,7 +42,7 @@ pub(crate) struct MemberList {
 pub(crate) const LIST: Doc = Doc::new("listMembers", "List member offices");
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<MemberList>, Problem> {
-    let page = app.handle.list(Members, paging.range()?).await?;
+    let page = app.handle.list(DescribeMembers, paging.range()?).await?;
     Ok(Json(MemberList { members: page.items, next: Next::after_key(page.next) }))
 }
 
@@ -79,7 +80,7 @@ pub(crate) struct MemberChange {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct EditedMember {
     #[serde(flatten)]
-    member: MemberView,
+    member: MemberStatus,
     /// Messages to show to the user.
     warnings: Vec<String>,
 }
@@ -97,7 +98,7 @@ pub(crate) async fn edit(
     let office = id.0.parse().map_err(|_| unknown())?;
     let is_renamed = name.is_some();
     app.handle.ask(EditMember { office, name, role, approver }).await?;
-    let mut members = app.handle.ask(Members).await?;
+    let mut members = app.handle.ask(DescribeMembers).await?;
     let position = members.iter().position(|member| member.office == office).ok_or_else(unknown)?;
     let member = members.remove(position);
     if let Some(own) = app.handle.ask(Offices).await?.iter().find(|own| own.has_key(&office)) {
@@ -113,7 +114,7 @@ pub(crate) async fn edit(
     Ok((done, Json(EditedMember { member, warnings: warnings.into_iter().collect() })))
 }
 
-fn duplicate_warning(others: &[MemberView], name: &str) -> Option<String> {
+fn duplicate_warning(others: &[MemberStatus], name: &str) -> Option<String> {
     let other = others.iter().find(|other| other.name.to_lowercase() == name.to_lowercase())?;
     Some(format!(
         "another office ({:?}) is already named {:?}; offices with the same name share no users, rooms or private events",
@@ -127,7 +128,7 @@ pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an o
 
 pub(crate) async fn remove(app: AppState, id: Id) -> Result<(Extension<Did>, NoContent), Problem> {
     let office = id.0.parse().map_err(|_| CommandError::UnknownMember(id.0))?;
-    let members = app.handle.ask(Members).await?;
+    let members = app.handle.ask(DescribeMembers).await?;
     let name = members.into_iter().find(|it| it.office == office).map(|it| it.name);
     app.handle.ask(Remove { office }).await?;
     let done = audit::did(format!(
@@ -179,7 +180,7 @@ pub(crate) struct StatusQuery {
 #[schemars(rename = "Status")]
 pub(crate) struct NodeStatus {
     #[serde(flatten)]
-    core: StatusView,
+    core: NodeSummary,
     /// Why the members no longer admit this office, in which case writes are refused. Null while it is a member.
     not_admitted: Option<String>,
     /// Why `/readyz` fails. Null if the node is ready.
@@ -236,7 +237,7 @@ pub(crate) async fn status(
         None => None,
         Some(policy) => Some(reach::read(&app, policy, &core).await?),
     };
-    if app.handle.viewer.role() < PersonRole::Operator {
+    if app.handle.viewer.user_role() < UserRole::Operator {
         // A reason can name the subject of an investigation.
         for rule in &mut core.kept {
             rule.holds.fill("(operators can see the reason)".into());
@@ -319,7 +320,7 @@ pub(crate) async fn invite(
         serde_json::json!(roles)
     ));
     let invite = Invite { ticket: id, name: asked.name.clone(), roles, expires };
-    let warning = duplicate_warning(&app.handle.ask(Members).await?, &asked.name);
+    let warning = duplicate_warning(&app.handle.ask(DescribeMembers).await?, &asked.name);
     let network = app.handle.ask(invite).await?;
     Ok((
         done,

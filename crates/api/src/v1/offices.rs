@@ -3,7 +3,7 @@
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    AsOf, Members, OfficeView, Offices, PolicyRange, ReadScope, ReplaceKey, ReportDetail,
+    AsOf, DescribeMembers, OfficeView, Offices, PolicyRange, ReadScope, ReplaceKey, ReportDetail,
     Resources, Subscriptions,
 };
 use fasti_core::policy::Standing;
@@ -101,7 +101,7 @@ pub(crate) async fn preview_removal(
     id: Id,
 ) -> Result<Json<RemovalPreview>, Problem> {
     let office = find(&app, id).await?;
-    let members = app.handle.ask(Members).await?;
+    let members = app.handle.ask(DescribeMembers).await?;
     let mut resources = app.handle.ask(Resources).await?;
     resources.retain(|resource| office.has_key(&resource.owner.office));
     let mut subscriptions = app.handle.ask(Subscriptions).await?;

@@ -1,7 +1,7 @@
 //! The addresses at which an operator tells this node to dial another office.
 
 use axum::{Extension, Json};
-use fasti_core::command::Members;
+use fasti_core::command::DescribeMembers;
 use fasti_core::{CommandError, OfficeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -88,7 +88,7 @@ async fn target(app: &AppState, id: Id) -> Result<(OfficeId, String, bool), Prob
         return Ok((ANY_OFFICE, id.0, false));
     }
     let office = super::offices::find(app, id).await?;
-    let members = app.handle.ask(Members).await?.into_iter();
+    let members = app.handle.ask(DescribeMembers).await?.into_iter();
     let member =
         members.filter(|member| office.has_key(&member.office)).max_by_key(|member| member.this);
     let member = member.ok_or_else(|| CommandError::UnknownMember(office.key.to_string()))?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use fasti_core::address;
-use fasti_core::command::{Members, RemoteUsers};
+use fasti_core::command::{DescribeMembers, RemoteUsers};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -57,7 +57,7 @@ pub(crate) async fn list(
     app: AppState,
     Query(PeopleQuery { words, limit, after }): Query<PeopleQuery>,
 ) -> Result<Json<ColleagueList>, Problem> {
-    let members = app.handle.ask(Members).await?;
+    let members = app.handle.ask(DescribeMembers).await?;
     let here = app.handle.read(|reader| Ok::<_, Problem>(reader.office_name()?)).await?;
     let office_by_domain: BTreeMap<String, &String> = (members.iter())
         .map(|member| (domain(&address::of_person("user", &member.name)).to_owned(), &member.name))

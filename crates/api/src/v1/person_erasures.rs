@@ -6,8 +6,8 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ClaimKey, ErasePerson, EraseUser, ErasureView, KeepReason, Once, PERSON_EVENTS_AT_ONCE,
-    PersonErasureView, RequestPersonErasure, StatusWithoutConflicts, UserErasurePlan, WithEffects,
+    ClaimKey, DescribeNode, ErasePerson, EraseUser, ErasureView, KeepReason, Once,
+    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WithEffects,
 };
 use fasti_core::policy::Effects;
 use fasti_core::query::{ListErasures, PageRange};
@@ -164,7 +164,7 @@ async fn erase(
     }
     warnings.append(&mut plan.warnings);
     let (offices, active) =
-        (other_offices(&app).await?, app.handle.ask(StatusWithoutConflicts).await?.level.active);
+        (other_offices(&app).await?, app.handle.ask(DescribeNode).await?.level.active);
     let whom = subject::for_audit(user.as_ref());
     let mut action = describe(&plan, &whom);
     let listed = match &plan.private_examples()[..] {

@@ -6,8 +6,8 @@ use std::ops::Bound::{Excluded, Unbounded};
 use axum::{Extension, Json};
 use fasti_core::CommandError;
 use fasti_core::command::{
-    ErasePerson, EraseUser, ErasureAction, PERSON_EVENTS_AT_ONCE, PlanErasure, PlannedEvent,
-    PreviewRetention,
+    ErasePerson, EraseUser, ErasureAction, ListErasurePlan, ListRetentionPlan,
+    PERSON_EVENTS_AT_ONCE, PlanErasure, PlannedEvent, PreviewRetention,
 };
 use fasti_core::query::Page;
 use schemars::JsonSchema;
@@ -131,12 +131,12 @@ impl Plan {
     ) -> Result<Page<PlannedEvent>, CommandError> {
         match self {
             Self::Retention(request) => {
-                let (preview, next) =
-                    client.ask(PreviewRetention { after, ..request.clone() }).await?;
-                Ok(Page { items: preview.plan.events, next })
+                let preview = PreviewRetention { after, ..request.clone() };
+                client.ask(ListRetentionPlan { preview }).await
             }
             Self::Events(uids, action) => {
-                let mut items = client.ask(PlanErasure { uids: uids.clone() }).await?.events;
+                let erasure = PlanErasure { uids: uids.clone() };
+                let mut items = client.ask(ListErasurePlan { erasure }).await?.items;
                 items.retain(|event| event.uid > after);
                 items.iter_mut().for_each(|event| event.action = *action);
                 Ok(Page { items, next: None })
@@ -146,7 +146,7 @@ impl Plan {
                 let rest = uids.range((Excluded(after), Unbounded));
                 request.erasure.uids = rest.take(PERSON_EVENTS_AT_ONCE).cloned().collect();
                 let next = request.erasure.uids.last().cloned();
-                Ok(Page { items: client.ask(request).await?.plan.events, next })
+                Ok(Page { items: client.ask(request).await?.events, next })
             }
         }
     }

@@ -1,7 +1,7 @@
 //! The days on which policies are in force at this office, for calendars.
 
 use axum::Json;
-use fasti_core::command::{DutyView, Members};
+use fasti_core::command::{DescribeMembers, DutyView};
 use fasti_core::policy::DutyState;
 use fasti_core::statement::Role;
 use jiff::civil::Date;
@@ -83,7 +83,7 @@ pub(crate) async fn list(
     if range.is_empty() {
         return Err(Problem::malformed("to must not be before from"));
     }
-    let members = app.handle.ask(Members).await?;
+    let members = app.handle.ask(DescribeMembers).await?;
     let signs_off = members.iter().any(|member| member.this && member.roles != [Role::Auditor]);
     let index = app.duties.index(&app.node).await?;
     let (mut found, mut sign_offs) = (Vec::new(), Vec::new());

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use fasti_core::command::{
-    ErasureBacklog, MemberView, OfficeView, Offices, StatusView, StatusWithoutConflicts,
-    SubscriptionView, Subscriptions,
+    DescribeNode, ErasureBacklog, MemberStatus, NodeSummary, OfficeView, Offices, SubscriptionView,
+    Subscriptions,
 };
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
@@ -35,12 +35,12 @@ pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve
 
 pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
     // A busy core is ready as well. The request also makes the engine notice a failed disk.
-    let status = tokio::time::timeout(PATIENCE, app.handle.ask(StatusWithoutConflicts)).await;
+    let status = tokio::time::timeout(PATIENCE, app.handle.ask(DescribeNode)).await;
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
     let mut text = match status {
-        Ok(Ok(StatusView { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
+        Ok(Ok(NodeSummary { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(
                 "ready\n{entries} entries stored, {awaited} still to fetch; {unverified} events are unverified previews from \
                  another office\n"
@@ -131,7 +131,7 @@ fn of_background(facts: &BackgroundFacts) -> [Metric; 6] {
     ]
 }
 
-fn of_network(status: &StatusView) -> Vec<Metric> {
+fn of_network(status: &NodeSummary) -> Vec<Metric> {
     let mut metrics = vec![
         Metric::gauge("fasti_events", "Events in the calendar.", status.events as f64),
         Metric::gauge(
@@ -154,7 +154,7 @@ fn of_network(status: &StatusView) -> Vec<Metric> {
 }
 
 /// One series for each other office, even if it has two keys or a namesake.
-fn of_members(members: &[MemberView], offices: &[OfficeView]) -> Vec<Metric> {
+fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
     const BEHIND: &str = "Local entries that a member has not acknowledged.";
     const CONNECTED: &str = "Whether a member is reachable, directly or through a peer.";
     let (mut behind, mut connected, mut names) = (Vec::new(), Vec::new(), Vec::new());

@@ -2,7 +2,7 @@
 
 use fasti_core::OfficeId;
 use fasti_core::command::{
-    AwaitsApproval, DeadSystems, Reach, ReachView, StatusView, SystemStatus,
+    AwaitsApproval, DeadSystems, NodeSummary, Reach, ReachView, SystemStatus,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -36,7 +36,7 @@ struct DeadSystem {
 pub(super) async fn read(
     app: &AppState,
     policy: String,
-    status: &StatusView,
+    status: &NodeSummary,
 ) -> Result<PolicyReach, Problem> {
     // In the other order, an approval in between would seem to be confirmed.
     let awaits_approval = app.handle.ask(AwaitsApproval { policy: policy.clone() }).await?;

@@ -122,7 +122,7 @@ async fn arrived(
         return Err(Problem::new(StatusCode::FORBIDDEN, "no-group", detail));
     }
     let proof = Proof::Subject(who.subject.clone());
-    let (person, _) = app.sign_on.admit(&app.people, who).await?;
+    let (person, _) = app.sign_on.admit(&app.people, &app.staff_groups, who).await?;
     let whose = Whose::Person { name: person.name.clone(), proof };
     let session = begin_session(app, headers, whose, person.role)?;
     let (home, cleared) = (HeaderValue::from_static("/"), cookie(app, headers, "", 0)?);

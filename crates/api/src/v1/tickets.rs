@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::command::{SignatureView, StatusWithoutConflicts, UnusedTicket, UnusedTickets};
+use fasti_core::command::{DescribeNode, SignatureView, UnusedTicket, UnusedTickets};
 use fasti_core::level::Level;
 use fasti_core::statement::Role;
 use schemars::JsonSchema;
@@ -84,7 +84,7 @@ pub(super) fn id(ticket: &UnusedTicket) -> String {
 
 /// Revokes a ticket. Returns a warning if an office may ignore that.
 pub(super) async fn end(app: &AppState, ticket: &UnusedTicket) -> Result<Option<String>, Problem> {
-    let level = app.handle.ask(StatusWithoutConflicts).await?.level.active;
+    let level = app.handle.ask(DescribeNode).await?.level.active;
     app.handle.ask(ticket.revocation()).await?;
     let name = &ticket.invite.name;
     Ok((level < ENFORCED).then(|| {

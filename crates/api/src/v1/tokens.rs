@@ -3,9 +3,7 @@
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
-use fasti_core::command::{
-    CheckAdmission, EditSubscription, Person, StatusWithoutConflicts, Subscriptions,
-};
+use fasti_core::command::{CheckAdmission, DescribeNode, EditSubscription, Person, Subscriptions};
 use fasti_core::level::Level;
 use fasti_core::outbox::{SubscriptionEdit, Target};
 use fasti_core::statement::Role;
@@ -162,7 +160,7 @@ pub(crate) async fn add(
 /// The core checks this again for each publication, because roles change.
 async fn check_publisher(app: &AppState) -> Result<(), CommandError> {
     app.handle.ask(CheckAdmission).await?;
-    let status = app.handle.ask(StatusWithoutConflicts).await?;
+    let status = app.handle.ask(DescribeNode).await?;
     let has = |role: Role| {
         status.members.iter().any(|member| member.this && member.roles.contains(&role))
     };

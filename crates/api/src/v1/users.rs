@@ -1,8 +1,8 @@
 //! The office's users, as operators manage them.
 
 use axum::{Extension, Json};
+use fasti_core::UserRole;
 use fasti_core::address;
-use fasti_core::command::PersonRole;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ pub(crate) struct UserSummary {
     responsible: bool,
     /// The time of removal (Unix milliseconds). Null for a current user.
     removed: Option<i64>,
-    role: PersonRole,
+    role: UserRole,
     /// The creation time (Unix milliseconds).
     added: i64,
     /// The number of app passwords.
@@ -122,7 +122,7 @@ pub(crate) struct AddUserBody {
     #[schemars(length(min = 1, max = 64))]
     name: String,
     #[serde(default)]
-    role: PersonRole,
+    role: UserRole,
     /// The user's mail addresses. The first is the primary one.
     #[serde(default)]
     addresses: Vec<String>,
@@ -137,7 +137,7 @@ pub(crate) struct AddUserBody {
 pub(crate) struct AddedUser {
     id: String,
     name: String,
-    role: PersonRole,
+    role: UserRole,
     #[schemars(with = "String")]
     password: Zeroizing<String>,
     /// Messages to show to the operator.
@@ -194,7 +194,7 @@ pub(crate) async fn edit(
 ) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
     let before = app.people.current(&name)?;
     let name = &before.name;
-    if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < PersonRole::Editor {
+    if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < UserRole::Editor {
         return Err(invalid(
             "responsible",
             "a reader cannot sign off; give the user the role editor",

@@ -3,7 +3,7 @@
 use crate::base::account::Account;
 use crate::base::error::{CommandError, Who, only};
 use crate::base::person::{
-    PERSON_BYTES_MAX, Person, PersonRole, SYSTEM_PREFIX, is_author, is_person,
+    PERSON_BYTES_MAX, Person, Requester, SYSTEM_PREFIX, UserRole, is_author, is_person,
 };
 
 /// The name in the entries that retention writes.
@@ -11,13 +11,13 @@ pub(crate) const RETENTION: &str = "fasti:retention";
 
 /// Determines the permission checks, and the name in the entries that a command writes.
 #[derive(Clone, Debug)]
-pub(crate) struct Actor(Option<Person>, Option<Account>);
+pub(crate) struct Actor(Option<Requester>, Option<Account>);
 
 impl Actor {
     /// The node itself, which only its office's roles limit.
     pub(crate) const NODE: Self = Self(None, None);
 
-    pub(crate) fn user(person: Person) -> Result<Self, CommandError> {
+    pub(crate) fn user(person: Requester) -> Result<Self, CommandError> {
         if !is_person(&person.name) {
             let problem = format!(
                 "a user name must be at most {PERSON_BYTES_MAX} bytes without control characters"
@@ -48,16 +48,19 @@ impl Actor {
     pub(crate) fn system(subscription: &str) -> Self {
         let mut name = format!("{SYSTEM_PREFIX}{subscription}");
         name.truncate(name.floor_char_boundary(PERSON_BYTES_MAX));
-        Self(Some(Person { name, role: PersonRole::Editor }), None)
+        Self(Some(Requester { name, role: UserRole::Editor }), None)
     }
 
     pub(crate) fn retention() -> Self {
-        Self(Some(Person { name: RETENTION.into(), role: PersonRole::Operator }), None)
+        Self(Some(Requester { name: RETENTION.into(), role: UserRole::Operator }), None)
     }
 
     /// The same permissions without a name.
     pub(crate) fn anonymous(&self) -> Self {
-        Self(self.0.as_ref().map(|person| Person { name: String::new(), role: person.role }), None)
+        Self(
+            self.0.as_ref().map(|person| Requester { name: String::new(), role: person.role }),
+            None,
+        )
     }
 
     /// `None` for [`Self::NODE`]. Empty for a request with the node's token.
@@ -78,13 +81,13 @@ impl Actor {
         self.0.is_none()
     }
 
-    pub(crate) fn has_role(&self, role: PersonRole) -> bool {
+    pub(crate) fn has_role(&self, role: UserRole) -> bool {
         self.0.as_ref().is_none_or(|person| person.role >= role)
     }
 
     /// `action` completes the error message, as in "approve policies".
-    pub(crate) fn require(&self, role: PersonRole, action: &str) -> Result<(), CommandError> {
-        if self.has_role(role) { Ok(()) } else { Err(only(Who::People(role), action)) }
+    pub(crate) fn require(&self, role: UserRole, action: &str) -> Result<(), CommandError> {
+        if self.has_role(role) { Ok(()) } else { Err(only(Who::from(role), action)) }
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use crate::base::disk::DiskError;
 use crate::base::ids::EntryHash;
 use crate::base::level::{Feature, Level};
-use crate::base::person::PersonRole;
+use crate::base::person::{PersonRole, UserRole};
 
 /// An event in JSCalendar (RFC 8984): a JSON object.
 pub type Object = Map<String, Value>;
@@ -246,6 +246,14 @@ pub enum Who {
     People(PersonRole),
     /// Other people.
     Others,
+    /// Users with the staff role, or a higher one.
+    Staff,
+}
+
+impl From<UserRole> for Who {
+    fn from(role: UserRole) -> Self {
+        if role == UserRole::Staff { Self::Staff } else { Self::People(role.into()) }
+    }
 }
 
 impl fmt::Display for Who {
@@ -254,7 +262,7 @@ impl fmt::Display for Who {
             Self::Admins => "admins",
             Self::ApprovingOffices => "approvers",
             Self::People(PersonRole::Reader) => "users at this office",
-            Self::People(PersonRole::Staff) => "staff and editors",
+            Self::Staff => "staff and editors",
             Self::People(PersonRole::Editor) => "editors",
             Self::People(PersonRole::Approver) => "approvers",
             Self::People(PersonRole::Operator) => "operators",

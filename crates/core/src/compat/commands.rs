@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use crate::base::disk::Disk;
 use crate::base::error::CommandError;
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::model::command::{
     BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictRef, ConflictSlice, Contents,
-    POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request as _,
-    ScanBookings, StatusView, Version, WrittenView,
+    NodeSummary, POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply,
+    Request as _, ScanBookings, Version, WrittenView,
 };
 use crate::model::lists::{
     Batch, List, ListBookings, ListConflicts, ListErasures, Page, PageRange,
@@ -26,10 +26,10 @@ impl Context<'_> {
         command: Command,
         gossip: &Gossip,
         disk: &dyn Disk,
-        status: &dyn Fn() -> StatusView,
+        status: &dyn Fn() -> NodeSummary,
     ) -> Reply {
         let name = self.actor.name().filter(|_| meetings::is_limited(self.actor));
-        let is_editor = self.actor.has_role(PersonRole::Editor);
+        let is_editor = self.actor.has_role(UserRole::Editor);
         let snapshot = || Snapshot::of_user(disk, name.unwrap_or_default(), is_editor);
         match command {
             Command::Events(query) => query.reply(|query| {
@@ -110,7 +110,7 @@ impl Context<'_> {
                     status.to_decide += counts.to_decide;
                     next = counts.next;
                 }
-                Ok(status)
+                Ok(status.into())
             }),
             _ => Err(CommandError::Unavailable("internal error: unexpected command".into())),
         }

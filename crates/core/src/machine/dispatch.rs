@@ -14,11 +14,12 @@ use crate::base::time::{Now, Rng};
 use crate::events::privacy::is_redacted;
 use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Request};
+use crate::model::lists::Page;
 use crate::model::read_plan::ReadPlan;
 use crate::model::{
-    AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, PrivateVisibility, Provenance,
-    SourceImport, SourceImported, StatusView,
+    AnswerRequests, CopyOutcome, CopyOwner, ImportCopy, NodeSummary, PrivateVisibility, Provenance,
 };
+use crate::model::{ItemImport, ItemImported, SourceImport, SourceImported, all_into};
 use crate::outbox::{self, Outbox, StepContext};
 use crate::policy::parts;
 use crate::query::viewer::Context;
@@ -200,10 +201,14 @@ impl Dispatcher<'_> {
             }
             Command::DeleteObject(request) => self.write(actor, request, caldav::delete),
             Command::MoveObject(request) => self.write(actor, request, caldav::relocate),
-            Command::FileImport(request) => {
+            Command::FileImport(request) => request.reply(|request| {
+                let imported = self.import_item(actor, SourceImport::from(request).into())?;
+                Ok(SourceImported::from(imported).into())
+            }),
+            Command::SourceImport(request) => {
                 request.reply(|request| self.import_item(actor, request.into()).map(Into::into))
             }
-            Command::SourceImport(request) => request.reply(|item| self.import_item(actor, item)),
+            Command::ItemImport(request) => request.reply(|item| self.import_item(actor, item)),
             Command::Split(request) => self.write(actor, request, split::split),
             Command::Restore(request) => {
                 self.write(actor, request, |tx, request| undo::restore(tx, &request))
@@ -293,17 +298,25 @@ impl Dispatcher<'_> {
                 Ok(views::erasures::one(tx.context(), gossip, at))
             }),
             Command::PlanErasure(request) => {
-                self.write(actor, request, |tx, request| plan::erasure(tx, &request))
+                self.write(actor, request, |tx, request| Ok(plan::erasure(tx, &request)?.summary))
             }
+            Command::ListErasurePlan(request) => self.write(actor, request, |tx, request| {
+                Ok(Page { items: plan::erasure(tx, &request.erasure)?.events, next: None })
+            }),
             Command::HistoryErasureWarnings(query) => {
                 query.reply(|query| Ok(rewrite::warnings(log, calendars, &query.uids)))
             }
             Command::PlanRetention(request) => self.write(actor, request, |tx, request| {
-                let (preview, next) = plan::retention(tx, request.edit, None, &request.after)?;
-                Ok((preview.plan, next))
+                let (preview, page) = plan::retention(tx, request.edit, None, &request.after)?;
+                Ok((preview.plan, page.next))
             }),
             Command::PreviewRetention(request) => self.write(actor, request, |tx, request| {
                 plan::retention(tx, request.edit, request.only.as_ref(), &request.after)
+                    .map(|(preview, page)| (preview, page.next))
+            }),
+            Command::ListRetentionPlan(request) => self.write(actor, request, |tx, request| {
+                let request = request.preview;
+                Ok(plan::retention(tx, request.edit, request.only.as_ref(), &request.after)?.1)
             }),
             Command::ErasePerson(request) => self.write(actor, request, |tx, request| {
                 Ok(erase_person::erase(tx, &request, None)?.plan)
@@ -389,6 +402,9 @@ impl Dispatcher<'_> {
             Command::Free(query) => query.reply(|query| views::bookings::free(calendars, &query)),
 
             Command::Members(query) => {
+                query.reply(|_| Ok(all_into(views::members(log, gossip, actor, now.wall))))
+            }
+            Command::DescribeMembers(query) => {
                 query.reply(|_| Ok(views::members(log, gossip, actor, now.wall)))
             }
             Command::CheckAdmission(query) => query.reply(|_| self.check_admission()),
@@ -398,6 +414,9 @@ impl Dispatcher<'_> {
                 query.reply(|query| Ok(views::conflicts::count(cx, query.from)))
             }
             Command::StatusWithoutConflicts(query) => {
+                query.reply(|_| Ok(self.status_without_conflicts(actor).into()))
+            }
+            Command::DescribeNode(query) => {
                 query.reply(|_| Ok(self.status_without_conflicts(actor)))
             }
 
@@ -536,10 +555,10 @@ impl Dispatcher<'_> {
         Transaction::new(self.log, self.calendars, self.notes, actor, self.now.wall, is_catching_up)
     }
 
-    fn status_without_conflicts(&self, actor: &Actor) -> StatusView {
+    fn status_without_conflicts(&self, actor: &Actor) -> NodeSummary {
         let (log, calendars) = (&*self.log, &*self.calendars);
         let local = (self.outbox.count(), self.upkeep.retention_status(log, calendars));
-        StatusView {
+        NodeSummary {
             disputes: self.introductions.disputes.view(log, self.gossip, self.now.wall),
             ..views::status(log, calendars, self.gossip, actor, self.now.wall, local)
         }
@@ -635,8 +654,8 @@ impl Dispatcher<'_> {
     fn import_item(
         &mut self,
         actor: &Actor,
-        mut item: SourceImport,
-    ) -> Result<SourceImported, CommandError> {
+        mut item: ItemImport,
+    ) -> Result<ItemImported, CommandError> {
         if !item.dry_run {
             return file_import::import(&mut self.transaction(actor.clone()), item);
         }
@@ -649,7 +668,7 @@ impl Dispatcher<'_> {
             file_import::import(tx, item.clone())
         })??;
         predictions.0.push(item);
-        Ok(SourceImported { predictions, ..imported })
+        Ok(ItemImported { predictions, ..imported })
     }
 
     /// `role` applies unless the calendar is a room's or an invitee's.

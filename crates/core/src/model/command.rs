@@ -20,6 +20,7 @@ pub use crate::base::account::{Account, UserId};
 pub use crate::base::error::{CollectionError, CommandError, Condition, Object, Written};
 use crate::base::ids::{NetworkId, ResourceId};
 pub use crate::base::person::{Person, PersonRole};
+use crate::base::person::{Requester, UserRole};
 pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
@@ -54,13 +55,12 @@ pub use crate::model::{
     Propose, Put, PutObject, Reach, ReachView, ReceiptProofQuery, RecordView, Reject,
     RejectionView, RemoteUsers, Replay, Replayed, ReportQuery, ReportView, Reported,
     RequestPersonErasure, Resolve, ResourceEdit, ResourceView, Resources, Respond, Restore,
-    RetentionPreview, Right, RowStatus, Rsvp, Save, SaveMailReceipt, SaveRefreshToken,
-    SchedulingContext, SetPrivateVisibility, SetUsers, SignOff, SignOffView, SignatureView,
-    SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split, Status,
-    StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops, SyncPreview,
-    SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo, UndoOutcome,
-    UndoWithEffects, UndoneView, Unsubscribe, Version, VersionReport, VersionTotals, WinnerView,
-    Withdraw, WrittenView,
+    RetentionPreview, Right, Rsvp, Save, SaveMailReceipt, SaveRefreshToken, SchedulingContext,
+    SetPrivateVisibility, SetUsers, SignOff, SignOffView, SignatureView, SkipCatchUp, SourceImport,
+    SourceImported, SourceItem, SourceOutcome, Split, Status, StatusView, StatusWithoutConflicts,
+    SubscriptionView, Subscriptions, SyncLoops, SyncPreview, SystemReach, SystemStatus, SystemView,
+    Target, Unconfirmed, UnconfirmedView, Undo, UndoOutcome, UndoWithEffects, UndoneView,
+    Unsubscribe, Version, VersionReport, VersionTotals, WinnerView, Withdraw, WrittenView,
 };
 pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
@@ -70,11 +70,13 @@ pub use crate::model::{CheckAdmission, Links, OfficeLinks};
 pub use crate::model::{
     CopyOutcome, ImportCopy, Observation, Provenance, SaveSyncToken, Scheduling,
 };
+pub use crate::model::{DescribeMembers, DescribeNode, MemberStatus, NodeSummary};
 pub use crate::model::{
     EraseUser, HandOver, HandOverOutcome, HandedEvent, OwnKeys, PrivateHandOver, SetAccounts,
     UnlinkUser, UnusedTicket, UnusedTickets, UserAddresses,
 };
-pub use crate::model::{ErasureAction, PlannedEvent};
+pub use crate::model::{ErasureAction, ListErasurePlan, ListRetentionPlan, PlannedEvent};
+use crate::model::{ItemImport, ItemImported};
 use crate::policy::PolicyEvent;
 pub use crate::replication::bodies::approval::FourEyes;
 use crate::replication::statement::{Admit, Invite, Remove, Succeed};
@@ -103,6 +105,8 @@ commands! {
     FileImported(FileImported) for FileImport;
     /// The effect, or after a dry run the predicted one.
     SourceImported(SourceImported) for SourceImport;
+    /// The effect, or after a dry run the predicted one.
+    ItemImported(ItemImported) for ItemImport;
     /// The event as it stands.
     Event(EventView) for Event;
     /// Events by uid, and whether there are more after the last.
@@ -128,6 +132,8 @@ commands! {
     RetentionPlan((ErasurePlan, Option<String>)) for PlanRetention;
     /// The preview for one page of events, and the cursor of the next page.
     RetentionPreview((RetentionPreview, Option<String>)) for PreviewRetention;
+    /// By UID, and the cursor of the next page.
+    PlannedEvents(Page<PlannedEvent>) for ListRetentionPlan, ListErasurePlan;
     /// The request's progress.
     PersonErasure(PersonErasureView) for RequestPersonErasure;
     /// In the order of arrival.
@@ -186,6 +192,8 @@ commands! {
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.
+    MemberStatuses(Vec<MemberStatus>) for DescribeMembers;
+    /// By their keys.
     FormerMembers(Vec<FormerMemberView>) for FormerMembers;
     /// By each office's newest key.
     FormerAddresses(std::collections::BTreeMap<crate::base::ids::OfficeId, Vec<String>>) for FormerAddresses;
@@ -199,6 +207,8 @@ commands! {
     Links(Vec<OfficeLinks>) for Links;
     /// The node at a glance.
     Status(StatusView) for Status, StatusWithoutConflicts;
+    /// The summary.
+    NodeSummary(NodeSummary) for DescribeNode;
     /// The subscription as it stands now.
     Subscription(SubscriptionView) for Subscribe(NewSubscription), EditSubscription;
     /// By name.
@@ -273,17 +283,17 @@ impl Command {
 
     /// The least role of a user who may ask for it. Readers can respond and keep personal data.
     /// `rules::staff` limits staff to their own events.
-    pub(crate) fn user_role(&self) -> PersonRole {
+    pub(crate) fn user_role(&self) -> UserRole {
         match self {
             Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
             Self::WithEffects(command) => command.user_role(),
             Self::DryRun(commands) => {
-                commands.iter().map(Self::user_role).max().unwrap_or(PersonRole::Reader)
+                commands.iter().map(Self::user_role).max().unwrap_or(UserRole::Reader)
             }
             Self::Respond(_)
             | Self::PutObject(_)
             | Self::DeleteObject(_)
-            | Self::EditCalendar(_) => PersonRole::Reader,
+            | Self::EditCalendar(_) => UserRole::Reader,
             Self::Put(_)
             | Self::Patch(_)
             | Self::Cancel(_)
@@ -296,12 +306,12 @@ impl Command {
             | Self::UndoWithEffects(_)
             | Self::Resolve(_)
             | Self::Book(_)
-            | Self::CancelBooking(_) => PersonRole::Staff,
+            | Self::CancelBooking(_) => UserRole::Staff,
             Self::SetPrivateVisibility(_)
             | Self::SetAccounts(_)
             | Self::UnlinkUser(_)
-            | Self::HandOver(_) => PersonRole::Operator,
-            other => other.right().of_people(),
+            | Self::HandOver(_) => UserRole::Operator,
+            other => other.right().of_people().into(),
         }
     }
 }

@@ -198,9 +198,6 @@ pub struct AgendaView {
     pub occurrences: Vec<OccurrenceView>,
     /// Whether occurrences may have been omitted. If so, each event gets a fair share.
     pub more: bool,
-    /// Only for staff: the UIDs of the events that they may change.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub editable: Option<Vec<String>>,
 }
 
 /// One occurrence of an event.

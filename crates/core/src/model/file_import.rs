@@ -12,26 +12,26 @@ use crate::base::person::Tag;
 use crate::policy::timeline::Standing;
 
 requests! {
-    /// Like `FileImport`, for a list that is imported repeatedly.
-    SourceImport(SourceImport) for Office;
+    /// Like `SourceImport`, with a register's status and amendments.
+    ItemImport(ItemImport) for Office;
 }
 
 /// Imports one event or policy from a file.
 #[derive(Clone, Debug, PartialEq)]
-pub struct SourceImport {
+pub struct ItemImport {
     /// The event or policy.
     pub item: Box<SourceItem>,
     /// Whether to return the result without writing it.
     pub dry_run: bool,
-    /// For a dry run, the [`SourceImported::predictions`] of the previous item about the same UID.
+    /// For a dry run, the [`ItemImported::predictions`] of the previous item about the same UID.
     pub predictions: Predictions,
     /// The item's origin, and the user's choices.
-    pub context: Box<ImportContext>,
+    pub context: Box<ItemContext>,
 }
 
 /// An item's origin, and the user's choices.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ImportContext {
+pub struct ItemContext {
     /// The list that the item belongs to.
     pub source: ImportSource,
     /// The user who gets the private events. Only an operator can name one.
@@ -132,7 +132,7 @@ impl ImportSource {
 pub struct ImportSourcePage {
     /// The last [`SourceItem::Mapping`].
     pub mapping: Option<String>,
-    /// The fingerprints of each row's key and sheet, and its [`ImportContext::traits`]. A list's number follows the sheet.
+    /// The fingerprints of each row's key and sheet, and its [`ItemContext::traits`]. A list's number follows the sheet.
     pub rows: Vec<[String; 3]>,
     /// The distinct mappings of the same owner's other sources.
     pub other_mappings: BTreeSet<String>,
@@ -146,7 +146,7 @@ pub struct ImportSourcePage {
 
 /// The earlier items of a dry run. The next item is tried after them.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Predictions(pub(crate) Vec<SourceImport>);
+pub struct Predictions(pub(crate) Vec<ItemImport>);
 
 impl Eq for Predictions {}
 
@@ -177,9 +177,9 @@ pub enum SourceItem {
     Mapping(String),
 }
 
-/// The result of a [`SourceImport`].
+/// The result of a [`ItemImport`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SourceImported {
+pub struct ItemImported {
     /// The effect on the calendar.
     pub outcome: SourceOutcome,
     /// Decisions that the user should know about.

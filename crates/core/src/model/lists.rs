@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, DeliveriesQuery, ErasureView,
-    FormerMemberView, MemberView, OfficeView, Position, ResourceView, SelectedConflict,
-    SubscriptionView,
+    FormerMemberView, MemberStatus, MemberView, OfficeView, Position, ResourceView,
+    SelectedConflict, SubscriptionView,
 };
 use crate::base::ids::ResourceId;
 use crate::replication::log::graph::Index;
@@ -68,6 +68,12 @@ impl PageRange {
 pub trait Keyed {
     /// Its unique position in the list.
     fn key(&self) -> String;
+}
+
+impl Keyed for MemberStatus {
+    fn key(&self) -> String {
+        hex::encode(self.office.0)
+    }
 }
 
 impl Keyed for MemberView {

@@ -44,6 +44,8 @@ requests! {
     } for Admin;
     /// Who belongs to the network.
     Members {} for Anyone, query = true;
+    /// Like `Members`, with the state of each office's key and clock.
+    DescribeMembers {} for Anyone, query = true;
     /// Who belonged to the network and doesn't any more.
     FormerMembers {} for Anyone, query = true;
     /// Where removed offices were, while this node could miss their return with a new key.
@@ -74,7 +76,8 @@ requests! {
 /// A member office, as seen from this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Member")]
-pub struct MemberView {
+#[non_exhaustive]
+pub struct MemberStatus {
     /// The office's public key.
     pub office: OfficeId,
     /// The office's name.

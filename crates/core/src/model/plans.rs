@@ -20,12 +20,16 @@ pub struct ErasurePlan {
     /// The UID of every such event that has a proposal, an approval or a sign-off, which is erased too.
     pub approvals: Vec<String>,
     /// Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-    /// `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
+    /// `expires_soon`, `approved`, `text` or `unavailable`.
     #[schemars(with = "BTreeMap<String, EventSample>")]
     pub kept: BTreeMap<KeepReason, EventSample>,
-    /// Every event in the plan for one batch, by UID. Merging plans drops them, so that a summary stays small.
-    #[serde(skip)]
-    pub events: Vec<PlannedEvent>,
+}
+
+/// The plan for one batch, and each of its events by UID.
+#[derive(Default)]
+pub(crate) struct ListedPlan {
+    pub(crate) summary: ErasurePlan,
+    pub(crate) events: Vec<PlannedEvent>,
 }
 
 /// One event in a plan.
@@ -76,6 +80,9 @@ pub struct UserErasurePlan {
     /// Events that remain, without the person and their history.
     #[serde(default)]
     pub edited: EventSample,
+    /// Every event of one batch, by UID. Merging plans drops them, so that a summary stays small.
+    #[serde(skip)]
+    pub events: Vec<PlannedEvent>,
     /// Names the policies that go out of force, and the pending changes that are discarded.
     #[serde(skip)]
     pub warnings: Vec<String>,
@@ -133,12 +140,10 @@ pub enum KeepReason {
     ExpiresSoon,
     /// It has a proposal, an approval or a sign-off that the request did not name.
     Approved,
-    /// Its free text or its UID mentions the person.
+    /// Its free text or its UID mentions the person, or it is a resource whose name does.
     Text,
     /// It exists only in entries that this node cannot rewrite.
     Unavailable,
-    /// It is a resource whose name mentions the person.
-    Resource,
 }
 
 /// The progress of removing a person from every office's private events.
@@ -154,12 +159,12 @@ pub struct PersonErasureView {
     pub remaining: BTreeMap<String, u64>,
 }
 
-impl ErasurePlan {
+impl ListedPlan {
     /// Counts an event. One that is first kept and then edited is listed once, with the reason.
     pub(crate) fn add(&mut self, mut event: PlannedEvent) {
         let sample = match event.reason {
-            Some(reason) => self.kept.entry(reason).or_default(),
-            None => &mut self.erased,
+            Some(reason) => self.summary.kept.entry(reason).or_default(),
+            None => &mut self.summary.erased,
         };
         sample.add(&event);
         if let Some(kept) = self.events.pop_if(|last| last.uid == event.uid) {
@@ -167,7 +172,9 @@ impl ErasurePlan {
         }
         self.events.push(event);
     }
+}
 
+impl ErasurePlan {
     /// Adds the plan for another batch of events.
     pub fn merge(&mut self, other: Self) {
         self.erased.merge(other.erased);

@@ -44,6 +44,16 @@ requests! {
         /// The cursor. Empty for the first page.
         after: String,
     } for Anyone;
+    /// List the events of a `PreviewRetention`.
+    ListRetentionPlan {
+        /// The change, and the cursor.
+        preview: PreviewRetention,
+    } for Anyone;
+    /// List the events of a `PlanErasure`.
+    ListErasurePlan {
+        /// The events.
+        erasure: PlanErasure,
+    } for Anyone;
     /// Erase events and their history at every office.
     Erase {
         /// The events' UIDs.

@@ -2,7 +2,8 @@
 
 use fasti_calendar::merge::Incoming;
 
-use super::file_import::{Predictions, SourceImport, SourceImported, SourceItem, SourceOutcome};
+use super::file_import::{Predictions, SourceItem, SourceOutcome};
+use super::frozen::{SourceImport, SourceImported};
 use crate::base::error::Object;
 
 requests! {

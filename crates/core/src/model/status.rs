@@ -5,12 +5,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::error::clock_difference;
 use crate::base::ids::{NetworkId, OfficeId};
-use crate::model::{KeptView, MemberView, PrivateVisibility, SystemView};
+use crate::model::{KeptView, MemberStatus, PrivateVisibility, SystemView};
 use crate::replication::gossip::clocks::ClockView;
 
 requests! {
     /// Like [`Status`], with both numbers of conflicts left at 0. See [`CountConflicts`](super::CountConflicts).
     StatusWithoutConflicts {} for Anyone, query = true;
+    /// Like `StatusWithoutConflicts`, with the state of contact with other offices.
+    DescribeNode {} for Anyone, query = true;
     /// How the node and the network fare.
     Status {} for Anyone, query = true;
     /// Fail as a write would if this node has not received its admission, and so may not know the feature level.
@@ -32,7 +34,9 @@ pub struct OfficeLinks {
 
 /// A summary of a node's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct StatusView {
+#[schemars(rename = "StatusView")]
+#[non_exhaustive]
+pub struct NodeSummary {
     /// This office's public key.
     pub office: OfficeId,
     /// The office's name.
@@ -77,7 +81,7 @@ pub struct StatusView {
     #[serde(default)]
     pub disputes: Vec<DisputeView>,
     /// All members.
-    pub members: Vec<MemberView>,
+    pub members: Vec<MemberStatus>,
     /// The number of open conflicts.
     pub conflicts: u64,
     /// The number of open conflicts that the caller may resolve.
@@ -97,11 +101,11 @@ pub struct StatusView {
     pub systems: Vec<SystemView>,
 }
 
-impl StatusView {
+impl NodeSummary {
     /// Describes each peer whose clock differs from this node's.
     pub fn clock_differences(&self) -> Vec<String> {
         let describe =
-            |member: &MemberView| Some(clock_difference(&member.name, member.clock_ahead?));
+            |member: &MemberStatus| Some(clock_difference(&member.name, member.clock_ahead?));
         self.members.iter().filter_map(describe).collect()
     }
 }

@@ -373,7 +373,6 @@ impl Reader<'_> {
             occurrences.push(event.occurrence(item, override_, &zone));
         }
         Ok(AgendaView {
-            editable: None,
             events: events.into_values().map(|near| near.view).collect(),
             occurrences,
             more,

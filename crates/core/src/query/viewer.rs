@@ -2,8 +2,9 @@
 
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
-use crate::base::person::{PUBLIC, Person, PersonRole};
+use crate::base::person::{PUBLIC, Person, PersonRole, Requester, UserRole};
 use crate::model::PrivateVisibility;
+use crate::model::command;
 use crate::model::command::compat::Command;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
@@ -19,33 +20,55 @@ pub enum Viewer {
     Person(Person),
     /// An unidentified party with this role, who sees no user's private events.
     Public(PersonRole),
+    /// The user with this name, who has the staff role.
+    Staff(String),
+}
+
+impl From<Requester> for Viewer {
+    fn from(Requester { name, role }: Requester) -> Self {
+        match role {
+            UserRole::Staff => Self::Staff(name),
+            _ => Self::Person(Person { name, role: role.into() }),
+        }
+    }
 }
 
 impl Viewer {
     /// The viewer's role.
-    pub fn role(&self) -> PersonRole {
+    pub fn user_role(&self) -> UserRole {
         match self {
-            Self::Office => PersonRole::Operator,
-            Self::Person(Person { role, .. }) | Self::Public(role) => *role,
+            Self::Office => UserRole::Operator,
+            Self::Person(Person { role, .. }) | Self::Public(role) => (*role).into(),
+            Self::Staff(_) => UserRole::Staff,
         }
+    }
+
+    /// Like [`Self::user_role`], with staff as readers.
+    pub fn role(&self) -> PersonRole {
+        self.user_role().into()
     }
 
     /// Empty if the viewer sees everything.
     pub fn name(&self) -> &str {
         match self {
             Self::Office => "",
-            Self::Person(person) => &person.name,
+            Self::Person(Person { name, .. }) | Self::Staff(name) => name,
             Self::Public(_) => PUBLIC,
         }
     }
 
     /// Makes a command run on behalf of this viewer.
     pub fn command(&self, command: Command) -> Command {
-        let person = Person { name: self.name().into(), role: self.role() };
-        if *self == Self::Office {
-            command
-        } else {
-            Command::By { person, command: command.into() }
+        let name = self.name().into();
+        match self {
+            Self::Office => command,
+            Self::Staff(_) => Command::pack(command::Command::By {
+                person: Requester { name, role: UserRole::Staff },
+                command: command.unpack().into(),
+            }),
+            _ => {
+                Command::By { person: Person { name, role: self.role() }, command: command.into() }
+            }
         }
     }
 }
@@ -66,12 +89,12 @@ impl Context<'_> {
         let Self { log, calendars, actor, .. } = self;
         let is_hidden = |uid: &str| meetings::access(log, calendars, actor, uid) == Access::None;
         match policy {
-            _ if actor.has_role(PersonRole::Editor) => Ok(()),
+            _ if actor.has_role(UserRole::Editor) => Ok(()),
             Some(id) if is_hidden(&policies::find(log, calendars, id)?.uid) => {
                 Err(CommandError::UnknownPolicy(id.to_owned()))
             }
             None if calendars.projection().has_drafts() => actor.require(
-                PersonRole::Editor,
+                UserRole::Editor,
                 "export a bundle of all policies while there are drafts",
             ),
             _ => Ok(()),

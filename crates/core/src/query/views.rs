@@ -16,12 +16,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
 use crate::base::ids::OfficeId;
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::events::parsed::Event;
 use crate::model::lists::Page;
 use crate::model::{
-    Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberView, OfficeLinks,
-    StatusView, UnusedTicket, WrittenView,
+    Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberStatus, NodeSummary,
+    OfficeLinks, UnusedTicket, WrittenView,
 };
 use crate::query::viewer::Context;
 use crate::replication::gossip::Gossip;
@@ -164,7 +164,12 @@ pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
     )
 }
 
-pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) -> Vec<MemberView> {
+pub(crate) fn members(
+    log: &Replica,
+    gossip: &Gossip,
+    actor: &Actor,
+    wall: i64,
+) -> Vec<MemberStatus> {
     let digest = log.graph().digest();
     let heads: BTreeSet<_> = log.graph().heads().into_iter().collect();
     let own = log.office();
@@ -201,10 +206,10 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
                 log,
                 actor,
                 [
-                    (Act::Remove, PersonRole::Operator, is_admin != this),
+                    (Act::Remove, UserRole::Operator, is_admin != this),
                     (
                         Act::Edit,
-                        PersonRole::Operator,
+                        UserRole::Operator,
                         is_admin && log.levels().active() >= MEMBER_EDITS.level,
                     ),
                 ],
@@ -212,7 +217,7 @@ pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) 
             let connected = this
                 || gossip.is_in_touch(office)
                 || gossip.seems_reachable(log, office, || lag(log, ack.as_ref(), wall));
-            MemberView {
+            MemberStatus {
                 may,
                 office: *office,
                 name: member.name.clone(),
@@ -260,7 +265,7 @@ pub(crate) fn status(
     actor: &Actor,
     wall: i64,
     (deliveries, kept): (Deliveries, Vec<KeptView>),
-) -> StatusView {
+) -> NodeSummary {
     let members = members(log, gossip, actor, wall);
     let office = log.office();
     let own_keys = log.roster().office_keys(&log.admitted_key());
@@ -271,7 +276,7 @@ pub(crate) fn status(
         // A node that has joined has a sponsor before it has the member list.
         !log.is_member() && gossip.peers().next().is_none()
     };
-    StatusView {
+    NodeSummary {
         isolated,
         last_contact: others().filter_map(|member| member.last_seen).max(),
         disputes: Vec::new(),
@@ -310,7 +315,7 @@ fn visible_rules(
     actor: &Actor,
     mut rules: Vec<KeptView>,
 ) -> Vec<KeptView> {
-    if !rules.is_empty() && !actor.has_role(PersonRole::Operator) {
+    if !rules.is_empty() && !actor.has_role(UserRole::Operator) {
         let names = HoldNames::new(log, calendars);
         rules.retain(|KeptView { calendar, event, .. }| {
             let name = calendar.clone().map(Kept::Calendar).or(event.clone().map(Kept::Event));

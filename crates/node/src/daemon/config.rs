@@ -24,6 +24,7 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
         names: args.http_names,
         behind_proxy: args.http_behind_proxy,
         sign_on: sign_on(&args.sign_on, &proxy)?,
+        staff_groups: args.sign_on.staff_groups.0,
         time_zone: Zone::or_here(None).as_str().to_owned(),
     };
     let backups = args.backup_dir.map(|dir| BackupConfig {

@@ -1,5 +1,6 @@
 //! The settings of a running node.
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -101,6 +102,8 @@ pub struct HttpConfig {
     pub behind_proxy: bool,
     /// Single sign-on.
     pub sign_on: SignOn,
+    /// The single sign-on groups whose members are staff. Like those in [`SignOn::roles`], they restrict access.
+    pub staff_groups: BTreeSet<String>,
     /// The IANA time zone for events that have none. An unknown name means UTC.
     pub time_zone: String,
 }
@@ -114,6 +117,7 @@ impl HttpConfig {
             names: Vec::new(),
             behind_proxy: false,
             sign_on: SignOn::default(),
+            staff_groups: BTreeSet::new(),
             time_zone: "UTC".into(),
         }
     }

@@ -79,6 +79,7 @@ impl EffectRunner {
             time: jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
             person: None,
             role: None,
+            user_role: None,
             from: "local".into(),
             request: INTERNAL.into(),
             did,

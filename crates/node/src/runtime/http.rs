@@ -64,6 +64,7 @@ impl HttpServer {
             names: config.names,
             behind_proxy: config.behind_proxy,
             sign_on: config.sign_on,
+            staff_groups: config.staff_groups,
             zone: config.time_zone,
         };
         let discovery = Discovery { dir: dir.to_owned(), file };

@@ -1,7 +1,7 @@
 //! Joining, both ends: what a newcomer sends with its ticket, and what a member answers.
 
 use fasti_api::Client;
-use fasti_core::command::{MemberView, Members, StatusWithoutConflicts};
+use fasti_core::command::{DescribeMembers, DescribeNode, MemberStatus};
 use fasti_core::join::{Admitted, JoinAnswer, JoinRequestV2};
 use fasti_core::{CommandError, TicketId};
 use tokio::sync::oneshot;
@@ -57,13 +57,13 @@ async fn admit(
     handle: &Client,
     ticket: TicketId,
     request: JoinRequestV2,
-) -> Result<(Vec<MemberView>, bool), String> {
+) -> Result<(Vec<MemberStatus>, bool), String> {
     let JoinRequestV2 { level, version, admit } = request;
     // The connection proved one ticket's key; the request must be about the same.
     if admit.ticket != ticket {
         return Err("the request is for another ticket".into());
     }
-    let status = handle.ask(StatusWithoutConflicts).await.map_err(|error| error.to_string())?;
+    let status = handle.ask(DescribeNode).await.map_err(|error| error.to_string())?;
     let was_member = status.members.iter().any(|member| member.office == admit.office);
     let active = status.level.active;
     if level < active {
@@ -76,5 +76,5 @@ async fn admit(
         CommandError::Ticket(_) => format!("{error}; ask an admin for a new one"),
         error => error.to_string(),
     })?;
-    Ok((handle.ask(Members).await.map_err(|error| error.to_string())?, was_member))
+    Ok((handle.ask(DescribeMembers).await.map_err(|error| error.to_string())?, was_member))
 }

@@ -1461,7 +1461,7 @@ export interface components {
             approvals: string[];
             /**
              * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-             *     `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
+             *     `expires_soon`, `approved`, `text` or `unavailable`.
              */
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
@@ -3713,7 +3713,7 @@ export interface components {
             approvals: string[];
             /**
              * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-             *     `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
+             *     `expires_soon`, `approved`, `text` or `unavailable`.
              */
             kept: {
                 [key: string]: components["schemas"]["EventSample"];
@@ -4524,7 +4524,7 @@ export interface components {
             approvals: string[];
             /**
              * @description Events that are kept, by reason: `held`, `in_effect`, `moved`, `conflict`, `supersedes`, `private`,
-             *     `expires_soon`, `approved`, `text`, `resource` or `unavailable`.
+             *     `expires_soon`, `approved`, `text` or `unavailable`.
              */
             kept: {
                 [key: string]: components["schemas"]["EventSample"];

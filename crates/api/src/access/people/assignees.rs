@@ -5,8 +5,8 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_core::address;
-use fasti_core::command::{Person, PersonRole};
 use fasti_core::query::Viewer;
+use fasti_core::{Requester, UserRole};
 
 use super::{People, PeopleError, Registry, User, load};
 use crate::Handle;
@@ -67,7 +67,7 @@ impl People {
 
 /// The users who can act on duties.
 struct Team {
-    roles: Arc<BTreeMap<String, PersonRole>>,
+    roles: Arc<BTreeMap<String, UserRole>>,
     has_responsible: bool,
     has_approver: bool,
 }
@@ -80,25 +80,24 @@ impl Team {
         Self {
             roles: Arc::new(roles.collect()),
             // Single sign-on can lower a responsible user's role.
-            has_responsible: active()
-                .any(|user| user.responsible && user.role >= PersonRole::Editor),
-            has_approver: active().any(|user| user.role >= PersonRole::Approver),
+            has_responsible: active().any(|user| user.responsible && user.role >= UserRole::Editor),
+            has_approver: active().any(|user| user.role >= UserRole::Approver),
         }
     }
 
     fn assignee(&self, user: &User) -> Assignee {
-        let role = if can_act(user) { user.role } else { PersonRole::Reader };
+        let role = if can_act(user) { user.role } else { UserRole::Reader };
         Assignee {
-            viewer: Viewer::Person(Person { name: user.account.author().to_owned(), role }),
+            viewer: Viewer::from(Requester { name: user.account.author().to_owned(), role }),
             authors: user.account.authors.clone(),
             roles: Arc::clone(&self.roles),
             signs_off: user.responsible
-                || !self.has_responsible && (role >= PersonRole::Approver || !self.has_approver),
+                || !self.has_responsible && (role >= UserRole::Approver || !self.has_approver),
             dismissed: user.dismissed_duties.clone(),
         }
     }
 }
 
 fn can_act(user: &User) -> bool {
-    !user.is_disabled() && user.role >= PersonRole::Staff
+    !user.is_disabled() && user.role >= UserRole::Staff
 }

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use fasti_core::command::{Account, Person, PersonRole};
+use fasti_core::command::Account;
+use fasti_core::{Requester, UserRole};
 
 use super::registry::{Office, Registry};
 use super::user::SignsOn;
@@ -21,22 +22,22 @@ impl People {
     }
 
     /// Who this is, if they signed on not long ago and nothing about them has changed since.
-    pub(crate) fn recognise(&self, who: &Identity, role: Option<PersonRole>) -> Option<Person> {
+    pub(crate) fn recognise(&self, who: &Identity, role: Option<UserRole>) -> Option<Requester> {
         let users = self.users();
         let (name, user) = by_subject(&users, &who.subject)?;
         let last = user.signs_on.as_ref()?.last;
         let is_fresh = (0..SIGNED_ON_EXACTNESS_MS).contains(&(now() - last));
         (is_fresh && role.is_none_or(|role| role == user.role))
-            .then(|| Person { name: name.to_owned(), role: user.role })
+            .then(|| Requester { name: name.to_owned(), role: user.role })
     }
 
     /// A user with the role from their last sign-in with known groups, unless that has lapsed.
-    pub(crate) fn last_verified(&self, who: &Identity) -> Option<Person> {
+    pub(crate) fn last_verified(&self, who: &Identity) -> Option<Requester> {
         let users = self.users();
         let (name, user) = by_subject(&users, &who.subject)?;
         let age = now().saturating_sub(user.signs_on.as_ref()?.last);
         (i128::from(age) <= self.lapse.as_millis().cast_signed())
-            .then(|| Person { name: name.to_owned(), role: user.role })
+            .then(|| Requester { name: name.to_owned(), role: user.role })
     }
 
     /// Somebody signed on, who may do this by their groups, if these say something. Whoever is new edits, and goes by the name
@@ -44,8 +45,8 @@ impl People {
     pub(crate) fn sign_on(
         &self,
         who: &Identity,
-        role: Option<PersonRole>,
-    ) -> Result<Person, PeopleError> {
+        role: Option<UserRole>,
+    ) -> Result<Requester, PeopleError> {
         let is_known = by_subject(&self.users(), &who.subject).is_some();
         let office = if is_known { None } else { Some(self.office()?) };
         let mut users = self.users();
@@ -54,8 +55,10 @@ impl People {
         let Some((name, user)) = known else {
             let mut changed = users.clone();
             let user = first_sign_on(&mut changed, who, &office.ok_or(PeopleError::Disabled)?)?;
-            let person =
-                Person { name: user.account.author().to_owned(), role: role.unwrap_or(user.role) };
+            let person = Requester {
+                name: user.account.author().to_owned(),
+                role: role.unwrap_or(user.role),
+            };
             changed.put(User { role: person.role, signs_on, ..user });
             self.keep(&mut users, changed)?;
             return Ok(person);
@@ -67,7 +70,7 @@ impl People {
         if is_less {
             self.removed.send_replace(());
         }
-        Ok(Person { name, role })
+        Ok(Requester { name, role })
     }
 
     /// Somebody signed on who has no business here any more. Returns their account, if they had one.
@@ -129,7 +132,7 @@ fn first_sign_on(
     if users.current.values().any(|user| user.is_disabled() && is_same(user)) {
         return Err(PeopleError::Disabled);
     }
-    let mut user = User::new(PersonRole::default(), Vec::new(), None);
+    let mut user = User::new(UserRole::default(), Vec::new(), None);
     if let Some(position) = users.removed.iter().rposition(is_same) {
         let former = &users.removed[position];
         user.role = user.role.min(former.role);

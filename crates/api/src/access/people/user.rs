@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use fasti_core::UserRole;
 use fasti_core::address;
-use fasti_core::command::{Account, PersonRole};
+use fasti_core::command::Account;
 use serde::{Deserialize, Serialize};
 
 use super::{AppPassword, EACH_MAX, Proof, now};
@@ -16,7 +17,7 @@ use crate::http::json::nullable;
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "EditUserBody")]
 pub(crate) struct UserEdit {
-    pub(crate) role: Option<PersonRole>,
+    pub(crate) role: Option<UserRole>,
     /// The new name for signing in. The user keeps their events, passwords and earlier addresses.
     #[schemars(length(min = 1, max = 64))]
     pub(crate) name: Option<String>,
@@ -59,7 +60,7 @@ pub(crate) struct User {
     /// Whether single sign-on with the same subject restores this removed user.
     #[serde(default)]
     pub(super) may_return: bool,
-    pub(crate) role: PersonRole,
+    pub(crate) role: UserRole,
     /// Milliseconds since 1970, as all times here.
     pub(crate) added: i64,
     pub(crate) passwords: Vec<AppPassword>,
@@ -87,7 +88,7 @@ pub(crate) struct User {
 
 impl User {
     pub(super) fn new(
-        role: PersonRole,
+        role: UserRole,
         passwords: Vec<AppPassword>,
         signs_on: Option<SignsOn>,
     ) -> Self {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use fasti_core::command::MemberView;
+use fasti_core::command::MemberStatus;
 use fasti_core::policy::documents::{Document, DocumentHash};
 use fasti_core::query::{DocumentReference, Reader};
 use fasti_core::{DiskError, OfficeId};
@@ -61,11 +61,11 @@ struct MissingDocument {
 
 pub(crate) async fn read(
     app: &AppState,
-    members: &[MemberView],
+    members: &[MemberStatus],
 ) -> Result<DocumentStatus, Problem> {
     let (inventory, storage) =
         (app.handle.inventory()?, Arc::clone(&app.handle.services().storage));
-    let reported = |member: &MemberView| {
+    let reported = |member: &MemberStatus| {
         Some((member.office, inventory.missing_at(member.office)?, member.name.clone()))
     };
     let elsewhere = Vec::from_iter(members.iter().filter_map(reported));

@@ -1,7 +1,8 @@
 //! The query parameters of imports.
 
 use fasti_calendar::Zone;
-use fasti_core::command::{ImportContext, ImportSource};
+use fasti_core::command::ImportSource;
+use fasti_core::import::ItemContext;
 use fasti_import::dates::DateOrder;
 use fasti_import::{Mapping, Options, Subject};
 use schemars::JsonSchema;
@@ -145,8 +146,8 @@ impl FileQuery {
 }
 
 impl ItemsQuery {
-    pub(super) fn context(&self) -> ImportContext {
-        ImportContext {
+    pub(super) fn context(&self) -> ItemContext {
+        ItemContext {
             source: ImportSource {
                 name: self.source.clone().unwrap_or_default(),
                 calendar: self.calendar.clone(),
@@ -157,7 +158,7 @@ impl ItemsQuery {
             overwrites: self.overwrite,
             amends: self.amend,
             keeps_former_ids: self.changed_ids.map(|choice| choice == ChangedIds::Keep),
-            ..ImportContext::default()
+            ..ItemContext::default()
         }
     }
 }

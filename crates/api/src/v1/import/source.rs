@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::command::{ImportContext, ImportSource, Predictions, SourceImport, SourceItem};
+use fasti_core::command::{ImportSource, Predictions, SourceItem};
+use fasti_core::import::{ItemContext, ItemImport};
 use fasti_core::query::Reader;
 use fasti_import::{Mapping, Message, OtherSource, Subject};
 use schemars::JsonSchema;
@@ -61,14 +62,14 @@ pub(crate) async fn source(
     resolve_calendar(&app, &mut calendar).await?;
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?;
     let source = ImportSource { name, calendar, has_policies: subject == Subject::Policies };
-    let mut context = ImportContext { source, owner, ..ImportContext::default() };
+    let mut context = ItemContext { source, owner, ..ItemContext::default() };
     context.owner = resolve_owner(&app, &context).await?;
     Ok(Json(page(&app, context, after.unwrap_or_default(), limit).await?))
 }
 
 pub(super) async fn page(
     app: &AppState,
-    context: ImportContext,
+    context: ItemContext,
     from: String,
     limit: Option<usize>,
 ) -> Result<ImportSourcePage, Problem> {
@@ -104,7 +105,7 @@ pub(super) async fn page(
 /// A warning if an import names no calendar, although an earlier one with this source name did.
 pub(super) async fn omitted_calendar(
     app: &AppState,
-    context: ImportContext,
+    context: ItemContext,
 ) -> Result<Option<Message>, Problem> {
     let page = stored_page(app, context, String::new(), Some(1)).await?;
     let reason = if page.is_continued {
@@ -119,7 +120,7 @@ pub(super) async fn omitted_calendar(
 
 async fn stored_page(
     app: &AppState,
-    context: ImportContext,
+    context: ItemContext,
     from: String,
     limit: Option<usize>,
 ) -> Result<fasti_core::command::ImportSourcePage, Problem> {
@@ -133,7 +134,7 @@ async fn stored_page(
     Ok(page)
 }
 
-fn user(app: &AppState, context: &ImportContext) -> String {
+fn user(app: &AppState, context: &ItemContext) -> String {
     context.owner.clone().unwrap_or_else(|| app.handle.viewer.name().to_owned())
 }
 
@@ -164,13 +165,13 @@ pub(super) async fn resolve_calendar(
 /// The owner's author name. Refuses an owner who does not exist, or whom the caller may not name.
 pub(super) async fn resolve_owner(
     app: &AppState,
-    context: &ImportContext,
+    context: &ItemContext,
 ) -> Result<Option<String>, Problem> {
     let Some(owner) = &context.owner else { return Ok(None) };
     // The core decides about permissions.
     let (item, context) = (Box::new(SourceItem::Mapping(String::new())), Box::new(context.clone()));
     app.handle
-        .ask(SourceImport { item, dry_run: true, predictions: Predictions::default(), context })
+        .ask(ItemImport { item, dry_run: true, predictions: Predictions::default(), context })
         .await?;
     if let Ok(user) = app.people.current(owner) {
         return Ok(Some(user.account.author().to_owned()));

@@ -93,7 +93,7 @@ macro_rules! released_commands {
         }
 
         impl Command {
-            pub(super) fn pack(request: super::Command) -> Self {
+            pub(crate) fn pack(request: super::Command) -> Self {
                 match request {
                     $(super::Command::$name(request) => Self::$name(request),)*
                     later => {
@@ -110,7 +110,7 @@ macro_rules! released_commands {
                     return *later;
                 }
                 match self {
-                    Self::By { person, command } => super::Command::By { person, command: command.unpack().into() },
+                    Self::By { person, command } => super::Command::By { person: person.into(), command: command.unpack().into() },
                     Self::Once { key, command } => super::Command::Once { key, command: command.unpack().into() },
                     $(Self::$name(request) => super::Command::$name(request),)*
                 }

@@ -8,7 +8,7 @@ macro_rules! commands {
         /// Every request. It is private, so that it can grow; `compat` has the public form.
         #[derive(Clone, Debug)]
         pub(crate) enum Command {
-            By { person: Person, command: Box<Command> },
+            By { person: Requester, command: Box<Command> },
             Once { key: IdempotencyKey, command: Box<Command> },
             WithEffects(Box<Command>),
             DryRun(Vec<Command>),

@@ -9,7 +9,7 @@ use super::Reader;
 use crate::base::account::Account;
 use crate::base::disk::{Disk, DiskError, Table, Viewer};
 use crate::base::error::Object;
-use crate::base::person::{PUBLIC, Person, PersonRole, Tag, User};
+use crate::base::person::{PUBLIC, Person, Tag, User, UserRole};
 use crate::events::address;
 use crate::events::place::CALENDAR_UIDS;
 use crate::events::policy_terms::Policy;
@@ -37,7 +37,7 @@ impl<'a> Snapshot<'a> {
         disk: &'a dyn Disk,
         viewer: &crate::query::viewer::Viewer,
     ) -> Result<Self, DiskError> {
-        Self::of_user(disk, viewer.name(), viewer.role() >= PersonRole::Editor)
+        Self::of_user(disk, viewer.name(), viewer.user_role() >= UserRole::Editor)
     }
 
     /// A reader for the snapshot's viewer.

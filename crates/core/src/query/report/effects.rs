@@ -8,7 +8,7 @@ use jiff::civil::Date;
 use crate::base::disk::Disk;
 use crate::base::error::{CommandError, Object};
 use crate::base::ids::EntryHash;
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::events::event;
 use crate::model::lists::Page;
 use crate::model::read_plan::{ReadPlan, ReadScope};
@@ -141,7 +141,7 @@ impl ReadPlan {
     }
 
     fn sees_drafts(&self) -> bool {
-        self.actor.has_role(PersonRole::Editor)
+        self.actor.has_role(UserRole::Editor)
     }
 }
 

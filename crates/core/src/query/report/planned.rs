@@ -14,7 +14,7 @@ use super::{Cut, describe, look, stands_alone, uid_candidates, uids};
 use crate::base::disk::Disk;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::{EntryHash, OfficeIdentity};
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
 use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope, full_batch};
@@ -255,7 +255,7 @@ impl ReadPlan {
             if heads.is_some() {
                 dated.report.erased.clear();
             }
-            if !self.actor.has_role(PersonRole::Editor) {
+            if !self.actor.has_role(UserRole::Editor) {
                 dated.drafts.clear();
             }
             dated.report.next = next;

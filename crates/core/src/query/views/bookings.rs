@@ -9,7 +9,7 @@ use super::choices::conflict_value;
 use super::title;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::{OfficeId, ResourceId};
-use crate::base::person::{PUBLIC, PersonRole};
+use crate::base::person::{PUBLIC, UserRole};
 use crate::booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
 use crate::events::address;
 use crate::model::command::Free;
@@ -70,9 +70,9 @@ fn resource_view(
         log,
         actor,
         [
-            (Act::Edit, PersonRole::Editor, is_own),
-            (Act::Assign, PersonRole::Operator, is_own || log.has_role(Role::Admin)),
-            (Act::Book, PersonRole::Staff, true),
+            (Act::Edit, UserRole::Editor, is_own),
+            (Act::Assign, UserRole::Operator, is_own || log.has_role(Role::Admin)),
+            (Act::Book, UserRole::Staff, true),
         ],
     );
     let is_shared = shared.contains(&address::of_resource(&description.name, None));
@@ -283,7 +283,7 @@ fn booking(
     let may = permissions::actions(
         log,
         actor,
-        [(Act::Cancel, PersonRole::Staff, is_ours && is_live && *may_change)],
+        [(Act::Cancel, UserRole::Staff, is_ours && is_live && *may_change)],
     );
     BookingView {
         may,

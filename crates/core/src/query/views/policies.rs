@@ -2,7 +2,7 @@
 
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::events::parsed::Event;
 use crate::events::policy_terms::Policy;
 use crate::model::{Act, EventView, PolicyState, PolicyView};
@@ -75,13 +75,13 @@ fn actions(record: &PolicyRecord<'_>, actor: &Actor) -> Vec<Act> {
         && permissions::check_public(calendars, uid).is_ok()
         && permissions::check_approver(log, actor, "").is_ok();
     let may_sign_off = log.may_write()
-        && actor.has_role(PersonRole::Editor)
+        && actor.has_role(UserRole::Editor)
         && log.levels().active() >= SIGN_OFFS.level
         && permissions::check_public(calendars, uid).is_ok()
         && (Policy::of(&view.content).is_some() || policies::has_approvals(calendars, uid))
         && may_sign(record.timeline(), &log.origin(), record.today);
     let actions = [
-        (Act::Propose, is_open && log.may_write() && actor.has_role(PersonRole::Editor)),
+        (Act::Propose, is_open && log.may_write() && actor.has_role(UserRole::Editor)),
         (Act::Approve, may_approve),
         (Act::Reject, may_reject),
         (Act::Withdraw, permissions::check_withdrawal(log, calendars, actor, uid).is_ok()),

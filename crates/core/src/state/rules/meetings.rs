@@ -5,7 +5,7 @@ use fasti_calendar::Kind;
 use super::privacy::other_owners;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Object};
-use crate::base::person::{PUBLIC, PersonRole, Tag, User};
+use crate::base::person::{PUBLIC, Tag, User, UserRole};
 use crate::events::address;
 use crate::events::meeting::Meeting;
 use crate::events::origin::{is_external_meeting, is_invited_elsewhere};
@@ -168,7 +168,7 @@ pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, ui
 
 /// Whether an event is a draft policy and the actor is not an editor.
 pub(crate) fn hides_draft(calendars: &CalendarState, actor: &Actor, uid: &str) -> bool {
-    !actor.has_role(PersonRole::Editor) && calendars.projection().is_draft(uid)
+    !actor.has_role(UserRole::Editor) && calendars.projection().is_draft(uid)
 }
 
 /// Whether other users' private events are hidden from an actor.

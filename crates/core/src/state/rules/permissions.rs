@@ -13,7 +13,7 @@ use super::{bookings, four_eyes, holds, policies, staff};
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::ResourceId;
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::booking::Key;
 use crate::model::Act;
 use crate::replication::log::graph::Index;
@@ -27,9 +27,9 @@ use crate::state::approvals::{Policy, REJECTIONS, What};
 pub(crate) fn actions<const N: usize>(
     log: &Replica,
     actor: &Actor,
-    candidates: [(Act, PersonRole, bool); N],
+    candidates: [(Act, UserRole, bool); N],
 ) -> Option<Vec<Act>> {
-    let allowed = |(act, role, office_may): (Act, PersonRole, bool)| {
+    let allowed = |(act, role, office_may): (Act, UserRole, bool)| {
         (office_may && log.may_write() && actor.has_role(role)).then_some(act)
     };
     (!actor.is_node()).then(|| candidates.into_iter().filter_map(allowed).collect())
@@ -48,7 +48,7 @@ pub(crate) fn check_approver(
     if !log.has_role(Role::Approver) {
         return Err(only(Who::ApprovingOffices, action));
     }
-    actor.require(PersonRole::Approver, action)
+    actor.require(UserRole::Approver, action)
 }
 
 /// Proposals and approvals contain the whole event.
@@ -72,7 +72,7 @@ pub(crate) fn withdraws_as_proposer(
     let is_own = |at: &Index| {
         let proposer = log.person_of(*at).unwrap_or_default();
         log.acts_for(&policy.said[at].by)
-            && (!actor.has_role(PersonRole::Approver) || actor.wrote(&proposer))
+            && (!actor.has_role(UserRole::Approver) || actor.wrote(&proposer))
     };
     log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
 }
@@ -93,7 +93,7 @@ pub(crate) fn check_withdrawal(
         )));
     }
     if withdraws_as_proposer(log, calendars, actor, uid) {
-        return actor.require(PersonRole::Editor, "withdraw proposals");
+        return actor.require(UserRole::Editor, "withdraw proposals");
     }
     if !policy.proposals.iter().any(|at| log.acts_for(&policy.said[at].by)) {
         check_approver(log, actor, "withdraw another user's proposal or an approval")?;
@@ -102,7 +102,7 @@ pub(crate) fn check_withdrawal(
     let is_superseded =
         policy.decisions.iter().any(|at| matches!(policy.said[at].what, What::Superseded(_)));
     if is_approved || is_superseded {
-        actor.require(PersonRole::Approver, "withdraw approvals")?;
+        actor.require(UserRole::Approver, "withdraw approvals")?;
     }
     if !is_approved && policy.proposals.is_empty() {
         return Err(CommandError::NotAllowed(format!(
@@ -162,7 +162,7 @@ pub(crate) fn check_decision(
     conflict: &Conflict,
     choice: &Value,
 ) -> Result<(), CommandError> {
-    actor.require(PersonRole::Staff, "resolve this conflict")?;
+    actor.require(UserRole::Staff, "resolve this conflict")?;
     if let Conflict::Booking { resource, key } = conflict {
         let booked = bookings::register(calendars, resource)?.book(key.book);
         staff::check_target(log, calendars, actor, &booked.uid)?;
@@ -211,7 +211,7 @@ pub(crate) fn check_decision(
             )))
         }
         (Conflict::Fork { .. }, _) => {
-            actor.require(PersonRole::Operator, "manage offices")?;
+            actor.require(UserRole::Operator, "manage offices")?;
             check_admin(log, "resolve a forked office's conflict")
         }
     }

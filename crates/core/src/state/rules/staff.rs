@@ -5,7 +5,7 @@
 use super::{meetings, policies};
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Object, Who, only};
-use crate::base::person::{PersonRole, User};
+use crate::base::person::{User, UserRole};
 use crate::events::meeting::Meeting;
 use crate::events::parsed::Event;
 use crate::events::place::{CALENDAR, is_calendar};
@@ -48,7 +48,7 @@ pub(crate) fn check_possible_draft(
     exists: bool,
     creates: bool,
 ) -> Result<(), CommandError> {
-    let is_unused = !exists && !actor.has_role(PersonRole::Editor) && is_policy(calendars, uid);
+    let is_unused = !exists && !actor.has_role(UserRole::Editor) && is_policy(calendars, uid);
     match is_unused || meetings::hides_draft(calendars, actor, uid) {
         true if creates => Err(editors_only(CHANGE_POLICIES)),
         true => Err(CommandError::UnknownEvent(uid.to_owned())),
@@ -99,15 +99,15 @@ fn is_official(event: &Object) -> bool {
 
 /// The actor, if they may change only their own events.
 fn limited_user(log: &Replica, actor: &Actor) -> Result<Option<User>, CommandError> {
-    if actor.has_role(PersonRole::Editor) {
+    if actor.has_role(UserRole::Editor) {
         return Ok(None);
     }
-    actor.require(PersonRole::Staff, "edit events")?;
+    actor.require(UserRole::Staff, "edit events")?;
     meetings::user(log, actor)
         .map(Some)
         .ok_or_else(|| editors_only("edit events without an account"))
 }
 
 fn editors_only(action: &str) -> CommandError {
-    only(Who::People(PersonRole::Editor), action)
+    only(Who::from(UserRole::Editor), action)
 }

@@ -23,7 +23,9 @@ use crate::events::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
 use crate::events::people::{RESOURCE_UIDS, Search};
 use crate::events::place::is_calendar;
 use crate::model::command::{ErasePerson, PERSON_EVENTS_AT_ONCE};
-use crate::model::{ErasureAction, KeepReason, PersonErasureView, PlannedEvent, UserErasurePlan};
+use crate::model::{
+    ErasureAction, KeepReason, ListedPlan, PersonErasureView, PlannedEvent, UserErasurePlan,
+};
 use crate::policy::marks;
 use crate::query::views;
 use crate::replication::replica::erasures::is_erased;
@@ -48,7 +50,8 @@ pub(crate) fn erase(
     tx.refresh_bookings();
     let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
     let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
-    let UserErasurePlan { plan, destroyed, edited, warnings, private: examined } = &mut result;
+    let UserErasurePlan { destroyed, edited, warnings, private: examined, .. } = &mut result;
+    let mut plan = ListedPlan::default();
     let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
     let user = account.map(|account| user_of(tx, account));
     let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
@@ -56,7 +59,7 @@ pub(crate) fn erase(
         if let Some(title) = resource_name(tx, uid) {
             if Search::new(&names, &Value::Null).is_in(&title) {
                 let (reason, kept) =
-                    (Some(KeepReason::Resource), planned(tx, uid, ErasureAction::Keep));
+                    (Some(KeepReason::Text), planned(tx, uid, ErasureAction::Keep));
                 plan.add(PlannedEvent { title, reason, ..kept });
             }
             continue;
@@ -69,11 +72,11 @@ pub(crate) fn erase(
         }
         if user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
             if holds::check_erasure(log, calendars, &rules, uid).is_err() {
-                add_kept(plan, tx, uid, hold_reason(tx, &rules, uid));
+                add_kept(&mut plan, tx, uid, hold_reason(tx, &rules, uid));
             } else {
                 let event = planned(tx, uid, ErasureAction::Erase);
                 destroyed.add(&event);
-                add_erased(plan, tx, event);
+                add_erased(&mut plan, tx, event);
                 appointments.insert(label(tx, uid, &search));
                 secret.extend(calendars.private().is_secret(uid).then_some(uid));
                 erased.extend((!merged.is_empty()).then(|| uid.clone()));
@@ -89,7 +92,7 @@ pub(crate) fn erase(
         let (true, Ok(new_whole), Ok(versions)) = (is_readable, search.remove(&whole), versions)
         else {
             if in_log {
-                add_kept(plan, tx, uid, KeepReason::Unavailable);
+                add_kept(&mut plan, tx, uid, KeepReason::Unavailable);
             }
             continue;
         };
@@ -118,16 +121,16 @@ pub(crate) fn erase(
             None
         };
         if let Some(reason) = obstacle {
-            add_kept(plan, tx, uid, reason);
+            add_kept(&mut plan, tx, uid, reason);
             continue;
         }
         if search.is_in(uid) || is_still_named || search.mentions(&remaining) {
-            add_kept(plan, tx, uid, KeepReason::Text);
+            add_kept(&mut plan, tx, uid, KeepReason::Text);
         }
         if rewrites || edits_private {
             let event = planned(tx, uid, ErasureAction::ErasePerson);
             edited.add(&event);
-            add_erased(plan, tx, event);
+            add_erased(&mut plan, tx, event);
             labels.insert(label(tx, uid, &search));
         }
         if edits_private {
@@ -139,7 +142,8 @@ pub(crate) fn erase(
             shared.insert(uid.clone(), rewrite);
         }
     }
-    plan.approvals.retain(|uid| shared.contains_key(uid));
+    plan.summary.approvals.retain(|uid| shared.contains_key(uid));
+    (result.plan, result.events) = (plan.summary, plan.events);
     if request.dry_run {
         return Ok(result);
     }

@@ -30,7 +30,7 @@ use crate::events::place::{CALENDAR, KNOWN_AS};
 use crate::events::privacy::Privacy;
 use crate::events::status::Status;
 use crate::model::{
-    ImportContext, Predictions, RowStatus, SourceImport, SourceImported, SourceItem, SourceOutcome,
+    ItemContext, ItemImport, ItemImported, Predictions, RowStatus, SourceItem, SourceOutcome,
 };
 use crate::policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
 use crate::policy::marks::DRAFT;
@@ -58,8 +58,8 @@ const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add on
 /// The dispatcher carries out a dry run, on a copy of the state.
 pub(crate) fn import(
     tx: &mut Transaction<'_>,
-    request: SourceImport,
-) -> Result<SourceImported, CommandError> {
+    request: ItemImport,
+) -> Result<ItemImported, CommandError> {
     let source = Source::new(tx, &request.context)?;
     let mut notes = Notes::default();
     let outcome = match *request.item {
@@ -89,7 +89,7 @@ pub(crate) fn import(
     }
     let is_pending = warnings.iter().any(|warning| warning == PENDING);
     let predictions = Predictions::default();
-    Ok(SourceImported { outcome, warnings, kept_edits, predictions, standings, is_pending })
+    Ok(ItemImported { outcome, warnings, kept_edits, predictions, standings, is_pending })
 }
 
 #[derive(Default)]
@@ -262,7 +262,7 @@ fn import_policy(
         key = format!("{key}\n{day}");
         row = SourceRow { uid: row.uid, amendment, ..source.row(tx, &key).unwrap_or_default() };
     }
-    let ImportContext { overwrites, update_only, ref exported, ref first_source, .. } =
+    let ItemContext { overwrites, update_only, ref exported, ref first_source, .. } =
         *source.context;
     let is_known = overwrites || update_only || exported.is_some() || !row.baseline.is_empty();
     if let Some(latest) = source.latest_row(tx, &key).filter(|latest| latest.uid == row.uid) {

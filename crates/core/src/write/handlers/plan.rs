@@ -2,10 +2,11 @@
 
 use super::retention::{self, Resolution};
 use crate::base::error::CommandError;
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::events::place::is_calendar;
 use crate::model::command::{KeepEdit, PlanErasure};
-use crate::model::{ErasureAction, ErasurePlan, KeepReason, PlannedEvent, RetentionPreview};
+use crate::model::lists::Page;
+use crate::model::{ErasureAction, KeepReason, ListedPlan, PlannedEvent, RetentionPreview};
 use crate::policy::parts;
 use crate::query::views;
 use crate::state::retention::{Kept, Rules};
@@ -23,7 +24,7 @@ pub(crate) fn retention(
     edit: KeepEdit,
     only: Option<&String>,
     after: &str,
-) -> Result<(RetentionPreview, Option<String>), CommandError> {
+) -> Result<(RetentionPreview, Page<PlannedEvent>), CommandError> {
     let (log, calendars, clock) = (tx.log(), tx.calendars(), tx.time().div_euclid(1000));
     let (name, changes_hold) = (edit.what.clone(), edit.hold.is_some());
     let Resolution { statements, matched, released, warnings } =
@@ -43,7 +44,7 @@ pub(crate) fn retention(
     changed.holds.retain(|what, _| changes_hold && (*what == name || matched.contains(what)));
     let mut uids = calendars.projection().events_after(after, PAGE);
     let ids = matched.iter().map(|(Kept::Calendar(id) | Kept::Event(id))| id.clone());
-    let (mut plan, mut held) = (ErasurePlan::default(), 0);
+    let (mut plan, mut held) = (ListedPlan::default(), 0);
     for uid in &uids {
         if !holds::on_event(log, calendars, &changed, uid).is_empty() && !parts::is_part(uid) {
             held += 1;
@@ -60,37 +61,32 @@ pub(crate) fn retention(
         }
     }
     Ok((
-        RetentionPreview { plan, matched: ids.collect(), held, released, warnings },
-        uids.pop_last(),
+        RetentionPreview { plan: plan.summary, matched: ids.collect(), held, released, warnings },
+        Page { items: plan.events, next: uids.pop_last() },
     ))
 }
 
 pub(crate) fn erasure(
     tx: &Transaction<'_>,
     request: &PlanErasure,
-) -> Result<ErasurePlan, CommandError> {
-    tx.actor().require(PersonRole::Operator, "erase events")?;
+) -> Result<ListedPlan, CommandError> {
+    tx.actor().require(UserRole::Operator, "erase events")?;
     permissions::check_erasure(tx.log(), tx.calendars(), &request.uids)?;
-    let mut plan = ErasurePlan::default();
+    let mut plan = ListedPlan::default();
     for uid in &request.uids {
         add_erased(&mut plan, tx, planned(tx, uid, ErasureAction::Erase));
     }
     Ok(plan)
 }
 
-pub(super) fn add_erased(plan: &mut ErasurePlan, tx: &Transaction<'_>, event: PlannedEvent) {
+pub(super) fn add_erased(plan: &mut ListedPlan, tx: &Transaction<'_>, event: PlannedEvent) {
     if policies::has_signatures(tx.log(), tx.calendars(), &event.uid) {
-        plan.approvals.push(event.uid.clone());
+        plan.summary.approvals.push(event.uid.clone());
     }
     plan.add(event);
 }
 
-pub(super) fn add_kept(
-    plan: &mut ErasurePlan,
-    tx: &Transaction<'_>,
-    uid: &str,
-    reason: KeepReason,
-) {
+pub(super) fn add_kept(plan: &mut ListedPlan, tx: &Transaction<'_>, uid: &str, reason: KeepReason) {
     plan.add(PlannedEvent { reason: Some(reason), ..planned(tx, uid, ErasureAction::Keep) });
 }
 

@@ -2,7 +2,7 @@
 
 use crate::base::error::{CommandError, Who, invalid, only};
 use crate::base::ids::{OfficeId, ResourceId, is_name};
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::model::{NewResource, ResourceEdit};
 use crate::replication::bodies::resource::{
     Assign, BUFFER_MAX, CAPACITY_MAX, Define, Describe, Description, Reservation, Terms,
@@ -51,7 +51,7 @@ pub(crate) fn edit(
     }
     let (office, owner) = (log.origin().first_key(), register.owner());
     if let Some(new_owner) = &edit.owner {
-        tx.actor().require(PersonRole::Operator, "change a resource's owner")?;
+        tx.actor().require(UserRole::Operator, "change a resource's owner")?;
         check_owner(log, new_owner)?;
         if owner != office && !log.has_role(Role::Admin) {
             let name = log.current_name(&owner);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::error::{CommandError, invalid};
-use crate::base::person::PersonRole;
+use crate::base::person::UserRole;
 use crate::events::place::CALENDAR_UIDS;
 use crate::model::{KeepEdit, ReleaseHold};
 use crate::replication::statement::Role;
@@ -52,7 +52,7 @@ pub(super) fn resolve(
     only: Option<&String>,
 ) -> Result<Resolution, CommandError> {
     check_admin(tx.log(), "set retention periods")?;
-    tx.actor().require(PersonRole::Operator, "set retention periods")?;
+    tx.actor().require(UserRole::Operator, "set retention periods")?;
     let KeepEdit { what: name, months, hold } = edit;
     if !(Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() })
         .is_sound()

@@ -12,7 +12,7 @@ use super::approvals::propose;
 use super::events::write;
 use crate::base::error::{CommandError, Condition, Written, invalid};
 use crate::base::ids::OfficeId;
-use crate::base::person::{Person, PersonRole, Tag, is_author};
+use crate::base::person::{Person, Tag, UserRole, is_author};
 use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::overwrite;
 use crate::events::place::is_calendar;
@@ -109,7 +109,7 @@ pub(crate) fn undo(
 ) -> Result<(Vec<UndoOutcome>, bool), CommandError> {
     let account = tx.calendars().people().account(&request.person);
     if tx.actor().name().is_some_and(|name| !account.has_author(name)) {
-        tx.actor().require(PersonRole::Operator, "undo other users' changes")?;
+        tx.actor().require(UserRole::Operator, "undo other users' changes")?;
     }
     let selection = Selection {
         request,
@@ -195,7 +195,7 @@ impl Selection<'_> {
         }
         // A former editor must neither end a proposal nor read a draft's title in the response.
         let is_refused = |uid: &String| {
-            !tx.actor().has_role(PersonRole::Editor) && staff::is_policy(tx.calendars(), uid)
+            !tx.actor().has_role(UserRole::Editor) && staff::is_policy(tx.calendars(), uid)
         };
         omitted.extend(uids.iter().any(is_refused).then_some("changes to policies"));
         uids.retain(|uid| *uid > self.request.after && !is_refused(uid));

@@ -112,7 +112,7 @@ fn users(dir: &Path) -> anyhow::Result<Vec<User>> {
 }
 
 fn who(record: &Record) -> String {
-    match (&record.person, record.role) {
+    match (&record.person, record.user_role) {
         (Some(name), Some(role)) if Person::token_name(name).is_none() => {
             format!("{name} ({})", word(role))
         }

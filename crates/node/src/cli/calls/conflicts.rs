@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fasti_api::path_segment;
 use fasti_core::command::{
-    ChoiceView, ConflictKind, ConflictValue, ConflictView, DatedPolicy, StatusView,
+    ChoiceView, ConflictKind, ConflictValue, ConflictView, DatedPolicy, NodeSummary,
 };
 use serde_json::{Value, json};
 
@@ -40,7 +40,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         return Ok(pretty(&answer));
     }
     let conflicts: Vec<ConflictView> = read(&answer["conflicts"])?;
-    let status: StatusView = read(&client.get("/v1/status")?)?;
+    let status: NodeSummary = read(&client.get("/v1/status")?)?;
     let of_others = status.conflicts.saturating_sub(status.to_decide);
     let more = match (others, of_others) {
         (true, _) | (_, 0) => String::new(),

@@ -1,7 +1,7 @@
 //! `fasti retention`
 
 use anyhow::bail;
-use fasti_core::command::{KeptView, RetentionPreview, StatusView};
+use fasti_core::command::{KeptView, NodeSummary, RetentionPreview};
 use serde_json::json;
 
 use crate::args::{KeepArgs, Term};
@@ -57,15 +57,14 @@ pub(crate) fn call(client: &Client, args: KeepArgs, as_json: bool) -> anyhow::Re
     preview["dry_run"] = json!(true);
     let mut answer = client.scan("PUT", PATH, &preview)?;
     warnings(&answer);
-    let mut plan: RetentionPreview = read(&answer)?;
-    if dry_run {
-        plan.plan.events = plan::complete(client, PATH, &asked, &mut answer)?;
-    }
+    let plan: RetentionPreview = read(&answer)?;
+    let events =
+        if dry_run { plan::complete(client, PATH, &asked, &mut answer)? } else { Vec::new() };
     let mut text =
         if hold.is_some() || release { coverage(kind, &plan, release) } else { String::new() };
     // The erasure plan lists the events of other holds, which would seem to confirm this one.
     if dry_run && hold.is_none() || may_erase {
-        text += &describe(&plan.plan, "To erase now");
+        text += &describe(&plan.plan, &events, "To erase now");
         if plan.plan.erased.count > 0 || !plan.plan.kept.is_empty() {
             text += "This plan covers all calendars, each under its own period.\n";
         }
@@ -105,7 +104,7 @@ fn coverage(kind: &str, plan: &RetentionPreview, is_release: bool) -> String {
 }
 
 fn list(client: &Client, as_json: bool) -> anyhow::Result<String> {
-    let status: StatusView = read(&client.get("/v1/status")?)?;
+    let status: NodeSummary = read(&client.get("/v1/status")?)?;
     if as_json {
         return Ok(pretty(&json!({ "kept": status.kept })));
     }

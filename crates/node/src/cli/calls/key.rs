@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use fasti_core::OfficeId;
-use fasti_core::command::{MemberView, StatusView};
+use fasti_core::command::{MemberStatus, NodeSummary};
 use fasti_core::entry::Signer;
 use fasti_core::statement::Succeed;
 use fasti_store::Store;
@@ -34,8 +34,8 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
     }
     let seed = keys::find_or_draw_as(dir, NEXT)?;
     let signer = Signer::from_seed(&seed);
-    let status = || read::<StatusView>(&client.get("/v1/status")?);
-    let StatusView { office: old, network, members, .. } = status()?;
+    let status = || read::<NodeSummary>(&client.get("/v1/status")?);
+    let NodeSummary { office: old, network, members, .. } = status()?;
     let new = signer.office();
     if members.iter().all(|it| it.office != new) {
         let proof = hex::encode(Succeed::new(&network, &old, &signer).proof.to_bytes());
@@ -122,7 +122,7 @@ fn own_key(dir: &Path) -> anyhow::Result<OfficeId> {
 }
 
 /// Whether a member besides this office holds all that it holds, or there is none.
-fn is_held(members: &[MemberView], new: OfficeId) -> bool {
+fn is_held(members: &[MemberStatus], new: OfficeId) -> bool {
     let mut others = members.iter().filter(|it| !it.this && it.office != new).peekable();
     others.peek().is_none() || others.any(|it| it.acknowledged)
 }

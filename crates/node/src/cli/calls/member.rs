@@ -1,8 +1,8 @@
 //! `fasti member`: the network.
 
 use anyhow::Context as _;
-use fasti_api::doctor::duplicate_names;
-use fasti_core::command::{FormerMemberView, MemberView};
+use fasti_api::doctor::duplicate_names_in_use;
+use fasti_core::command::{FormerMemberView, MemberStatus};
 use fasti_core::statement::Role;
 use jiff::Timestamp;
 use serde_json::json;
@@ -56,7 +56,7 @@ fn edit(client: &Client, args: &EditMemberArgs, json: bool) -> anyhow::Result<St
         return Ok(pretty(&answer));
     }
     warnings(&answer);
-    let member: MemberView = read(&answer)?;
+    let member: MemberStatus = read(&answer)?;
     Ok(format!("{}: {}\n", clean(&member.name), roles(&member.roles)))
 }
 
@@ -101,7 +101,7 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
 }
 
 fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
-    let MemberView { office, name, .. } = find(client, who)?;
+    let MemberStatus { office, name, .. } = find(client, who)?;
     office::warn_if_admin(client, office)?;
     if !yes {
         let affected = office::preview_removal(client, office, false)?;
@@ -124,12 +124,12 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
 }
 
 /// All members.
-pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberView>> {
+pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberStatus>> {
     read(&client.get("/v1/members")?["members"])
 }
 
 /// The member with this name or ID prefix. An office has two keys during a rotation, and its earlier keys name it too.
-pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberView> {
+pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberStatus> {
     let members = all(client)?;
     let mut keys = fasti_core::names::offices(
         members.iter().map(|member| (member.office, &*member.name)),
@@ -148,11 +148,11 @@ pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { many })
 }
 
-pub(crate) fn roster(members: &[MemberView]) -> String {
+pub(crate) fn roster(members: &[MemberStatus]) -> String {
     let now = Timestamp::now();
     let names = ["NAME", "ROLES", "CONNECTION", "SYNC", "LAST SEEN", "VERSION", "OFFICE"];
     let mut text = table(names, members.iter().map(|member| row(member, now)).collect());
-    for name in duplicate_names(members) {
+    for name in duplicate_names_in_use(members) {
         text += &format!(
             "{YELLOW}warning:{YELLOW:#} several offices are named {name:?}; rename one: fasti member edit ID --name NAME\n"
         );
@@ -170,7 +170,7 @@ pub(super) fn roles(roles: &[Role]) -> String {
     roles.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
 }
 
-fn row(member: &MemberView, now: Timestamp) -> [Cell; 7] {
+fn row(member: &MemberStatus, now: Timestamp) -> [Cell; 7] {
     let link = match (member.this, member.connected) {
         (true, _) => cell("this node"),
         (false, true) => styled("connected", GREEN),

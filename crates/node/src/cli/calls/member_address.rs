@@ -1,7 +1,7 @@
 //! `fasti member address`: tells this node where to dial another office.
 
 use anyhow::anyhow;
-use fasti_core::command::MemberView;
+use fasti_core::command::MemberStatus;
 use serde_json::json;
 
 use crate::args::MemberAddressArgs;
@@ -14,7 +14,7 @@ const ANY: &str = "-";
 /// `member` is the result of looking up the first argument, which may instead be an address.
 pub(crate) fn call(
     client: &Client,
-    member: anyhow::Result<MemberView>,
+    member: anyhow::Result<MemberStatus>,
     args: MemberAddressArgs,
     json: bool,
 ) -> anyhow::Result<String> {

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use anyhow::{Context as _, bail};
 use fasti_core::OfficeId;
-use fasti_core::command::{KeyView, MemberView, OfficeView};
+use fasti_core::command::{KeyView, MemberStatus, OfficeView};
 use fasti_core::statement::{KeyRequest, Role};
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -87,7 +87,7 @@ pub(super) fn replace_key(
 
 /// Warns before an admin's key is revoked.
 pub(super) fn warn_if_admin(client: &Client, key: OfficeId) -> anyhow::Result<()> {
-    let members: Vec<MemberView> = read(&client.get("/v1/members")?["members"])?;
+    let members: Vec<MemberStatus> = read(&client.get("/v1/members")?["members"])?;
     let member = members.iter().find(|member| member.office == key);
     if let Some(office) = member.filter(|member| member.roles.contains(&Role::Admin)) {
         anstream::eprintln!(

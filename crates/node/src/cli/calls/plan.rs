@@ -37,8 +37,8 @@ pub(crate) fn csv(client: &Client, path: &str, body: &Value) -> anyhow::Result<S
 }
 
 /// `heading` introduces the erased events. Without the plan's `events`, this lists its examples.
-pub(crate) fn describe(plan: &ErasurePlan, heading: &str) -> String {
-    let erased = plan.events.iter().filter(|event| event.action != ErasureAction::Keep);
+pub(crate) fn describe(plan: &ErasurePlan, events: &[PlannedEvent], heading: &str) -> String {
+    let erased = events.iter().filter(|event| event.action != ErasureAction::Keep);
     let mut text = section(heading, &plan.erased, erased);
     if !plan.approvals.is_empty() {
         text.push_str(&format!(
@@ -47,7 +47,7 @@ pub(crate) fn describe(plan: &ErasurePlan, heading: &str) -> String {
         ));
     }
     for (reason, sample) in &plan.kept {
-        let kept = plan.events.iter().filter(|event| event.reason == Some(*reason));
+        let kept = events.iter().filter(|event| event.reason == Some(*reason));
         text.push_str(&section(kept_heading(*reason), sample, kept));
     }
     text
@@ -89,8 +89,5 @@ fn kept_heading(reason: KeepReason) -> &'static str {
         }
         KeepReason::Text => "Still named in text or UID (edit or erase the event, then repeat)",
         KeepReason::Unavailable => "Still named in entries that this node cannot rewrite",
-        KeepReason::Resource => {
-            "Still the name of a resource (rename it with fasti resource edit, then repeat)"
-        }
     }
 }

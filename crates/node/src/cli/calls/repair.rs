@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use fasti_api::Record;
+use fasti_core::UserRole;
 use fasti_core::command::PersonRole;
 use fasti_store::{CACHE_BYTES, OpenError, Store};
 use jiff::Timestamp;
@@ -164,6 +165,7 @@ fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyho
         time: now.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
         person: None,
         role: Some(PersonRole::Operator),
+        user_role: Some(UserRole::Operator),
         from: "local".into(),
         request: "fasti repair".into(),
         did: format!("repaired the database; the report is in {}", destination.display()),

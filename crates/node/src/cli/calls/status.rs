@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fasti_api::{Backups, path_segment};
 use fasti_core::command::{
-    DatedPolicy, Deliveries, MemberView, OfficeReach, PrivateVisibility, ReachView, StatusView,
+    DatedPolicy, Deliveries, MemberStatus, NodeSummary, OfficeReach, PrivateVisibility, ReachView,
     SystemReach, SystemStatus, SystemView,
 };
 use jiff::Timestamp;
@@ -27,7 +27,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
     let is_catching_up = status["catching_up"] == true;
     let own_backups: Option<Backups> = read(&status["backups"])?;
     let documents = super::documents::facts(&status["documents"]);
-    let status: StatusView = read(&status)?;
+    let status: NodeSummary = read(&status)?;
     let Deliveries { pending, dead } = status.deliveries;
     let held = counted(status.events, "event", "events")
         + ", "
@@ -145,7 +145,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
 }
 
 /// A warning if no other office is reachable.
-fn isolation(status: &StatusView) -> Option<String> {
+fn isolation(status: &NodeSummary) -> Option<String> {
     let since = status.last_contact.map_or_else(String::new, |time| {
         let moment = Timestamp::from_millisecond(time).unwrap_or_default();
         format!(
@@ -160,9 +160,9 @@ fn isolation(status: &StatusView) -> Option<String> {
 }
 
 /// This node's time zone database version, and the offices that have another.
-fn time_zones(members: &[MemberView]) -> Option<Cell> {
+fn time_zones(members: &[MemberStatus]) -> Option<Cell> {
     let own = members.iter().find(|member| member.this)?.tzdb.as_deref()?;
-    let differs = |member: &&MemberView| member.tzdb.as_deref().is_some_and(|tzdb| tzdb != own);
+    let differs = |member: &&MemberStatus| member.tzdb.as_deref().is_some_and(|tzdb| tzdb != own);
     Some(match members.iter().filter(differs).count() as u64 {
         0 => cell(own),
         count => {
@@ -192,7 +192,7 @@ pub(crate) fn reach(client: &Client, policy: &str, json: bool) -> anyhow::Result
         return Ok(pretty(reach));
     }
     let reach: ReachView = read(reach)?;
-    let status: StatusView = read(&answer)?;
+    let status: NodeSummary = read(&answer)?;
     // An erased policy has a status, but no terms.
     let dated = client.get(&format!("/v1/policies/{}", path_segment(policy))).ok();
     let dated: Option<DatedPolicy> = dated.as_ref().map(read).transpose()?;
@@ -246,7 +246,7 @@ fn has_dated_changes(DatedPolicy { policy, terms, content_today, .. }: &DatedPol
         || periods.any(|period| !period.amendments.is_empty())
 }
 
-fn is_confirmed_offline(office: &OfficeReach, status: &StatusView) -> bool {
+fn is_confirmed_offline(office: &OfficeReach, status: &NodeSummary) -> bool {
     office.systems.iter().any(|system| system.status == SystemStatus::Confirmed)
         && status
             .members
@@ -255,7 +255,7 @@ fn is_confirmed_offline(office: &OfficeReach, status: &StatusView) -> bool {
 }
 
 /// `dead_here` names this office's systems with a dead delivery of the policy. Other offices report only a count for each system.
-fn office_rows(office: &OfficeReach, status: &StatusView, dead_here: &[&str]) -> Vec<[Cell; 4]> {
+fn office_rows(office: &OfficeReach, status: &NodeSummary, dead_here: &[&str]) -> Vec<[Cell; 4]> {
     let is_own = office.office == status.office;
     let holds = match office.holds {
         true => styled("yes", GREEN),

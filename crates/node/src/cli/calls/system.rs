@@ -6,7 +6,7 @@ use anyhow::{Context as _, anyhow};
 use fasti_api::path_segment;
 use fasti_core::OfficeId;
 use fasti_core::command::{
-    DeliveryStatus, DeliveryView, PlannedAction, PlannedChange, StatusView, SubscriptionView,
+    DeliveryStatus, DeliveryView, NodeSummary, PlannedAction, PlannedChange, SubscriptionView,
     SyncPreview, UnconfirmedView,
 };
 use fasti_core::outbox::{Filter, SystemState, TargetKind};
@@ -389,7 +389,7 @@ fn body(answer: &Value) -> String {
 }
 
 /// Describes the queue of an office's system, if it has dead deliveries.
-pub(super) fn dead_counts(status: &StatusView, office: OfficeId, name: &str) -> Option<String> {
+pub(super) fn dead_counts(status: &NodeSummary, office: OfficeId, name: &str) -> Option<String> {
     let system =
         status.systems.iter().find(|system| system.office == office && system.name == name)?;
     (system.dead > 0)
@@ -405,7 +405,7 @@ fn of_office(client: &Client, office: &str, json: bool) -> anyhow::Result<String
     if deliveries.is_empty() {
         return Ok("all deliveries are confirmed, according to its node\n".into());
     }
-    let status: StatusView = read(&client.get("/v1/status")?)?;
+    let status: NodeSummary = read(&client.get("/v1/status")?)?;
     let row = |it: &UnconfirmedView| {
         let event = it.uid.as_deref().unwrap_or("not stored here; ask that office");
         let health = match dead_counts(&status, it.office, &it.system) {

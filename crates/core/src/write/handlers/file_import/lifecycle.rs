@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::period::Period;
 use crate::base::error::Object;
 use crate::base::person::Tag;
-use crate::model::{ImportContext, RowStatus};
+use crate::model::{ItemContext, RowStatus};
 use crate::policy::fields::{END, START};
 use crate::policy::timeline::{Standing, Timeline};
 use crate::policy::{TIMELINES, parse_day};
@@ -70,7 +70,7 @@ pub(super) fn later_start(
 
 /// Whether a row with a [`later_start`] has the terms from that day on. Once they are an amendment, later imports edit that.
 pub(super) fn is_version(
-    context: &ImportContext,
+    context: &ItemContext,
     event: &Object,
     row: &SourceRow,
     start: Date,

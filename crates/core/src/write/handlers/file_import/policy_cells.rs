@@ -10,7 +10,7 @@ use super::period::{self, Period};
 use crate::base::error::Object;
 use crate::base::person::Tag;
 use crate::events::event;
-use crate::model::ImportContext;
+use crate::model::ItemContext;
 use crate::policy::amendments;
 use crate::policy::cells::{REMOVED, exported_tag, is_unset, tag};
 use crate::policy::fields::{DUE, END, OFFICES, START};
@@ -141,7 +141,7 @@ pub(super) fn check_new_amendment(cells: &Object, event: &Object) -> Option<Stri
 
 /// Starts from the values that the workbook was exported with, unless the source has imported that export before.
 pub(super) fn adopt_export(
-    context: &ImportContext,
+    context: &ItemContext,
     cells: &Object,
     baseline: &mut BTreeMap<Tag, Tag>,
 ) {
@@ -156,7 +156,7 @@ pub(super) fn adopt_export(
 }
 
 /// The fields of the empty cells, and of the links that the row has lost.
-pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> Vec<String> {
+pub(super) fn empty(context: &ItemContext, baseline: &BTreeMap<Tag, Tag>) -> Vec<String> {
     let had_link =
         |name: &&String| baseline.get(&Tag::of(name)).is_some_and(|link| *link != Tag::of(""));
     context.empty.iter().chain(context.unlinked.iter().filter(had_link)).cloned().collect()
@@ -164,7 +164,7 @@ pub(super) fn empty(context: &ImportContext, baseline: &BTreeMap<Tag, Tag>) -> V
 
 /// Keeps the text fields that release 0.2 made from a term's column current, because receivers may read them.
 pub(super) fn add_former(
-    context: &ImportContext,
+    context: &ItemContext,
     original: &Object,
     baseline: &BTreeMap<Tag, Tag>,
     cells: &mut Object,
@@ -189,7 +189,7 @@ pub(super) fn add_former(
 
 /// Warnings about text fields that are named like a changed term, and that the row does not update.
 pub(super) fn check_former(
-    context: &ImportContext,
+    context: &ItemContext,
     cells: &Object,
     original: &Object,
 ) -> Vec<String> {

@@ -4,15 +4,15 @@ use fasti_calendar::ical::fingerprint;
 
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
-use crate::base::person::{Person, PersonRole, Tag, User};
-use crate::model::{ImportContext, ImportSource};
+use crate::base::person::{Requester, Tag, User, UserRole};
+use crate::model::{ImportSource, ItemContext};
 use crate::policy;
 use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::{history, meetings};
 use crate::write::transaction::Transaction;
 
 pub(super) struct Source<'a> {
-    pub(super) context: &'a ImportContext,
+    pub(super) context: &'a ItemContext,
     pub(super) tag: Tag,
     name_tag: Option<Tag>,
     /// The owner or the importing user. Empty for the office's token.
@@ -24,12 +24,12 @@ pub(super) struct Source<'a> {
 impl<'a> Source<'a> {
     pub(super) fn new(
         tx: &mut Transaction<'_>,
-        context: &'a ImportContext,
+        context: &'a ItemContext,
     ) -> Result<Self, CommandError> {
         let actor = match &context.owner {
             Some(name) => {
-                tx.actor().require(PersonRole::Operator, "import for another user")?;
-                Actor::user(Person { name: name.clone(), role: PersonRole::Editor })?
+                tx.actor().require(UserRole::Operator, "import for another user")?;
+                Actor::user(Requester { name: name.clone(), role: UserRole::Editor })?
                     .with_account(tx.calendars().people().account(name))
             }
             None => tx.actor().clone(),

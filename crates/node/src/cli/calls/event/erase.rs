@@ -70,11 +70,10 @@ fn erase_uids(
         if !json {
             warnings(&answer);
         }
-        let mut plan: ErasurePlan = read(&answer)?;
-        if dry_run {
-            plan.events = plan::complete(client, PATH, &body, &mut answer)?;
-        }
-        let plan = describe(&plan, if past { "History to erase" } else { "To erase" })
+        let plan: ErasurePlan = read(&answer)?;
+        let events =
+            if dry_run { plan::complete(client, PATH, &body, &mut answer)? } else { Vec::new() };
+        let plan = describe(&plan, &events, if past { "History to erase" } else { "To erase" })
             + &effects(&answer)?;
         if dry_run {
             return Ok(if json { pretty(&answer) } else { plan + DRY_RUN });

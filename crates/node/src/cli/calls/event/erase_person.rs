@@ -41,7 +41,7 @@ pub(super) fn call(
         let mut answer = send(true)?;
         let mut outcome: Outcome = read(&answer)?;
         if options.dry_run {
-            outcome.plan.plan.events = plan::complete(client, PATH, &body(true), &mut answer)?;
+            outcome.plan.events = plan::complete(client, PATH, &body(true), &mut answer)?;
         }
         let text = summary(&outcome, "to erase") + &effects(&answer)?;
         if options.dry_run {
@@ -69,24 +69,30 @@ pub(super) fn call(
 
 fn summary(outcome: &Outcome, verb: &str) -> String {
     let mut text = format!("Searched for: {}\n", clean(&outcome.names.join(", ")));
-    let UserErasurePlan { plan, destroyed, edited, .. } = &outcome.plan;
-    let mut rest = plan.clone();
+    let UserErasurePlan { plan, destroyed, edited, events, .. } = &outcome.plan;
+    let (mut rest, mut other_events) = (plan.clone(), events.clone());
     if destroyed.count > 0 {
-        let events = plan.events.iter().filter(|event| event.action == ErasureAction::Erase);
+        let events = events.iter().filter(|event| event.action == ErasureAction::Erase);
         text.push_str(&section(
             &format!("Private appointments {verb} entirely"),
             destroyed,
             events,
         ));
-        rest.events.retain(|event| event.action != ErasureAction::Erase);
+        other_events.retain(|event| event.action != ErasureAction::Erase);
         rest.erased = edited.clone();
     }
-    text.push_str(&describe(&rest, &format!("Person and history {verb}")));
-    let mut in_text = plan.kept.get(&KeepReason::Text).into_iter().flat_map(|kept| &kept.examples);
-    if in_text.any(|(uid, _)| uid.starts_with("fasti:calendar/")) {
-        text.push_str(
-            "Note: edit fasti:calendar/ID in a calendar app, or with PATCH /v1/calendars/ID\n",
-        );
+    text.push_str(&describe(&rest, &other_events, &format!("Person and history {verb}")));
+    let in_text = plan.kept.get(&KeepReason::Text).into_iter().flat_map(|kept| &kept.examples);
+    for (prefix, note) in [
+        (
+            "fasti:calendar/",
+            "edit fasti:calendar/ID in a calendar app, or with PATCH /v1/calendars/ID",
+        ),
+        ("fasti:resource/", "rename fasti:resource/ID with fasti resource edit"),
+    ] {
+        if in_text.clone().any(|(uid, _)| uid.starts_with(prefix)) {
+            text.push_str(&format!("Note: {note}\n"));
+        }
     }
     if let Some(user) = &outcome.matched {
         text.insert_str(0, &format!("Matched: {}\n", clean(user)));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use fasti_api::Record;
+use fasti_core::UserRole;
 use fasti_core::command::PersonRole;
 use fasti_core::{OfficeId, outbox};
 use fasti_store::{Contents, Store};
@@ -55,6 +56,7 @@ impl Plan {
             time: Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
             person: None,
             role: Some(PersonRole::Operator),
+            user_role: Some(UserRole::Operator),
             from: "local".into(),
             request: "fasti restore".into(),
             did: format!(
