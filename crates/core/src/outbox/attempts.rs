@@ -61,8 +61,10 @@ impl Outbox {
         let kind = planned.after_start.map(|_| PolicyKind::Start.as_str()).or(planned.kind);
         let mut delivery = delivery::build(current, &line.subscription, owed, kind);
         let source = known.row.sent.policy.as_ref().unwrap_or(&current.source);
+        // No erasure can find a removed part whose policy is unknown, as after a restore, so it loses its text now.
         delivery.is_erased = delivery.state == DeliveryState::Cancelled
-            && history::was_erased(current.log, current.calendars, source);
+            && (parts::is_part(source)
+                || history::was_erased(current.log, current.calendars, source));
         (delivery, planned.after_start, is_new.then_some(known.row))
     }
 
