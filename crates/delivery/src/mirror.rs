@@ -7,6 +7,7 @@ mod guard;
 mod identity;
 mod import;
 mod loops;
+mod note;
 mod observation;
 mod preview;
 mod replay;
@@ -18,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_calendar::ical;
+use fasti_core::attachments::restore_copy;
 use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::domain::Status;
 use fasti_core::outbox::{
@@ -139,6 +141,11 @@ impl Receipt {
             (true, None) => Some(self.deleted()),
             (true, Some(_)) => Some(Self { trail: self.next_trail(), ..self }),
         }
+    }
+
+    /// Whether the item has this text, or is what the server made of it.
+    fn has(&self, text: &str) -> bool {
+        self.sent == Some(hashed(text)) || is_same(&self.text, text)
     }
 
     fn is_canceled(&self) -> bool {
@@ -269,18 +276,15 @@ impl Mirror {
             before.text = blanked(&before.text);
         }
         let text = match is_gone {
-            true if delivery.is_erased => cancelled(&blanked(&before.text)),
-            true => cancelled(&before.text),
-            false => self.written_over(&before, delivery),
+            true if delivery.is_erased => {
+                restore_copy(cancelled(&blanked(&before.text)), &before.text)
+            }
+            true => restore_copy(cancelled(&before.text), &before.text),
+            false => self.with_hold_note(&before, delivery),
         };
-        let text = fasti_core::attachments::restore_copy(text, &before.text);
         let nothing_to_do = match before.etag {
             Some(_) if before.trail.reverted => false,
-            Some(_) => {
-                before.sent == Some(hashed(&text))
-                    || is_same(&before.text, &text)
-                    || self.echoes_first_import(&before, &text)
-            }
+            Some(_) => before.has(&text) || self.echoes_first_import(&before, &text),
             None => is_cancelled,
         };
         let has_new_edits = heads != attempt.heads;

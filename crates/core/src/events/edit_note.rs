@@ -41,11 +41,17 @@ impl EditNote {
     /// Puts the note before the description, unless the event has changed since.
     pub(crate) fn add_to(&self, event: &mut Object) {
         if version(event) == self.version {
-            let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
-            let text = format!("{OPENING}{}.\n\n{own}", self.text.replace(char::is_control, " "));
-            event.insert("description".into(), json!(text.trim_end()));
+            set_edit_note(event, &self.text);
         }
     }
+}
+
+/// Puts a note before the description, in place of any other. `text` completes the sentence "An edit in this calendar …".
+pub fn set_edit_note(event: &mut Object, text: &str) {
+    remove_from(event);
+    let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
+    let text = format!("{OPENING}{}.\n\n{own}", text.replace(char::is_control, " "));
+    event.insert("description".into(), json!(text.trim_end()));
 }
 
 /// Removes notes from the descriptions of an event and its occurrences.

@@ -3,7 +3,7 @@
 use fasti_calendar::ical::{self, Component, Line};
 use serde_json::json;
 
-pub use super::edit_note::{EditNote, remove_edit_notes};
+pub use super::edit_note::{EditNote, remove_edit_notes, set_edit_note};
 use super::meeting::Meeting;
 pub use super::origin::{INVITE, ORGANIZER_CONNECTED, UNMAILED, UNVERIFIED, unverified_sources};
 use super::participant::Response;
