@@ -67,10 +67,10 @@ pub(crate) fn on(event: &Object, day: Date) -> Object {
 pub(crate) fn without(event: &Object, days: impl Iterator<Item = Date>) -> Object {
     let removals = Object::from_iter(days.map(|day| (day.to_string(), Value::Null)));
     let mut result = event.clone();
-    merge(
-        &mut result,
-        &Object::from_iter([(Policy::FIELD.into(), json!({ AMENDMENTS.member: removals }))]),
-    );
+    if !removals.is_empty() {
+        let terms = json!({ AMENDMENTS.member: removals });
+        merge(&mut result, &Object::from_iter([(Policy::FIELD.into(), terms)]));
+    }
     result
 }
 
