@@ -328,9 +328,7 @@ fn import_policy(
                 _ if is_older && before.is_some_and(Standing::binds) => true,
                 (None, true) => {
                     cells.contains_key("title")
-                        && (has_other_start
-                            || is_other_list
-                            || version.is_some() && source.context.amends)
+                        && (has_other_start || is_other_list || version.is_some())
                 }
                 (None, false) => {
                     has_other_start
