@@ -52,7 +52,11 @@ fn every_rule_holds_except_for_the_known_failures() {
 /// Each of these found a fault that fewer than one history in a hundred shows.
 #[test]
 fn the_seeds_of_rare_faults_pass() {
-    for seed in [20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149] {
+    let plain = [1200, 1487, 1774, 1885, 2640];
+    for seed in plain
+        .into_iter()
+        .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
+    {
         Sweep::run(seed..seed + 1, 1).assert_nothing_new();
     }
 }
