@@ -211,7 +211,7 @@ fn the_interface_fixtures_match_the_previous_releases() {
 #[test]
 #[ignore = "needs the releases' binaries; run .ci/compat"]
 fn previous_releases_refuse_a_directory_that_this_one_has_run() {
-    for release in Release::all() {
+    for release in Release::all().filter(Release::has_older_format) {
         let (home, old) = (tempfile::tempdir().unwrap(), release.binary());
         let dir = &home.path().join("node");
         let [before, after] =
