@@ -1,6 +1,6 @@
 // Events change only on Save, and many tabs share one connection.
 
-import { expect, test } from '@playwright/test';
+import { expect, test, type Route } from '@playwright/test';
 import { look } from './look';
 import { Office, at, dayFromToday, event, nodes } from './office';
 
@@ -153,4 +153,27 @@ test('an event is saved again after a visit to another view', async () => {
     await expect.poll(() => stored('visit')).toMatchObject({ title });
     await core.go('today');
   }
+});
+
+test('following a moved event never undoes a navigation', async () => {
+  const { page } = core;
+  const day = dayFromToday(9);
+  await core.post('/v1/events', event('Moved', 9, '10:00', { uid: 'moved' }));
+  // A browser changes the address at once and fires `hashchange` later. This widens the gap, as a busy tab does.
+  await page.addInitScript(() =>
+    addEventListener('hashchange', (event) => {
+      if (!event.isTrusted || !location.hash.includes('/week/')) return;
+      event.stopImmediatePropagation();
+      setTimeout(() => dispatchEvent(new HashChangeEvent('hashchange')), 2000);
+    }),
+  );
+  await page.reload();
+  const lookup = new Promise<Route>((hold) => void page.route('**/v1/events/moved?*', hold, { times: 1 }));
+  await core.go(`calendar/day/${dayFromToday(8)}/moved`);
+  const held = await lookup;
+  await Promise.all([core.go(`calendar/week/${day}`), page.waitForURL(/\/week\//).then(() => held.continue())]);
+
+  await expect(page).toHaveURL(new RegExp(`/week/${day}$`));
+  await expect(core.button('Week')).toHaveAttribute('aria-pressed', 'true');
+  await expect(core.panel).toBeHidden();
 });

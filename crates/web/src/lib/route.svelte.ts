@@ -10,8 +10,19 @@ class Route {
   /** Users start on their own calendar. The administrator's token has none. */
   view = $derived(this.parts[0] ?? (login.hasCalendar ? 'calendar' : 'today'));
 
+  /** The address that `parts` stands for. After a navigation, it lags behind `location.hash` until `hashchange`. */
+  #hash = location.hash;
+
+  constructor() {
+    addEventListener('hashchange', () => {
+      this.#hash = location.hash;
+      if (location.hash !== href(...this.parts)) this.parts = read();
+    });
+  }
+
   go(...parts: string[]) {
     location.hash = href(...parts).slice(1);
+    this.#hash = location.hash;
     // The browser tells of it only after the next frame.
     this.parts = parts;
   }
@@ -28,9 +39,11 @@ class Route {
     if (left && location.hash.length <= 2) location.hash = left;
   }
 
-  /** Goes there, and leaves nothing of where we are in the history. */
+  /** Replaces the current view's address without a history entry. Does nothing if the user has already left that view. */
   replace(...parts: string[]) {
+    if (location.hash !== this.#hash) return;
     history.replaceState(null, '', href(...parts));
+    this.#hash = location.hash;
     this.parts = parts;
   }
 }
@@ -53,6 +66,3 @@ function read(): string[] {
 }
 
 export const route = new Route();
-addEventListener('hashchange', () => {
-  if (location.hash !== href(...route.parts)) route.parts = read();
-});
