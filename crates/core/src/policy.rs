@@ -38,7 +38,7 @@ use serde_json::{Value, json};
 pub use self::amendments::published_amendments;
 #[doc(hidden)]
 pub use self::cells::{CANCELED_MARK, cell_digests};
-pub(crate) use self::days::complete_edit;
+pub(crate) use self::days::{complete_edit, new_first_day};
 #[doc(hidden)]
 pub use self::display::path_label;
 pub use self::duties::DutyState;

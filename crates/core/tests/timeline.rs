@@ -230,6 +230,33 @@ fn a_correction_changes_the_period_that_supplies_each_field() {
 }
 
 #[test]
+fn a_correction_that_moves_the_first_day_before_an_amendment_applies_today() {
+    let patches = [
+        json!({"start": "2023-11-05T00:00:00", "title": "Typed"}),
+        json!({"fasti:policy": {"start": "2023-11-05"}, "title": "Typed"}),
+    ];
+    for patch in [None].into_iter().chain(patches.map(Some)) {
+        let mut network = Network::new(json!({"title": "Original"}));
+        network.update(json!({"start_date": "2024-03-01"}));
+        network.update(json!({"fasti:from": "2024-02-01", "title": "Amended"}));
+        if let Some(patch) = &patch {
+            let shown = Reader::office(&*disk(&network.world, network.branch))
+                .event_in("policy-A", Version::Effective)
+                .unwrap()
+                .unwrap();
+            let (patch, condition) =
+                (patch.as_object().unwrap().clone(), Condition::Matches(vec![shown.etag]));
+            network.world.ask(network.branch, Patch { uid: shown.uid, patch, condition }).unwrap();
+        } else {
+            network.update(json!({"start_date": "2023-11-05", "title": "Typed"}));
+        }
+        let (standing, today) = network.terms("2023-11-14");
+        assert_eq!((standing, &today["title"]), (Standing::InForce, &json!("Typed")), "{patch:?}");
+        assert_eq!(network.terms("2024-02-01").1["title"], "Amended", "{patch:?}");
+    }
+}
+
+#[test]
 fn a_concurrent_edit_keeps_a_removed_amendment_whole() {
     for (choice, limit) in [("keep", 75), ("remove", 50)] {
         let mut network = Network::new(json!({"limit": 50}));

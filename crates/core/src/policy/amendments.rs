@@ -74,6 +74,13 @@ pub(crate) fn without(event: &Object, days: impl Iterator<Item = Date>) -> Objec
     result
 }
 
+/// The event as a correction sees it. An amendment that began before the old first day lies in the future again if the same
+/// write sets a `first` day before it.
+pub(crate) fn correctable(event: &Object, first: Option<Date>, today: Date) -> Object {
+    let last = first.map_or(Date::MAX, |first| first.max(today));
+    without(event, all(event).into_keys().filter(|from| *from > last))
+}
+
 /// Turns edits of a day's terms into edits of the periods that supply each field on that day.
 pub(crate) fn correct(event: &Object, edits: FieldEdits, day: Date) -> FieldEdits {
     let begun = begun(event, day);

@@ -101,8 +101,7 @@ pub(crate) fn complete_edit(before: &Object, after: &Object) -> Result<Object, C
     };
     let sets_first = sets_day(before, after, "start", new.start());
     let sets_last = sets_day(before, after, "end", new.end());
-    let date_of = |event| start_of(event).map(DateTime::date);
-    let moved_first = date_of(after).filter(|day| !sets_first && Some(*day) != date_of(before));
+    let moved_first = new_first_day(before, after).filter(|_| !sets_first);
     let moved_last = moved_last_day(before, after, finite(old.end())).filter(|_| !sets_last);
     let (first, last) = (moved_first.or(new.start()), moved_last.or(new.end()));
     if (first, last) != (old.start(), old.end()) {
@@ -131,6 +130,16 @@ pub(crate) fn complete_edit(before: &Object, after: &Object) -> Result<Object, C
         patch.insert(Policy::FIELD.into(), Value::Object(moved));
     }
     Ok(patch)
+}
+
+/// The first day that an edit gives a policy, in its terms or by moving it in the calendar.
+pub(crate) fn new_first_day(before: &Object, after: &Object) -> Option<Date> {
+    let first = Policy::of(before).and(Policy::of(after))?.start();
+    if sets_day(before, after, "start", first) {
+        return first;
+    }
+    let date_of = |event| start_of(event).map(DateTime::date);
+    date_of(after).filter(|day| Some(*day) != date_of(before))
 }
 
 /// Which form is right when the two disagree.

@@ -71,10 +71,7 @@ fn edits_in(
         )?,
         Some(event) => {
             let day = if periods.is_some() { Date::MAX } else { calendars.today() };
-            // An amendment that began before the old first day may lie in the future once that day moves.
-            let last = correction.start.map_or(Date::MAX, |first| first.max(calendars.today()));
-            let later = amendments::all(event).into_keys().filter(|from| *from > last);
-            let event = &amendments::without(event, later);
+            let event = &amendments::correctable(event, correction.start, calendars.today());
             let shown = amendments::on(event, day);
             let before = event::flatten(&shown)?;
             let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;

@@ -167,10 +167,11 @@ impl<'a> Target<'a> {
 
     /// Turns edits of today's terms into edits of the periods that supply them.
     pub(super) fn correct(&self, edits: FieldEdits) -> FieldEdits {
-        match self.current().zip(self.today) {
-            Some((copy, today)) => amendments::correct(copy.event.object(), edits, today),
-            None => edits,
-        }
+        let Some((copy, today)) = self.current().zip(self.today) else { return edits };
+        let before = copy.event.object();
+        let after = event::unflatten(&event::edited(self.fields.clone(), &edits));
+        let first = policy::new_first_day(before, &after);
+        amendments::correct(&amendments::correctable(before, first, today), edits, today)
     }
 
     /// The result of these edits, if it is valid.
