@@ -8,6 +8,7 @@ pub(crate) mod document;
 pub(crate) mod edit_note;
 pub mod event;
 pub(crate) mod meeting;
+pub(crate) mod merge;
 pub(crate) mod names;
 pub(crate) mod origin;
 pub(crate) mod overrides;
