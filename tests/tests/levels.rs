@@ -57,7 +57,7 @@ fn bundle(node: &Node, query: &str) -> String {
 #[test]
 fn a_new_network_starts_at_the_newest_level_and_keeps_it_after_a_restore() {
     let mut cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
-    let expected = json!({ "active": 3, "supported": 3, "waiting_for": [] });
+    let expected = json!({ "active": 4, "supported": 4, "waiting_for": [] });
     for node in &cluster.nodes {
         assert_eq!(status(node)["level"], expected);
     }
@@ -76,12 +76,12 @@ fn an_admin_is_warned_before_leaving_an_office_behind() {
     assert!(unknown.status == 2 && !dir.exists(), "{unknown:?}");
     says(&dir, &["init", "--office", "Denver", "--level", "1"]);
     let denver = start(&fasti(), &dir);
-    assert!(says(&dir, &["status"]).contains("level 3 is ready"));
+    assert!(says(&dir, &["status"]).contains("level 4 is ready"));
     says(&other, &["join", &invite(&denver, "Boston")]);
     assert!(says(&dir, &["status"]).contains("waiting for Boston (version unknown)"));
-    refuses(&dir, &ACTIVATE, "level 3: Boston");
+    refuses(&dir, &ACTIVATE, "level 4: Boston");
 
-    for (args, exit_status, level) in [(&FORCE[..3], 2, 1), (&FORCE[..], 0, 3)] {
+    for (args, exit_status, level) in [(&FORCE[..3], 2, 1), (&FORCE[..], 0, 4)] {
         let output = fasti().says(&dir, args).unwrap();
         assert!(output.err.contains("no later changes, including removals"), "{output:?}");
         assert_eq!(output.status, exit_status);
@@ -99,7 +99,7 @@ fn previous_release_is_refused_by_an_activated_network() {
     let (ticket, dir) = (invite(&cluster.nodes[0], "Boston"), cluster.folder_of("Boston"));
     let error = Release::first().binary().call(&dir, &["join", &ticket]).unwrap_err().to_string();
     assert!(
-        error.contains("requires feature level 3") && error.contains("upgrade Fasti"),
+        error.contains("requires feature level 4") && error.contains("upgrade Fasti"),
         "{error}"
     );
     assert_eq!(status(&cluster.nodes[0])["members"].as_array().unwrap().len(), 1);
@@ -109,7 +109,7 @@ fn previous_release_is_refused_by_an_activated_network() {
     let file = bundle(&cluster.nodes[0], "");
     let error =
         Release::first().binary().call(&dir, &["report", "verify", &file]).unwrap_err().to_string();
-    assert!(error.contains("+level.3"), "{error}");
+    assert!(error.contains("+level.4"), "{error}");
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn previous_release_relays_advertisements_and_activated_work() {
     let [denver, relay, austin] = &cluster.nodes[..] else { unreachable!() };
     wait_for_outdated(denver, &["Relay"]);
     wait_for_outdated(austin, &["Relay"]);
-    refuses(denver.dir(), &ACTIVATE, "level 3: Relay.");
+    refuses(denver.dir(), &ACTIVATE, "level 4: Relay.");
     denver.call(&FORCE).unwrap();
     denver.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
     wait_for_event(austin, "policy-YSP");

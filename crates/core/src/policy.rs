@@ -78,8 +78,10 @@ pub(crate) const BASE: &str = "fasti:base";
 pub(crate) const NO_END: &str = "9999-12-31";
 
 /// The members that a plain publication can have beside its payload, including a delivery's metadata.
-const ENVELOPE: [&str; 10] =
-    ["type", "base", "time", "id", "source", "uid", "version", "state", "conflict", "approval"];
+const ENVELOPE: &[&str] = &[
+    "type", "base", "time", "changed", "id", "source", "uid", "version", "state", "conflict",
+    "approval",
+];
 
 /// A publication about a policy.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,5 +1,6 @@
 //! Writes: command handlers, the meaning of a change, and the transaction that records it.
 
+pub(crate) mod authorship;
 pub(crate) mod handlers;
 pub(crate) mod interpret;
 pub(crate) mod transaction;

@@ -85,7 +85,7 @@ pub(crate) fn cloud_event(delivery: &Delivery) -> Value {
         "datacontenttype": "application/json",
         "data": data(delivery),
     });
-    with_base(message, delivery)
+    with_extensions(message, delivery)
 }
 
 /// The CloudEvent of a subscription's test.
@@ -120,10 +120,14 @@ fn plain(delivery: &Delivery) -> Value {
     if !amendments.is_empty() {
         body["amendments"] = Value::Object(amendments);
     }
-    with_base(body, delivery)
+    with_extensions(body, delivery)
 }
 
-fn with_base(mut message: Value, delivery: &Delivery) -> Value {
+fn with_extensions(mut message: Value, delivery: &Delivery) -> Value {
+    if let Some(changed) = delivery.changed.and_then(|time| Timestamp::from_microsecond(time).ok())
+    {
+        message["changed"] = json!(changed.to_string());
+    }
     if let Some(base) = &delivery.base {
         message["base"] = json!(base);
     }

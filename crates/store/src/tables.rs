@@ -10,7 +10,7 @@ use crate::pages::{META_FORMAT, PageFile, Tables};
 use crate::sealed::{seal, unseal};
 
 /// The format that this program writes. It rises whenever an older release would misread the rows or leave them inconsistent.
-pub const FORMAT: u32 = 9;
+pub const FORMAT: u32 = 10;
 
 /// The format of Fasti 0.1 and 0.2. All formats since have the same tables, and the first write raises them to [`FORMAT`].
 pub(crate) const OLDEST_FORMAT: u32 = 7;

@@ -37,6 +37,12 @@ pub enum Mutation {
     LastTypeOnly,
     /// A system that accepted any version of a policy confirms the newest one.
     ConfirmUnsent,
+    /// Concurrent values rank by their entries' times, whatever their authors stated.
+    RankByArrival,
+    /// A publication replaces a newer value from another source.
+    IgnoreNewer,
+    /// A rejected passage stays in later amendments.
+    KeepRejected,
 }
 
 #[cfg(any(test, feature = "mutations"))]

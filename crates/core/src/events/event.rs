@@ -63,6 +63,11 @@ impl Leaf {
         }
     }
 
+    /// The leaf that stores a value. `None` for an object with members, which is several fields.
+    pub(crate) fn of(value: &Value) -> Option<Self> {
+        flatten_patch(&Object::from_iter([("v".to_owned(), value.clone())])).ok()?.remove("v")
+    }
+
     /// Whether both values have the same meaning.
     pub(crate) fn means(&self, other: &Self) -> bool {
         normalized(&self.to_json()) == normalized(&other.to_json())

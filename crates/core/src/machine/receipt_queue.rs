@@ -143,7 +143,8 @@ impl ReceiptQueue {
         if receipt.is_empty() {
             return Ok(());
         }
-        let draft = Draft { statement: &Statement::Receipt(receipt), person: "", time: now.wall };
+        let (statement, annotation) = (&Statement::Receipt(receipt), &Default::default());
+        let draft = Draft { statement, person: "", time: now.wall, annotation };
         log.append(calendars, &draft).map(drop)
     }
 }

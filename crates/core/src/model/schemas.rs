@@ -212,7 +212,7 @@ fn base() -> Schema {
 /// It has no format, because an unreadable time only gets a warning.
 fn time() -> Schema {
     json_schema!({
-        "description": "When the sender made the change, in RFC 3339. It does not overwrite what a later publication of the same source has set.",
+        "description": "When the sender made the change, in RFC 3339. It replaces no newer value that the sender had not seen.",
         "type": ["string", "null"],
     })
 }

@@ -232,6 +232,39 @@ impl<'a> Current<'a> {
         decision.map_or(self.changed, |at| log.graph().node(at).time.max(self.changed))
     }
 
+    /// The author's time of the last change to the version that a system gets, as a Unix time in microseconds.
+    pub(super) fn author_time(&self, interest: Interest<'_>) -> Option<i64> {
+        let Self { log, calendars, source, .. } = self;
+        let (graph, documents) = (log.graph(), calendars.documents());
+        if self.is_absent(interest) || self.is_masked(interest) {
+            return None;
+        }
+        let rules = documents.rules(graph);
+        let last = match &self.record {
+            Some(record) if record.is_withdrawn() => Vec::from_iter(
+                record.statements.decisions.union(&record.statements.rejections).copied(),
+            ),
+            Some(record) if !interest.gets_working_copy() && record.protected().is_some() => {
+                let edits = match record.basis {
+                    Basis::Approved => {
+                        let mut edits = history::edits(log, calendars, source);
+                        edits.retain(|at| graph.is_ancestor(*at, &record.entries()[0]));
+                        edits
+                    }
+                    _ => record.published_edits(),
+                };
+                rules.heads(edits)
+            }
+            _ => documents.latest(graph, source),
+        };
+        // Private details have no entries.
+        let private = calendars
+            .private()
+            .get(&self.uid)
+            .map(|details| details.updated().saturating_mul(1000));
+        last.into_iter().map(|at| rules.authorship(at).time).chain(private).max()
+    }
+
     /// The cursor that selects the event's entries from this time on, by their authors' clocks.
     pub(super) fn cursor_at(&self, time: i64) -> Index {
         let (graph, entries) = (self.log.graph(), history::entries(self.calendars, &self.uid));

@@ -72,6 +72,7 @@ pub(super) fn build(
             .room
             .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
         made: owed.made,
+        changed: current.author_time(interest),
         attempt: owed.attempts + 1,
         policy,
         approval: current.review().map(|view| summary(view, view.changed)),

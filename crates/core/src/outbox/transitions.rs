@@ -43,7 +43,9 @@ pub(super) fn is_canceled(event: &Event) -> bool {
 
 /// The transitions of the working copy, in the order of arrival.
 pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Transition> {
-    let [mut types, mut statuses, mut ends]: [FieldHistory; 3] = Default::default();
+    let [mut types, mut statuses, mut ends] =
+        [Policy::KIND_PATH, Status::field(Kind::Event), Policy::END_PATH]
+            .map(|path| FieldHistory { path, ..FieldHistory::default() });
     let mut transitions = Vec::new();
     for at in history::edits(log, calendars, uid) {
         let Some(edit) = edit_of(log.graph(), at) else { continue };
@@ -53,9 +55,9 @@ pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> V
             counter: node.counter,
             fields: &edit.fields,
         });
-        let sets_type = types.add(log, at, written.remove(Policy::KIND_PATH));
-        statuses.add(log, at, written.remove(Status::field(Kind::Event)));
-        ends.add(log, at, written.remove(Policy::END_PATH));
+        let sets_type = types.add(log, at, written.remove(types.path));
+        statuses.add(log, at, written.remove(statuses.path));
+        ends.add(log, at, written.remove(ends.path));
         let end = ends.seen_by(log, calendars, at).and_then(|day| day.parse().ok());
         // Every policy began with a start, even if that entry was erased.
         let is_first = transitions.is_empty();
@@ -161,6 +163,7 @@ fn kind(published: Option<PolicyKind>, is_canceled: bool) -> PolicyKind {
 /// Every value written to one field, in the order of arrival.
 #[derive(Default)]
 struct FieldHistory {
+    path: &'static str,
     /// With whether each replaced all earlier ones.
     values: Vec<(Index, Written, bool)>,
     live: Vec<Index>,
@@ -189,6 +192,13 @@ impl FieldHistory {
                 break;
             }
         }
-        calendars.documents().rules(graph).ranked(live).pop()?.leaf.as_str().map(str::to_owned)
+        calendars
+            .documents()
+            .rules(graph)
+            .ranked(self.path, live)
+            .pop()?
+            .leaf
+            .as_str()
+            .map(str::to_owned)
     }
 }

@@ -165,7 +165,7 @@ fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
 }
 
 /// Names the first later amendment whose text or documents keep a change that a removed one made.
-fn on_removal(before: &Object, after: &Object) -> Vec<String> {
+pub(crate) fn on_removal(before: &Object, after: &Object) -> Vec<String> {
     let (mut removed, kept) = (amendments::all(before), amendments::all(after));
     removed.retain(|day, _| !kept.contains_key(day));
     if removed.is_empty() {
@@ -178,9 +178,7 @@ fn on_removal(before: &Object, after: &Object) -> Vec<String> {
         for gone in removed.keys().filter(|day| old.contains_key(*day)) {
             let unedited = new.range(*gone..).find(|(day, leaf)| old.get(*day) == Some(*leaf));
             let Some((&day, leaf)) = unedited else { continue };
-            let [base, preceding] = [&old, &new].map(|periods| {
-                periods.range(..day).next_back().map_or(Value::Null, |(_, leaf)| leaf.to_json())
-            });
+            let [base, preceding] = [&old, &new].map(|periods| carry::preceding(periods, day));
             let own = leaf.to_json();
             if !own.is_null() && carry::apply(name, &base, &preceding, &own) != Some(own) {
                 warnings.push(format!(

@@ -1,18 +1,20 @@
-//! Carries a change to a policy's text, documents or stay into a later amendment, which stores them whole.
+//! The values of one field in each period. An amendment stores its value whole, so a change to an earlier period has to be
+//! carried into it. Level 4 does that with [`crate::events::merge`], and [`apply`] has the rules of level 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use super::amendments::locate;
+use super::amendments::{ORIGINAL, locate, path_in};
 use super::documents::{self, Document};
-use super::fields::{DOCUMENTS, SUSPENDED};
-use super::text;
+use super::fields::{DOCUMENTS, SUSPENDED, Scope, Term};
+use super::{paths, text};
 use crate::events::event::{Flat, Leaf};
-use crate::events::text::merge;
+use crate::events::merge::{self, Shape};
+use crate::events::text::merge as merge_lines;
 
-/// The fields that authors change in part, by their names in an amendment.
+/// The fields that level 3 carries, apart from stays, by their names in an amendment.
 pub(crate) const FIELDS: [&str; 2] = [text::FIELD, DOCUMENTS.name];
 
 /// A field's value in each period that sets it.
@@ -27,6 +29,60 @@ pub(crate) fn periods<'a>(fields: &'a Flat, name: &str) -> BTreeMap<Date, &'a Le
     periods
 }
 
+/// The value in force in the period of a path, which that period may inherit. Null if there is none.
+pub(crate) fn value_at(fields: &Flat, path: &str) -> Value {
+    let leaf = match locate(path) {
+        Some((day, name)) => periods(fields, name).range(..=day).next_back().map(|(_, leaf)| *leaf),
+        None => fields.get(path),
+    };
+    leaf.map_or(Value::Null, Leaf::to_json)
+}
+
+/// The value in force on the day before an amendment. Null if there is none.
+pub(crate) fn preceding(periods: &BTreeMap<Date, &Leaf>, day: Date) -> Value {
+    periods.range(..day).next_back().map_or(Value::Null, |(_, leaf)| leaf.to_json())
+}
+
+/// A stored path of the field with this name, for rules that are the same in every amendment.
+pub(crate) fn path_of(name: &str) -> String {
+    path_in(Date::ZERO, name)
+}
+
+/// How the field with this name in an amendment merges.
+pub(crate) fn shape(name: &str) -> Option<Shape> {
+    let is_dated = Term::named(&paths::name(name)).is_none_or(|term| term.scope == Scope::Dated);
+    Shape::of(&path_of(name)).filter(|_| is_dated)
+}
+
+/// The fields that an amendment sets and whose value has parts in some period, with their shapes.
+pub(crate) fn with_parts(fields: &Flat) -> BTreeMap<String, Shape> {
+    let located = || fields.iter().filter_map(|(path, leaf)| Some((locate(path)?, leaf)));
+    let amended = located().filter(|((day, _), _)| *day != ORIGINAL);
+    let amended = BTreeSet::from_iter(amended.map(|((_, name), _)| name));
+    let with_shape = |((_, name), leaf): ((Date, &str), &Leaf)| {
+        let shape = amended.contains(name).then(|| shape(name))??;
+        (name == text::FIELD || shape.has_parts(&leaf.to_json())).then(|| (name.to_owned(), shape))
+    };
+    located().filter_map(with_shape).collect()
+}
+
+/// `own` with the change from `before` to `after`: the result in which its passages win the clashes, and the one in which
+/// those of `after` do. `None` if they clash whole.
+pub(crate) fn variants(
+    shape: Shape,
+    before: &Value,
+    after: &Value,
+    own: &Value,
+) -> Option<[Value; 2]> {
+    if before == after || after == own {
+        return Some([own.clone(), own.clone()]);
+    }
+    if before == own {
+        return Some([after.clone(), after.clone()]);
+    }
+    merge::merge(shape, before, &[own, after])?.try_into().ok()
+}
+
 /// `own` with the change from `before` to `after`. `None` if both change the same paragraph or document.
 pub(crate) fn apply(name: &str, before: &Value, after: &Value, own: &Value) -> Option<Value> {
     if before == after || after == own {
@@ -38,7 +94,8 @@ pub(crate) fn apply(name: &str, before: &Value, after: &Value, own: &Value) -> O
     if name == text::FIELD {
         let [before, after, own] =
             [before, after, own].map(|text| text.as_str().unwrap_or_default());
-        return merge(([0; 16], before), &[([1; 16], after), ([2; 16], own)]).map(Value::from);
+        return merge_lines(([0; 16], before), &[([1; 16], after), ([2; 16], own)])
+            .map(Value::from);
     }
     let [old, new, listed] =
         [before, after, own].map(|list| Vec::from_iter(documents::listed(list)));

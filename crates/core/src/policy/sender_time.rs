@@ -17,8 +17,14 @@ use crate::events::event::Flat;
 /// The member of [`PolicyEvent::terms`] that carries a [`Sent`]. It is never stored.
 const MEMBER: &str = "sent";
 
+/// How far a sender's clock can be ahead, in microseconds.
+pub(crate) const LEAD_MAX: i64 = 5 * 60 * 1_000_000;
+
 pub(crate) const OUTDATED: &str =
     "not applied, because Fasti has a change that is newer than this write-back's time";
+const OVERTAKEN: &str =
+    "not applied, because Fasti has a value that is newer than this publication's time";
+pub(crate) const AHEAD: &str = "\"time\" is more than five minutes ahead of this node's clock, so it counts as now; check the sender's clock";
 const SUPERSEDED: &str =
     "not applied, because it was set by a publication from the same source with a later time";
 const UNREADABLE: &str = "\"time\" was ignored; expected an RFC 3339 time with an offset, such as \"2027-03-01T09:00:00Z\"";
@@ -37,7 +43,7 @@ pub(crate) struct Sent {
 /// One policy's times, as Unix times in microseconds. Stored with postcard.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct SentTimes {
-    /// The latest time at which a source set a path, by the hash of both.
+    /// The latest time at which a source set a path, by the hash of both, and at which any source repeated a value.
     pub(crate) fields: BTreeMap<Tag, i64>,
     /// The senders' times of the latest entries that have one, newest first.
     pub(crate) entries: VecDeque<(EntryHash, i64)>,
@@ -51,8 +57,10 @@ pub(crate) struct Sender {
     pub(crate) time: Option<i64>,
     /// The credential and the CloudEvent's source.
     pub(crate) source: String,
+    /// The salt of the policy's first edit. Once that is erased, no repeated value can be guessed from its hash.
+    pub(crate) salt: [u8; 16],
     pub(crate) times: SentTimes,
-    /// For a write-back, the paths that newer edits changed.
+    /// The paths that newer changes have set.
     pub(crate) newer: BTreeSet<String>,
 }
 
@@ -65,6 +73,21 @@ impl Sender {
                 let latest = self.times.fields.entry(self.tag(&path)).or_insert(time);
                 *latest = time.max(*latest);
             }
+        }
+    }
+
+    /// Notes that this publication repeats the adopted value at a path. No entry records that.
+    pub(crate) fn record_repeat(&mut self, path: &str, value: Option<&Value>) {
+        let Some(time) = self.time else { return };
+        let tag = self.repeat_tag(path, value);
+        let latest = self.times.fields.entry(tag).or_insert(time);
+        *latest = time.max(*latest);
+    }
+
+    /// Counts the adopted value at a path as newer if a later publication has repeated it.
+    pub(crate) fn compare_repeat(&mut self, path: &str, value: Option<&Value>) {
+        if self.times.fields.get(&self.repeat_tag(path, value)).copied() > self.time {
+            self.newer.insert(path.to_owned());
         }
     }
 
@@ -86,6 +109,11 @@ impl Sender {
                 .is_some_and(|other| other.starts_with(&prefix))
                 || parents(path).chain([path.as_str()]).any(|path| self.newer.contains(path))
         })
+    }
+
+    /// A repeat holds publications back only while the field has the repeated value.
+    fn repeat_tag(&self, path: &str, value: Option<&Value>) -> Tag {
+        Tag::of(&format!("\0{}\0{path}\0{}", hex::encode(self.salt), json!(value)))
     }
 
     fn tag(&self, path: &str) -> Tag {
@@ -139,6 +167,19 @@ pub(crate) fn drop_superseded(
 ) -> Vec<FieldOutcome> {
     let late = drop_late(kind, fields, event, &|path| sender.is_superseded(&aliases(path)));
     late.iter().map(|path| OutcomeKind::NotApplied.of(path, Some(SUPERSEDED))).collect()
+}
+
+/// Removes the changes that would replace a newer value. `repeats` has the paths at which the publication changes nothing.
+pub(crate) fn drop_overtaken(
+    kind: &mut PolicyKind,
+    fields: &mut Flat,
+    event: &Object,
+    (sender, repeats): (&Sender, &BTreeSet<String>),
+    aliases: &dyn Fn(&str) -> Vec<String>,
+) -> Vec<FieldOutcome> {
+    let is_late = |path: &str| !repeats.contains(path) && sender.is_outdated(&aliases(path));
+    let late = drop_late(kind, fields, event, &is_late);
+    late.iter().map(|path| OutcomeKind::NotApplied.of(path, Some(OVERTAKEN))).collect()
 }
 
 /// Removes and returns the late paths, and a day that would then cross a newer one. `event` is the working copy.

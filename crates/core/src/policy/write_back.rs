@@ -5,23 +5,24 @@ mod copies;
 mod fingerprint;
 mod ignored;
 mod periods;
+mod values;
 
 use fasti_calendar::three_way::{self, Outcome};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use self::base::value;
-pub(crate) use self::base::{Base, Delivered, Schedule, record_of};
+pub(crate) use self::base::{Base, Delivered, Schedule, record_of, value};
 pub(crate) use self::copies::Copies;
 pub(crate) use self::fingerprint::Salt;
 use self::periods::Periods;
+pub(crate) use self::values::History;
 use super::fields::{END, ID, REQUEST, START, TITLE};
 use super::outcomes::FieldOutcome;
 use super::outcomes::OutcomeKind::{Applied, Conflict, NotApplied};
 use super::sender_time::{self, Sender};
 use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, paths};
 use crate::base::error::{CommandError, Object, invalid};
-use crate::events::event::{self, Flat};
+use crate::events::event::{self, Flat, Leaf};
 use crate::events::status::Status;
 
 /// The member of a delivered CloudEvent's data that has the whole payload.
@@ -30,6 +31,7 @@ const PAYLOAD: &str = "fasti:payload";
 const METADATA: [&str; 6] = ["uid", "version", "state", "event", "approval", "fasti:conflict"];
 
 const SUCCESSOR: &str = "this day was set by a successor, which still applies. The new value changes the policy's own last day, for all offices";
+const PARTLY_OUTDATED: &str = "the passages that clash with a newer change in Fasti were not applied; the other edits of this value were merged";
 const UNSEEN: &str =
     "removed the amendment with changes that this record lacked; the policy's history has them";
 
@@ -42,6 +44,19 @@ pub(crate) struct WriteBack {
     pub(crate) periods: Periods,
     /// Whether the system has changed this delivery before.
     pub(crate) is_repeat: bool,
+    pub(crate) merges: Vec<MergedValue>,
+}
+
+/// A value in which both the system and Fasti changed parts.
+pub(crate) struct MergedValue {
+    /// The field's path within an amendment.
+    pub(crate) name: String,
+    /// The value to write.
+    pub(crate) result: Leaf,
+    /// The value as the system sent it.
+    pub(crate) own: Leaf,
+    /// The result in which Fasti's passages win, if any clash and the system's change is newer.
+    pub(crate) rival: Option<Leaf>,
 }
 
 /// The result of [`merge`].
@@ -53,13 +68,15 @@ pub(crate) struct Merged {
     pub(crate) after: Base,
 }
 
-/// Merges a returned record into the working copy. The system's record `held` began as `delivered`.
+/// Merges a returned record into the working copy. The system's record `held` began as `delivered`. Without a `history`,
+/// values are replaced whole.
 pub(crate) fn merge(
     salt: Salt,
     [delivered, held]: [&Base; 2],
     request: &PolicyEvent,
     working_copy: &Object,
     sender: &mut Sender,
+    history: Option<&dyn History>,
 ) -> Result<Merged, CommandError> {
     let payload = payload_of(salt, delivered, request)?;
     let record = paths::flatten(payload.clone())?;
@@ -78,8 +95,11 @@ pub(crate) fn merge(
     let returned = ignored::Returned { salt, delivered, held, record: &record, changes: &changes };
     let mut outcomes = returned.outcomes(request.kind, &payload, working_copy);
     let periods = Periods::of(salt, held, &changes);
-    let stored = record_of(&amendments::on(&periods.select(working_copy), Date::MAX), working_copy);
-    let stored = Value::Object(event::unflatten(&stored));
+    let record_in = |version: &Object| {
+        let terms = amendments::on(&periods.select(version), Date::MAX);
+        Value::Object(event::unflatten(&record_of(&terms, version)))
+    };
+    let stored = record_in(working_copy);
     // A later record of the same delivery also supersedes the fields that it leaves as they were.
     let in_delivery = |path: &str| format!("{}:{path}", request.base().unwrap_or_default());
     let aliases = |path: &str| {
@@ -117,6 +137,33 @@ pub(crate) fn merge(
             collisions.insert(path.clone(), leaf.clone());
         }
     }
+    let (mut merges, mut partial) = (Vec::new(), Vec::new());
+    if let Some(history) = history.filter(|_| !collisions.is_empty()) {
+        let adopted = history.protected().map(record_in);
+        let sides =
+            values::Sides { salt, held, stored: &stored, adopted: adopted.as_ref(), history };
+        for (path, own) in collisions.clone() {
+            let is_newer = !sender.is_outdated(&aliases(&path));
+            let Some([result, other]) = sides.merge(&path, from, &own, is_newer) else { continue };
+            let rival = Some(other).filter(|other| *other != result);
+            if rival.is_some() && !is_newer {
+                // Nothing of it may remain to be written.
+                if stored.pointer(&format!("/{}", paths::target(&path, from)))
+                    == Some(&result.to_json())
+                {
+                    continue;
+                }
+                partial.push(path.clone());
+            }
+            let rival = rival.filter(|_| is_newer);
+            match rival {
+                Some(_) => collisions.insert(path.clone(), result.clone()),
+                None => collisions.remove(&path),
+            };
+            changes.insert(path.clone(), result.clone());
+            merges.push(MergedValue { name: paths::split(&path).1.to_owned(), result, own, rival });
+        }
+    }
     let changes_status = (kind == PolicyKind::Cancel) != Status::has_cancellation(working_copy);
     let collides = |path: &str| collisions.contains_key(path) || path == STATUS && changes_status;
     let is_outdated = |path: &str| collides(path) && sender.is_outdated(&aliases(path));
@@ -125,6 +172,10 @@ pub(crate) fn merge(
     collisions.retain(|path, _| changes.contains_key(path));
     for path in sender_time::set_by(kind, &changes) {
         sender.record(&aliases(path));
+        if partial.iter().any(|other| other == path) {
+            outcomes.push(NotApplied.of(path, Some(PARTLY_OUTDATED)));
+            continue;
+        }
         let is_conflict = collisions.contains_key(path);
         let reason = match paths::split(path) {
             (Some(_), "") if collisions.remove(path).is_some() => Some(UNSEEN),
@@ -140,6 +191,7 @@ pub(crate) fn merge(
             collisions: request.with_fields(PolicyKind::Update, &collisions.collect())?,
             periods,
             is_repeat: held != delivered,
+            merges,
         }),
     };
     Ok(Merged { write, outcomes, after })

@@ -2,6 +2,7 @@
 //! resources.
 
 mod amend;
+pub(crate) mod annotation;
 mod replace;
 
 use serde::de::DeserializeOwned;
@@ -10,9 +11,9 @@ use sha2::{Digest as _, Sha256};
 
 pub use self::amend::Amend;
 pub(crate) use self::amend::MEMBER_EDITS;
+use self::annotation::Annotation;
 pub(crate) use self::replace::KEY_REPLACEMENT;
 pub use self::replace::{KeyRequest, Replace};
-use crate::base::codec;
 use crate::base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
 use crate::base::level::{Activate, Feature};
 use crate::events::event::{self, Leaf};
@@ -582,47 +583,67 @@ impl Statement {
         Self::decode(link.kind, &body.statement)
     }
 
-    /// Reads a body; what is left over after it makes it malformed.
+    /// Reads a body. Bytes after the statement make it malformed, unless they are its annotation.
     pub fn decode(kind: u16, body: &[u8]) -> Result<Self, Unreadable> {
+        Self::decode_annotated(kind, body).map(|(statement, _)| statement)
+    }
+
+    /// Like [`Self::decode`], with the annotation if the body has one.
+    pub(crate) fn decode_annotated(
+        kind: u16,
+        mut body: &[u8],
+    ) -> Result<(Self, Option<Annotation>), Unreadable> {
+        let statement = Self::decode_prefix(kind, &mut body)?;
+        if body.is_empty() {
+            return Ok((statement, None));
+        }
+        let found = annotation::may_follow(kind).then(|| Annotation::decode(&statement, body));
+        Ok((statement, Some(found.flatten().ok_or(Unreadable::Malformed)?)))
+    }
+
+    fn decode_prefix(kind: u16, rest: &mut &[u8]) -> Result<Self, Unreadable> {
         match kind {
-            0 => exactly(body).map(Self::Found),
-            1 => exactly(body).map(Self::Invite),
-            2 => exactly(body).map(Self::Admit),
-            EDIT => exactly(body).map(Self::Edit),
-            4 => exactly(body).map(Self::Remove),
-            5 => exactly(body).map(Self::Succeed),
-            6 => exactly(body).map(|it| Self::Reservation(Reservation::Define(it))),
-            7 => exactly(body).map(|it| Self::Reservation(Reservation::Describe(it))),
-            8 => exactly(body).map(|it| Self::Reservation(Reservation::Book(it))),
-            9 => exactly(body).map(|it| Self::Reservation(Reservation::Grant(it))),
-            10 => exactly(body).map(|it| Self::Reservation(Reservation::Assign(it))),
-            11 => exactly(body).map(|it| Self::Approval(Approval::Propose(it))),
-            12 => exactly(body).map(|it| Self::Approval(Approval::Approve(it))),
-            13 => exactly(body).map(|it| Self::Approval(Approval::Withdraw(it))),
-            14 => exactly(body).map(Self::Review),
-            15 => exactly(body).map(Self::Erase),
-            16 => exactly(body).map(Self::Keep),
-            FOUR_EYES => exactly(body).map(Self::FourEyes),
-            ACTIVATE => exactly(body).map(Self::Activate),
-            19 => exactly(body).map(Cleanup::Expire).map(Self::Cleanup),
-            20 => exactly(body).map(Cleanup::ErasePerson).map(Self::Cleanup),
-            21 => exactly(body).map(Cleanup::PersonErased).map(Self::Cleanup),
-            22 => exactly(body).map(Approval::Reject).map(Self::Approval),
-            23 => exactly(body).map(Approval::Retract).map(Self::Approval),
-            RECEIPT => exactly(body).map(Self::Receipt),
-            SIGN_OFF => exactly(body).map(Self::SignOff),
-            AMEND => exactly(body).map(Self::Amend),
+            0 => take(rest).map(Self::Found),
+            1 => take(rest).map(Self::Invite),
+            2 => take(rest).map(Self::Admit),
+            EDIT => take(rest).map(Self::Edit),
+            4 => take(rest).map(Self::Remove),
+            5 => take(rest).map(Self::Succeed),
+            6 => take(rest).map(|it| Self::Reservation(Reservation::Define(it))),
+            7 => take(rest).map(|it| Self::Reservation(Reservation::Describe(it))),
+            8 => take(rest).map(|it| Self::Reservation(Reservation::Book(it))),
+            9 => take(rest).map(|it| Self::Reservation(Reservation::Grant(it))),
+            10 => take(rest).map(|it| Self::Reservation(Reservation::Assign(it))),
+            11 => take(rest).map(|it| Self::Approval(Approval::Propose(it))),
+            12 => take(rest).map(|it| Self::Approval(Approval::Approve(it))),
+            13 => take(rest).map(|it| Self::Approval(Approval::Withdraw(it))),
+            14 => take(rest).map(Self::Review),
+            15 => take(rest).map(Self::Erase),
+            16 => take(rest).map(Self::Keep),
+            FOUR_EYES => take(rest).map(Self::FourEyes),
+            ACTIVATE => take(rest).map(Self::Activate),
+            19 => take(rest).map(Cleanup::Expire).map(Self::Cleanup),
+            20 => take(rest).map(Cleanup::ErasePerson).map(Self::Cleanup),
+            21 => take(rest).map(Cleanup::PersonErased).map(Self::Cleanup),
+            22 => take(rest).map(Approval::Reject).map(Self::Approval),
+            23 => take(rest).map(Approval::Retract).map(Self::Approval),
+            RECEIPT => take(rest).map(Self::Receipt),
+            SIGN_OFF => take(rest).map(Self::SignOff),
+            AMEND => take(rest).map(Self::Amend),
             SIGN_OFF_REQUESTS => {
-                exactly(body).map(|(sign_off, requests)| Self::SignOffRequests(sign_off, requests))
+                take(rest).map(|(sign_off, requests)| Self::SignOffRequests(sign_off, requests))
             }
-            RETRACT_SIGN_OFF => exactly(body).map(Self::RetractSignOff),
-            SETTING => exactly(body).map(Self::Setting),
-            REPLACE => exactly(body).map(Self::Replace),
+            RETRACT_SIGN_OFF => take(rest).map(Self::RetractSignOff),
+            SETTING => take(rest).map(Self::Setting),
+            REPLACE => take(rest).map(Self::Replace),
             _ => Err(Unreadable::Unknown),
         }
     }
 }
 
-fn exactly<T: DeserializeOwned>(body: &[u8]) -> Result<T, Unreadable> {
-    codec::exactly(body).map_err(|_| Unreadable::Malformed)
+/// Reads a structure from the start of `bytes`, and leaves the rest.
+fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Result<T, Unreadable> {
+    let (value, rest) = postcard::take_from_bytes(bytes).map_err(|_| Unreadable::Malformed)?;
+    *bytes = rest;
+    Ok(value)
 }

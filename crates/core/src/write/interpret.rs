@@ -22,6 +22,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::attendee::Reply;
 pub(crate) use self::change::Change;
+use self::change::Remarks;
 pub(crate) use self::import::Responses;
 use self::layers::{Layers, Replicated};
 pub(crate) use self::ownership::STAYS_PRIVATE;
@@ -29,6 +30,7 @@ pub(crate) use self::personal::is_only_rewritten;
 pub(crate) use self::privacy::PrivateUpdate;
 use self::target::Resolved;
 pub(crate) use self::target::{Target, check_condition, check_not_part, check_uid};
+pub(crate) use self::terms::stored_form;
 use crate::base::actor::Actor;
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::EntryHash;
@@ -49,6 +51,7 @@ use crate::events::{responses, series_edit};
 use crate::policy::effects::Named;
 use crate::policy::{FieldOutcome, advice, marks};
 use crate::replication::replica::{Branch, Replica};
+use crate::replication::statement::annotation::{Cause, FieldNotes};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
 use crate::state::rules::adoption::Scope;
@@ -104,6 +107,9 @@ pub(crate) struct Effect {
     pub(crate) is_own_part: bool,
     /// The days and values of a policy that the request named.
     pub(crate) named: Named,
+    pub(crate) cause: Cause,
+    /// The fields whose values are the results of a merge.
+    pub(crate) merges: FieldNotes,
 }
 
 /// Who makes an edit, and through what.
@@ -145,7 +151,7 @@ pub(crate) fn interpret(
         is_from_system: matches!(change, Change::Import { .. }),
         is_catching_up,
     };
-    let named = change.named(condition, calendars.today());
+    let (named, cause) = (change.named(condition, calendars.today()), change.cause());
     let Layers { replicated, personal } =
         layers::divide(log, calendars, &target, writer.user, change, condition)?;
     let size = personal.as_ref().map_or(0, |data| serde_json::json!(data).to_string().len());
@@ -176,7 +182,7 @@ pub(crate) fn interpret(
     Ok(match interpretation {
         Interpretation::Edit(mut edit) => {
             (edit.0.personal, edit.0.effect.is_own_part) = (personal, is_own_part);
-            edit.0.effect.named = named;
+            (edit.0.effect.named, edit.0.effect.cause) = (named, cause);
             Interpretation::Edit(edit)
         }
         Interpretation::Unchanged(copy) if is_own_part || personal.is_some() => {
@@ -187,6 +193,10 @@ pub(crate) fn interpret(
 }
 
 impl Edit {
+    pub(crate) fn uid(&self) -> &str {
+        &self.0.uid
+    }
+
     pub(crate) fn effect(&self) -> &Effect {
         &self.0.effect
     }
@@ -242,6 +252,8 @@ impl Effect {
             outcomes: Vec::new(),
             is_own_part: false,
             named: Named::default(),
+            cause: Cause::Authored,
+            merges: FieldNotes::new(),
         }
     }
 }
@@ -256,7 +268,8 @@ fn edit_shared_layer(
     time: i64,
 ) -> Result<Interpretation, CommandError> {
     let is_from_file = matches!(change, Change::ReplaceFromFile(_));
-    let (resolved, outcomes) = change::resolve(log, calendars, &target, change, condition)?;
+    let (resolved, Remarks { outcomes, merges }) =
+        change::resolve(log, calendars, &target, change, condition)?;
     match resolved {
         Resolved::Current(mut edits) => {
             if !is_from_file && may_have_participants(target.fields(), &edits) {
@@ -265,7 +278,7 @@ fn edit_shared_layer(
             }
             let mut result = edit_current_version(log, calendars, target, writer, edits, time)?;
             if let Interpretation::Edit(edit) = &mut result {
-                edit.0.effect.outcomes = outcomes;
+                (edit.0.effect.outcomes, edit.0.effect.merges) = (outcomes, merges);
             }
             Ok(result)
         }

@@ -24,6 +24,7 @@ use crate::replication::bodies::resource::Reservation;
 use crate::replication::log::entry::BODY_BYTES_MAX;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::{Branch, Draft, Replica};
+use crate::replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
 use crate::replication::statement::{
     Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
@@ -40,6 +41,7 @@ use crate::state::retention::Keep;
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, meetings};
+use crate::write::authorship::AuthorTime;
 use crate::write::interpret::{
     Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, Target, interpret,
 };
@@ -56,6 +58,7 @@ pub(crate) struct Transaction<'a> {
     actor: Actor,
     time: i64,
     is_catching_up: bool,
+    author_time: AuthorTime,
 }
 
 /// Messages for operators, which are released with the step's other effects.
@@ -65,6 +68,8 @@ pub(crate) struct Notes {
     pub(crate) audit_records: Vec<String>,
     /// Present during a command that reports its effects on policies.
     pub(crate) watch: Option<Watch>,
+    /// The reason that the current command gives for its entries about policies. Empty without one.
+    pub(crate) reason: String,
 }
 
 /// Any statement except an edit of an event, which must come from [`interpret`].
@@ -119,7 +124,7 @@ impl<'a> Transaction<'a> {
         time: i64,
         is_catching_up: bool,
     ) -> Self {
-        Self { log, calendars, notes, actor, time, is_catching_up }
+        Self { log, calendars, notes, actor, time, is_catching_up, author_time: AuthorTime::Now }
     }
 
     /// A nested transaction for another actor.
@@ -159,6 +164,16 @@ impl<'a> Transaction<'a> {
 
     pub(crate) fn time(&self) -> i64 {
         self.time
+    }
+
+    /// Sets the author's time of the edits from now on.
+    pub(crate) fn set_author_time(&mut self, time: AuthorTime) {
+        self.author_time = time;
+    }
+
+    /// Whether the network has authors' times and merges values by their parts.
+    pub(crate) fn is_level_4(&self) -> bool {
+        self.log.levels().active() >= ANNOTATIONS.level
     }
 
     /// Whether the node was restored and may still lack later entries, including its own.
@@ -214,7 +229,7 @@ impl<'a> Transaction<'a> {
 
     /// Writes an edit. Returns its entry, or the event's last one if nothing is shared.
     pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, Effect), CommandError> {
-        let Parts { uid, mut shared, private, personal, branch, effect } = edit.into_parts();
+        let Parts { uid, mut shared, private, personal, branch, mut effect } = edit.into_parts();
         // Only this can fail, so it comes first: a refused edit must not cost the private details.
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
@@ -229,7 +244,8 @@ impl<'a> Transaction<'a> {
                     &mut shared,
                 );
             }
-            let entry = self.append_edit(&uid, shared, branch)?;
+            let annotation = self.annotate(&uid, &shared, &mut effect, branch.is_some());
+            let entry = self.append_edit(&uid, shared, annotation, branch)?;
             if let Some(watch) = &mut self.notes.watch {
                 watch.after_edit(&uid, &effect);
             }
@@ -267,7 +283,7 @@ impl<'a> Transaction<'a> {
     }
 
     pub(crate) fn append(&mut self, record: impl Into<Record>) -> Result<EntryHash, CommandError> {
-        self.append_statement(&record.into().0, None)
+        self.append_statement(&record.into().0, Annotation::default(), None)
     }
 
     /// Applies the pending changes to bookings, which are folded on demand.
@@ -419,18 +435,19 @@ impl<'a> Transaction<'a> {
         review: Option<&str>,
     ) -> Result<(), CommandError> {
         let mark = review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into()))));
+        let restored = Annotation { cause: Cause::Restored, ..Annotation::default() };
         let (mut edits, mut bytes) = (FieldEdits::new(), 0);
         for (path, leaf) in fields {
             let size = path.len() + postcard::to_stdvec(&leaf).map_or(0, |encoded| encoded.len());
             if bytes + size > REWRITE_BYTES && bytes > 0 {
-                self.append_edit(uid, std::mem::take(&mut edits), None)?;
+                self.append_edit(uid, std::mem::take(&mut edits), restored.clone(), None)?;
                 bytes = 0;
             }
             bytes += size;
             edits.extend(mark.clone().into_iter().chain([(path, leaf)]));
         }
         if !edits.is_empty() {
-            self.append_edit(uid, edits, None)?;
+            self.append_edit(uid, edits, restored, None)?;
         }
         Ok(())
     }
@@ -525,26 +542,51 @@ impl<'a> Transaction<'a> {
         self.calendars.cleanup_mut().set_expired(&subject, false);
     }
 
+    fn annotate(
+        &self,
+        uid: &str,
+        edits: &FieldEdits,
+        effect: &mut Effect,
+        is_on_branch: bool,
+    ) -> Annotation {
+        let mut fields = std::mem::take(&mut effect.merges);
+        fields.retain(|path, _| edits.contains_key(path));
+        // An edit on a branch replaces other values than the live ones.
+        if self.is_level_4() && effect.before.is_some() && !is_on_branch {
+            let (state, now) = ((self.log(), self.calendars()), self.time.saturating_mul(1000));
+            self.author_time.note_later(state, (uid, edits), now, &mut fields);
+        }
+        Annotation {
+            time: self.author_time.stated(),
+            cause: effect.cause,
+            fields,
+            ..Annotation::default()
+        }
+    }
+
     fn append_edit(
         &mut self,
         uid: &str,
         edits: FieldEdits,
+        annotation: Annotation,
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
         let edit = EventEdit { uid: uid.to_owned(), fields: edits.into_iter().collect() };
-        self.append_statement(&Statement::Edit(edit), branch)
+        self.append_statement(&Statement::Edit(edit), annotation, branch)
     }
 
     fn append_statement(
         &mut self,
         statement: &Statement,
+        mut annotation: Annotation,
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
         if let Some(watch) = &mut self.notes.watch {
             watch.before_statement(self.log, self.calendars, statement);
         }
-        let draft =
-            Draft { statement, person: self.actor.name().unwrap_or_default(), time: self.time };
+        annotation.reason.clone_from(&self.notes.reason);
+        let person = self.actor.name().unwrap_or_default();
+        let draft = Draft { statement, person, time: self.time, annotation: &annotation };
         match branch {
             None => self.log.append(self.calendars, &draft),
             Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch),

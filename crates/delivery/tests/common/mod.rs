@@ -254,6 +254,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         payload: None,
         conflict: false,
         made: 1_780_000_000_000,
+        changed: None,
         attempt: 1,
         event: event.as_object().expect("an object").clone(),
         policy: None,

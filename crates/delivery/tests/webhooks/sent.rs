@@ -36,6 +36,7 @@ pub(crate) fn delivery(version: u64) -> Delivery {
         payload: None,
         conflict: false,
         made: 1_764_304_000_123,
+        changed: None,
         attempt: 1,
         event: object(json!({ "@type": "Event", "uid": UID, "title": "Jeunesse & sport" })),
         policy: Some(object(json!({ "policy_id": "YSP-2024", "version": "the publisher's" }))),

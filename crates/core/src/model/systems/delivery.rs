@@ -32,6 +32,8 @@ pub struct Delivery {
     pub room_taken: Option<RoomTaken>,
     /// When it came about here (milliseconds since 1970).
     pub made: i64,
+    /// The author's time of the change, as a Unix time in microseconds. `None` if the system gets none of its content.
+    pub changed: Option<i64>,
     /// Which attempt this is, from 1.
     pub attempt: u32,
     /// JSCalendar. What somebody took out of its calendar is cancelled, and has `fasti:removed` besides.

@@ -142,7 +142,7 @@ pub(crate) fn record_of(terms: &Object, event: &Object) -> Flat {
 }
 
 /// The value that a field sets, or `None` if it clears its path.
-pub(super) fn value(path: &str, leaf: &Leaf) -> Option<Value> {
+pub(crate) fn value(path: &str, leaf: &Leaf) -> Option<Value> {
     let value = leaf.to_json();
     let clears = match paths::split(path) {
         (None, rest) if rest == END.name => value.is_null() || value == "" || value == NO_END,

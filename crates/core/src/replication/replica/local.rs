@@ -7,6 +7,7 @@ use crate::base::ids::{EntryHash, Incarnation, LogId};
 use crate::replication::log::entry::{Body, Capacity, Entry, Link, PARENTS_MAX, Run};
 use crate::replication::log::row::Verdict;
 use crate::replication::log::writer::{Writer, next_place};
+use crate::replication::statement::annotation::{ANNOTATIONS, Annotation, may_follow};
 use crate::replication::statement::{EDIT, Statement};
 
 /// A local entry that is about to be appended.
@@ -16,6 +17,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) person: &'a str,
     /// Unix time in milliseconds.
     pub(crate) time: i64,
+    /// Omitted if the entry's kind or level allows none.
+    pub(crate) annotation: &'a Annotation,
 }
 
 /// A position in the causal graph other than the top, for a change made without knowing later ones.
@@ -89,11 +92,11 @@ impl Replica {
     fn append_local(
         &mut self,
         state: &mut dyn StateMachine,
-        &Draft { statement, person, time }: &Draft<'_>,
+        &Draft { statement, person, time, annotation }: &Draft<'_>,
         mut parents: Vec<EntryHash>,
         log: LogId,
     ) -> Result<EntryHash, CommandError> {
-        let (kind, encoded) = statement.encode();
+        let (kind, mut encoded) = statement.encode();
         let (seq, prev) = next_place(&self.graph, self.network, &log);
         if seq > 1 {
             parents.retain(|hash| *hash != prev);
@@ -101,6 +104,13 @@ impl Replica {
         let indexes: Vec<_> =
             parents.iter().chain([&prev]).filter_map(|hash| self.graph.index(hash)).collect();
         self.levels.require_kind(&self.graph, kind, &indexes)?;
+        let annotated = annotation.encode();
+        if !annotated.is_empty()
+            && may_follow(kind)
+            && self.levels.at(&self.graph, &indexes) >= ANNOTATIONS.level
+        {
+            encoded.extend(annotated);
+        }
         if encoded.len() > Capacity::BASE.bytes || statement.operations() > Capacity::BASE.fields {
             let capacity = self.levels.capacity(&self.graph, kind, &indexes);
             capacity.check_bytes(encoded.len())?;

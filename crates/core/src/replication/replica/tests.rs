@@ -76,7 +76,8 @@ impl Node {
     }
 
     fn append(&mut self, statement: &Statement) -> Result<EntryHash, CommandError> {
-        self.log.append(&mut self.state, &Draft { statement, person: "", time: 1 })
+        let annotation = &Default::default();
+        self.log.append(&mut self.state, &Draft { statement, person: "", time: 1, annotation })
     }
 
     fn receive(&mut self, sender: &mut Self) -> Verdict {

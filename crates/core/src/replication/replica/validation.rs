@@ -14,6 +14,7 @@ use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::membership::Membership;
 use crate::replication::membership::removal::{decide, proposal};
 use crate::replication::membership::roster::{Context, Proposal};
+use crate::replication::statement::annotation::ANNOTATIONS;
 use crate::replication::statement::{
     ACTIVATE, AMEND, EDIT, NEWEST, REPLACE, Role, Statement, Unreadable,
 };
@@ -80,11 +81,14 @@ impl<'a> Validator<'a> {
         if size > BODY_BYTES_MAX && size > self.levels.capacity(graph, kind, parents).bytes {
             return Some(Err(Rejection::Malformed));
         }
-        match Statement::decode(kind, &body.statement) {
-            Ok(statement) if matches!(kind, EDIT | AMEND) && !statement.is_well_formed() => {
+        match Statement::decode_annotated(kind, &body.statement) {
+            Ok((_, Some(_))) if self.levels.at(graph, parents) < ANNOTATIONS.level => {
                 Some(Err(Rejection::Malformed))
             }
-            Ok(statement) => Some(Ok(statement)),
+            Ok((statement, _)) if matches!(kind, EDIT | AMEND) && !statement.is_well_formed() => {
+                Some(Err(Rejection::Malformed))
+            }
+            Ok((statement, _)) => Some(Ok(statement)),
             Err(Unreadable::Malformed | Unreadable::Erased) => Some(Err(Rejection::Malformed)),
             Err(Unreadable::Unknown) => None,
         }

@@ -2,9 +2,11 @@
 //! entries about it that count, whatever the order in which they come: taking them one by one is the same as folding them
 //! anew, which is done where earlier ones cease to count, or begin to. `replica` decides which entries count.
 
+mod ancestry;
 pub(crate) mod edits;
 mod newest;
 mod past;
+pub(crate) mod ranking;
 mod reconcile;
 #[cfg(test)]
 mod tests;
@@ -32,7 +34,8 @@ use crate::replication::statement::{EventEdit, Statement};
 use self::edits::Edits;
 use self::newest::Newest;
 use self::past::{Noted, Past};
-use self::reconcile::{Merged, RemovedGuest, Rules, Source, Texts};
+use self::ranking::{AuthorshipCache, Rules};
+use self::reconcile::{Merged, RemovedGuest, Source, Variants};
 use self::times::ScheduleWrites;
 
 /// Events that are kept at hand after a step, as what was edited just now is often edited again.
@@ -70,8 +73,8 @@ struct Open {
     document: Result<Document, Broken>,
     /// Entries that were folded since it is at hand: what they wrote is often replaced soon.
     known: BTreeMap<Author, Index>,
-    /// A cache, because merging a text reads the history.
-    texts: RefCell<Texts>,
+    /// A cache, because merging a value reads the history.
+    variants: RefCell<Variants>,
     /// A cache until the next edit.
     newest: OnceCell<Newest>,
     /// Whether the schedule or a policy's terms have concurrent edits that may conflict. Otherwise merging needs no history.
@@ -114,6 +117,7 @@ pub(crate) struct Documents {
     /// Rows of others, which entries were noted in or looked for; and whether they are to be stored.
     rows: BTreeMap<About, (Row, bool)>,
     activations: BTreeMap<Index, Level>,
+    authorships: AuthorshipCache,
 }
 
 impl Documents {
@@ -124,6 +128,7 @@ impl Documents {
             open: BTreeMap::new(),
             rows: BTreeMap::new(),
             activations: BTreeMap::new(),
+            authorships: AuthorshipCache::default(),
         }
     }
 
@@ -140,7 +145,7 @@ impl Documents {
     }
 
     pub(crate) fn rules<'a>(&'a self, graph: &'a Graph) -> Rules<'a> {
-        Rules { graph, activations: &self.activations }
+        Rules { graph, activations: &self.activations, cache: &self.authorships }
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -330,7 +335,7 @@ impl Documents {
     fn merged(&self, graph: &Graph, open: &Open) -> Merged {
         let Ok(document) = &open.document else { return Merged::default() };
         let (rules, (mut fields, contested)) = (self.rules(graph), document.fields());
-        let values = |path: &str| rules.ranked(document.values(path));
+        let values = |path: &str| rules.ranked(path, document.values(path));
         if rules.ranks_by_time() {
             fields.extend(
                 contested.iter().filter_map(|path| Some((path.clone(), values(path).pop()?))),
@@ -344,7 +349,7 @@ impl Documents {
         };
         let source =
             Source { rules, entries: &entries, read: &|at| edit_of(graph, at), values: &values };
-        source.reconcile(&mut merged, &mut open.texts.borrow_mut());
+        source.reconcile(&mut merged, &mut open.variants.borrow_mut());
         merged
     }
 
@@ -360,8 +365,23 @@ impl Documents {
     pub(crate) fn values(&self, graph: &Graph, uid: &str, path: &str) -> Vec<Written> {
         self.look(graph, uid, |open| {
             let values = open.document.as_ref().map(|document| document.values(path));
-            self.rules(graph).ranked(values.unwrap_or_default())
+            self.rules(graph).ranked(path, values.unwrap_or_default())
         })
+    }
+
+    /// Like [`Self::values`], but each value has the edits of the others that it does not clash with.
+    pub(crate) fn variants(&self, graph: &Graph, uid: &str, path: &str) -> Vec<Written> {
+        let mut values = self.values(graph, uid, path);
+        if values.len() > 1 {
+            let variants = self.look(graph, uid, |open| {
+                self.merged(graph, open);
+                open.variants.borrow().get(path).cloned().flatten()
+            });
+            // Below level 4, a merged text has one result.
+            let variants = variants.unwrap_or_default().into_iter().cycle();
+            values.iter_mut().zip(variants).for_each(|(value, leaf)| value.leaf = leaf);
+        }
+        values
     }
 
     /// What shows, by path; none if there is no such event.
@@ -512,7 +532,7 @@ impl Open {
             row,
             document: Ok(Document::new()),
             known: BTreeMap::new(),
-            texts: RefCell::default(),
+            variants: RefCell::default(),
             newest: OnceCell::new(),
             may_clash: false,
             stored_may_clash: false,
@@ -590,7 +610,9 @@ impl Open {
         changed.overwrites |= edit.fields.iter().any(|(path, _)| overwrite::is_mark(path));
         changed.by.push(at);
         changed.is_concurrent |= self.row.latest.len() > 1;
-        self.texts.get_mut().retain(|path, _| edit.fields.iter().all(|(other, _)| other != path));
+        self.variants
+            .get_mut()
+            .retain(|path, _| edit.fields.iter().all(|(other, _)| other != path));
     }
 }
 

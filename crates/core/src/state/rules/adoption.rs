@@ -13,6 +13,7 @@ use crate::policy::{self, TIMELINES};
 use crate::replication::log::graph::Index;
 use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::replica::Replica;
+use crate::replication::statement::annotation::Cause;
 use crate::replication::statement::{EDIT, is_sign_off};
 use crate::state::CalendarState;
 use crate::state::approvals::{Ignoring, Policy, Quoted, What, is_same_substance};
@@ -244,7 +245,16 @@ impl<'a> Scope<'a> {
     /// Whether an edit was written in one transaction with a decision, just before it.
     pub(crate) fn is_written_with(self, edit: Index, decision: Index) -> bool {
         let (edited, node) = (self.log.graph().node(edit), self.log.graph().node(decision));
-        node.parents.contains(&edit) && node.time == edited.time
+        let follows = |at: &Index| {
+            *at == edit
+                || self.is_carried(*at) && self.log.graph().node(*at).parents.contains(&edit)
+        };
+        node.time == edited.time && node.parents.iter().any(follows)
+    }
+
+    /// Whether an edit only takes a withdrawn change out of later amendments. It makes no one an author.
+    pub(crate) fn is_carried(self, at: Index) -> bool {
+        self.calendars.documents().rules(self.log.graph()).authorship(at).cause == Cause::Carried
     }
 
     /// The basis without any approval, and the edits that await one.

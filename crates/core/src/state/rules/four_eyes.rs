@@ -48,7 +48,10 @@ fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTr
     let (graph, edits) = (record.scope.log.graph(), record.scope.edits(&record.uid));
     let Pending { reviews, left_over, discarded, .. } = record.pending();
     let is_open = |at: &Index| {
-        !graph.is_ancestor(*at, reviews) && !discarded.contains(at) && !restores(record, *at)
+        !graph.is_ancestor(*at, reviews)
+            && !discarded.contains(at)
+            && !restores(record, *at)
+            && !record.scope.is_carried(*at)
     };
     let mut found = match selected {
         Some(changes) => changes.iter().flat_map(|change| change.edits.clone()).collect(),
@@ -71,7 +74,9 @@ fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTr
         selected
             .is_none_or(|changes| changes.iter().any(|change| selection::covers(key, &change.key)))
     };
-    let returned = discards::returned(record).into_iter().filter(|(_, key)| is_selected(key));
+    let returned = discards::returned(record)
+        .into_iter()
+        .filter(|(at, key)| is_selected(key) && !record.scope.is_carried(*at));
     found.extend(returned.map(|(at, _)| at));
     found
 }

@@ -223,6 +223,14 @@ impl<'a> PolicyRecord<'a> {
         self.adopted.as_ref().filter(|_| !self.is_revoked)
     }
 
+    /// Whether a plain edit takes effect without an approval.
+    pub(crate) fn applies_edits_at_once(&self) -> bool {
+        let Scope { log, calendars, .. } = self.scope;
+        self.basis == Basis::Published
+            && !self.is_revoked
+            && !calendars.settings().requires_approval(log.graph(), &|_| true)
+    }
+
     /// The version that calendars show, before dates, labels and notes are applied. See [`super::effective`].
     pub(crate) fn shown(&self) -> Cow<'_, Object> {
         let working = &self.working().event;

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use super::claims;
 use super::events::write;
 use super::selection::{Selection, keys};
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
+use super::{carry, claims};
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::Feature;
 use crate::events::policy_terms::Policy;
@@ -169,7 +169,7 @@ pub(crate) fn reject(
         && let Interpretation::Edit(edit) =
             tx.interpret(&uid, Change::Revert(restored), &Condition::Always)?
     {
-        let (_, effect) = tx.commit(*edit)?;
+        let (_, effect) = carry::commit(tx, *edit)?;
         claims::follow_edit(tx, &uid, effect.before.as_ref(), &effect.after)?;
     }
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)

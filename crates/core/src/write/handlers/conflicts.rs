@@ -37,8 +37,11 @@ pub(crate) fn resolve(
     if let Conflict::Field { uid, path } = &conflict
         && let Some(found) = outdated::listed(Scope::now(log, calendars), uid, path)
     {
-        let keeps_both = check_offered(tx, &conflict, choice)? == outdated::BOTH;
-        let value = found.merged().filter(|_| keeps_both).unwrap_or(found.value);
+        let value = match check_offered(tx, &conflict, choice)? {
+            outdated::BOTH => found.merged().unwrap_or(found.value),
+            outdated::EARLIER => found.preceding,
+            _ => found.value,
+        };
         return choose(tx, uid, path, value);
     }
     match (&conflict, choice.as_str()) {

@@ -1,6 +1,6 @@
 //! Commands that write one event or calendar.
 
-use super::{claims, publisher, submission};
+use super::{carry, claims, publisher, submission};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
 use crate::events::meeting::Meeting;
@@ -192,7 +192,7 @@ pub(super) fn apply(
         }
     };
     let (entry, Effect { before, after, etag, warnings, outcomes, is_own_part, .. }) =
-        tx.commit(*edit)?;
+        carry::commit(tx, *edit)?;
     if !is_own_part {
         claims::follow_edit(tx, uid, before.as_ref(), &after)?;
         submission::submit_if_required(tx, uid);

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::carry;
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
 use crate::base::error::{CommandError, Who, Written, only};
 use crate::base::level::Feature;
@@ -78,7 +79,7 @@ pub(super) fn adopt<'a>(
 
     let (entry, mut warnings) = match interpretation {
         Interpretation::Edit(edit) => {
-            let (entry, effect) = tx.commit(*edit)?;
+            let (entry, effect) = carry::commit(tx, *edit)?;
             (entry, effect.warnings)
         }
         _ => (history::last_entry(log, calendars, &uid), Vec::new()),

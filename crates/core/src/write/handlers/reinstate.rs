@@ -53,7 +53,7 @@ pub(crate) fn reinstate(tx: &mut Transaction<'_>, id: &str) -> Result<(), Comman
         if is_published && let Some(terms) = content.get_mut(Policy::FIELD) {
             terms[REVIEW.name] = marks::PROPOSAL.into();
         }
-        write(tx, &uid, Change::Revert(content), &Condition::Always)?;
+        write(tx, &uid, Change::Reinstate(content), &Condition::Always)?;
     }
     if was_proposed && !tx.policy(&uid).is_working_copy_proposed() {
         propose(tx, id, &Condition::Always)?;

@@ -1,10 +1,16 @@
 //! Loads and stores the times with which a publication's own is compared.
 
+use std::collections::BTreeSet;
+
+use crate::base::mutation::{Mutation, is};
+use crate::events::document::author;
+use crate::events::event::{self, Leaf};
 use crate::policy::amendments::{self, ORIGINAL};
 use crate::policy::fields::Term;
-use crate::policy::sender_time::{Sender, Sent};
+use crate::policy::sender_time::{AHEAD, LEAD_MAX, Sender, Sent};
 use crate::policy::{PolicyEvent, STATUS, marks, paths};
 use crate::replication::log::graph::Index;
+use crate::replication::statement::annotation::Cause;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
@@ -23,30 +29,116 @@ pub(super) fn load(
     if lead.map_or(is_delivery, |lead| lead >= 0 && (is_delivery || lead < VERSION_LEAD_MAX)) {
         return None;
     }
-    let (uid, graph, now) = (request.uid(), tx.log().graph(), tx.time().saturating_mul(1000));
-    let (time, times) = (time.min(now), tx.calendars().sent().get(&uid));
-    // An edit counts from its sender's time if this node knows that, and otherwise from its entry's.
-    let is_newer = |at: &Index| {
-        let node = graph.node(*at);
-        let sent = times.entries.iter().find(|(entry, _)| *entry == node.hash);
-        sent.map_or(node.time.saturating_mul(1000).min(now), |(_, sent)| *sent) > time
-    };
-    let edits = version.map(|_| history::edits(tx.log(), tx.calendars(), &uid)).unwrap_or_default();
-    let edits = edits.into_iter().filter(is_newer).filter_map(|at| edit_of(graph, at));
-    let newer =
-        edits.flat_map(|edit| edit.fields).filter_map(|(path, _)| in_payload(&path)).collect();
+    let (uid, now) = (request.uid(), tx.time().saturating_mul(1000));
+    let time = if is_too_far_ahead(tx, time) { now } else { time };
     let source = format!("{}\0{source}", tx.actor().name().unwrap_or_default());
-    Some(Sender { time: Some(time), source, times, newer })
+    let times = tx.calendars().sent().get(&uid);
+    let graph = tx.log().graph();
+    let first = tx.calendars().documents().created(graph, &uid);
+    let salt = first
+        .and_then(|by| graph.body(graph.index_by_prefix(&by)?))
+        .map_or([0; 16], |body| body.salt);
+    let mut sender = Sender { time: Some(time), source, salt, times, ..Sender::default() };
+    let mut newer = newer_writes(tx, &uid, time);
+    if version.is_some() {
+        newer.retain(|write| write.cause != Cause::Carried);
+        sender.newer = newer_below_level_4(tx, &uid, &sender);
+    } else {
+        retain_adopted(tx, &uid, &mut newer);
+    }
+    sender.newer.extend(newer.iter().filter_map(|write| in_payload(&write.path)));
+    Some(sender)
+}
+
+/// The warning for a time that counts as now.
+pub(super) fn warning(tx: &Transaction<'_>, request: &PolicyEvent) -> Option<String> {
+    is_too_far_ahead(tx, Sent::of(request)?.time).then(|| AHEAD.to_owned())
 }
 
 /// Call it once a publication has succeeded. Its entries begin at `first_new`.
 pub(super) fn store(tx: &mut Transaction<'_>, uid: &str, sender: Sender, first_new: Index) {
     let Sender { time: Some(time), mut times, .. } = sender else { return };
     let graph = tx.log().graph();
-    for at in (first_new..graph.len()).filter(|at| edit_of(graph, *at).is_some()) {
+    // From level 4, the entries have the time.
+    for at in
+        (first_new..graph.len()).filter(|at| !tx.is_level_4() && edit_of(graph, *at).is_some())
+    {
         times.entries.push_front((graph.node(at).hash, time));
     }
     tx.sent_mut().set(uid, times);
+}
+
+/// A field of an edit.
+struct Write {
+    at: Index,
+    path: String,
+    leaf: Option<Leaf>,
+    cause: Cause,
+}
+
+fn is_too_far_ahead(tx: &Transaction<'_>, time: i64) -> bool {
+    time > tx.time().saturating_mul(1000).saturating_add(LEAD_MAX)
+}
+
+/// The writes of level 4 with a later author's time. A time from a clock that is far ahead proves nothing.
+fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
+    let (graph, mut writes) = (tx.log().graph(), Vec::new());
+    let rules = tx.calendars().documents().rules(graph);
+    for at in history::edits(tx.log(), tx.calendars(), uid) {
+        // The header spares reading old edits.
+        if graph.node(at).time.saturating_mul(1000).saturating_add(LEAD_MAX) <= time
+            || !rules.is_level_4(at)
+        {
+            continue;
+        }
+        let authorship = rules.authorship(at);
+        let edit = (authorship.latest(|_| true) > time).then(|| edit_of(graph, at)).flatten();
+        for (path, leaf) in edit.into_iter().flat_map(|edit| edit.fields) {
+            let written = authorship.time_of(&path);
+            if written > time && !is_too_far_ahead(tx, written) {
+                writes.push(Write { at, path, leaf, cause: authorship.cause });
+            }
+        }
+    }
+    writes
+}
+
+/// Keeps the writes by which users and systems chose the adopted values.
+fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
+    writes.retain(|write| write.cause == Cause::Authored && !is(Mutation::IgnoreNewer));
+    if writes.is_empty() {
+        return;
+    }
+    let (record, graph) = (tx.policy(uid), tx.log().graph());
+    let [adopted, working] = [record.content(), record.working().event.object()]
+        .map(|version| event::flatten(version).unwrap_or_default());
+    let is_adopted = |Write { at, path, leaf, .. }: &Write| {
+        if let Some(day) = marks::removal(path) {
+            return leaf.is_some()
+                && marks::under(&adopted, &amendments::path_in(day, "")).next().is_none();
+        }
+        let is_merged = || {
+            let values = tx.calendars().documents().values(graph, uid, path);
+            values.iter().any(|value| value.by == author(&graph.node(*at).hash))
+        };
+        adopted.get(path) == leaf.as_ref() || adopted.get(path) == working.get(path) && is_merged()
+    };
+    writes.retain(|write| record.basis.is_adopted() && is_adopted(write));
+}
+
+/// The paths that edits below level 4 changed later. Such an edit counts from its sender's time if this node knows that,
+/// and otherwise from its entry's.
+fn newer_below_level_4(tx: &Transaction<'_>, uid: &str, sender: &Sender) -> BTreeSet<String> {
+    let (graph, now) = (tx.log().graph(), tx.time().saturating_mul(1000));
+    let is_newer = |at: &Index| {
+        let node = graph.node(*at);
+        let sent = sender.times.entries.iter().find(|(entry, _)| *entry == node.hash);
+        Some(sent.map_or(node.time.saturating_mul(1000).min(now), |(_, sent)| *sent)) > sender.time
+            && !tx.calendars().documents().rules(graph).is_level_4(*at)
+    };
+    let edits = history::edits(tx.log(), tx.calendars(), uid).into_iter().filter(is_newer);
+    let fields = edits.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields);
+    fields.filter_map(|(path, _)| in_payload(&path)).collect()
 }
 
 /// The path in a payload that corresponds to a stored one.

@@ -1,7 +1,10 @@
 //! Applies a publication without a base. One with a time or an ETag gets an outcome for each field.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
+use super::repeats::Adopted;
 use super::{events, sender};
 use crate::base::error::{CommandError, Condition, Object, Written};
 use crate::events::event::unflatten;
@@ -12,10 +15,11 @@ use crate::policy::sender_time::{self, Sender};
 use crate::policy::write_back::record_of;
 use crate::policy::{PolicyEvent, STATUS, amendments, paths};
 use crate::state::rules::meetings;
+use crate::write::authorship::AuthorTime;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
-/// Writes the fields that no later publication of the same source has set.
+/// Writes the fields that have no newer value.
 pub(crate) fn publish(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
@@ -35,10 +39,30 @@ pub(crate) fn publish(
         let day = if path == SUSPENDED.name { Some(today) } else { supplier.map(|(day, _)| *day) };
         vec![paths::target(path, from), paths::target(path, from.or(day))]
     };
-    let mut outcomes = match event.is_empty() {
-        true => Vec::new(),
-        false => sender_time::drop_superseded(&mut kind, &mut fields, &event, &sender, &aliases),
-    };
+    // A matching ETag shows that the sender has seen every value.
+    let has_base = tx.is_level_4() && matches!(request.condition, Condition::Matches(_));
+    let (mut outcomes, mut repeats) = (Vec::new(), Vec::new());
+    if !event.is_empty() && !has_base {
+        outcomes = sender_time::drop_superseded(&mut kind, &mut fields, &event, &sender, &aliases);
+    }
+    if !event.is_empty() && tx.is_level_4() && sender.time.is_some() {
+        let adopted = Adopted::of(tx, request);
+        repeats = adopted.repeats(kind, &fields);
+        if !has_base {
+            adopted.compare_repeats(kind, &fields, &mut sender);
+            let unchanged = BTreeSet::from_iter(repeats.iter().map(|repeat| repeat.path.clone()));
+            let known = (&sender, &unchanged);
+            outcomes.extend(sender_time::drop_overtaken(
+                &mut kind,
+                &mut fields,
+                &event,
+                known,
+                &aliases,
+            ));
+        }
+    }
+    let stated = if has_base { AuthorTime::WithBase } else { AuthorTime::WithoutBase };
+    tx.set_author_time(sender.time.map_or(AuthorTime::Now, stated));
     let mut written = if outcomes.is_empty() {
         events::publish(tx, request)?
     } else if sender_time::is_empty(kind, &fields) {
@@ -65,6 +89,8 @@ pub(crate) fn publish(
         outcomes.push(if is_pending { Pending } else { Applied }.of(path, None));
     }
     drop(record);
+    repeats.iter().for_each(|repeat| sender.record_repeat(&repeat.target, repeat.value.as_ref()));
+    written.warnings.extend(sender::warning(tx, request));
     sender::store(tx, &uid, sender, first_new);
     tx.report(outcomes, false, &mut written.warnings);
     Ok(written)

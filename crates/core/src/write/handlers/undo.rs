@@ -80,7 +80,7 @@ pub(crate) fn restore(
         let authority = if has_day { Authority::Terms } else { Authority::Calendar };
         align_days(&target, &mut edits, authority)?;
     }
-    write(tx, uid, Change::Fields(edits), condition)
+    write(tx, uid, Change::Undo(edits), condition)
 }
 
 /// Keeps a policy's days and its calendar schedule the same when only some of their fields return to earlier values.
@@ -265,7 +265,7 @@ fn undo_event(
     }
     if !edits.is_empty()
         && !is_preview
-        && let Err(error) = write(tx, &uid, Change::Fields(edits), &Condition::Always)
+        && let Err(error) = write(tx, &uid, Change::Undo(edits), &Condition::Always)
     {
         (problem, fields) = (Some(error.to_string()), Vec::new());
     }

@@ -1,5 +1,6 @@
 //! Applies a publication that returns a delivery's base.
 
+use super::earlier_values::Earlier;
 use super::{events, publisher, sender};
 use crate::base::error::{CommandError, Condition, Written};
 use crate::events::event::FieldEdits;
@@ -8,6 +9,7 @@ use crate::policy::PolicyEvent;
 use crate::policy::sender_time::OUTDATED;
 use crate::policy::write_back::{Base, Merged, Salt, merge};
 use crate::state::calendars::documents::edit_of;
+use crate::write::authorship::AuthorTime;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
@@ -24,8 +26,12 @@ pub(crate) fn write_back(
     let (uid, first_new) = (request.uid(), tx.log().graph().len());
     let current = tx.event(&uid)?.event.into_object();
     let mut sender = sender::load(tx, request, Some(version)).unwrap_or_default();
-    let Merged { write, mut outcomes, after } =
-        merge(salt, [delivered, held], request, &current, &mut sender)?;
+    let run = |tx: &Transaction<'_>, bases, sender: &mut _| {
+        let history = tx.is_level_4().then(|| Earlier::new(tx, request));
+        merge(salt, bases, request, &current, sender, history.as_ref().map(|found| found as _))
+    };
+    let Merged { write, mut outcomes, after } = run(tx, [delivered, held], &mut sender)?;
+    tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
     let is_echo = write.is_none() && after == *held && held.matches(delivered);
     let mut written = if let Some(changes) = &write {
         events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?
@@ -34,7 +40,7 @@ pub(crate) fn write_back(
             events::write(tx, &uid, Change::Fields(FieldEdits::new()), &Condition::Always)?;
         // The system may have lost the response to its edit.
         let is_retry = !is_echo && after == *held;
-        let first = is_retry.then(|| merge(salt, [delivered; 2], request, &current, &mut sender));
+        let first = is_retry.then(|| run(tx, [delivered; 2], &mut sender));
         let (edit, earlier) =
             first.and_then(Result::ok).map(|first| (first.write, first.outcomes)).unzip();
         let earlier = earlier.into_iter().flatten();
@@ -51,6 +57,7 @@ pub(crate) fn write_back(
     }
     sender::store(tx, &uid, sender, first_new);
     written.warnings.extend_from_slice(&request.warnings);
+    written.warnings.extend(sender::warning(tx, request));
     let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok((written, (!is_echo).then_some(after), is_unexpected))

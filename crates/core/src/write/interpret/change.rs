@@ -21,8 +21,9 @@ use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::{ImportEdit, Observation};
 use crate::policy::effects::Named;
 use crate::policy::write_back::WriteBack;
-use crate::policy::{FieldOutcome, PolicyEvent, text};
+use crate::policy::{FieldOutcome, PolicyEvent, marks, text};
 use crate::replication::replica::Replica;
+use crate::replication::statement::annotation::{ANNOTATIONS, Cause, FieldNotes};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::adoption::Basis;
@@ -80,8 +81,14 @@ pub(crate) enum Change<'a> {
     },
     /// Restores earlier content, and keeps the preserved iCalendar lines.
     Revert(Object),
+    /// Like [`Self::Revert`], for a pending change that returns.
+    Reinstate(Object),
     /// Edits that the core computed from the event's history.
     Fields(FieldEdits),
+    /// Like [`Self::Fields`], for edits that restore earlier values.
+    Undo(FieldEdits),
+    /// Takes the passages of a rejected or removed change out of later amendments.
+    Carry(FieldEdits, FieldNotes),
     /// A merge patch for a calendar's properties, or `None` to delete the calendar.
     Calendar(Option<Object>),
     /// Divides the event again after its calendar's privacy changed.
@@ -103,33 +110,62 @@ impl Change<'_> {
             Self::Replace(event) | Self::ReplaceFromFile(event) | Self::Patch(event) => {
                 Named::by_event(event, has_etag)
             }
-            Self::Choose { .. } | Self::Revert(_) | Self::Fields(_) => Named::ALL,
+            Self::Choose { .. }
+            | Self::Revert(_)
+            | Self::Reinstate(_)
+            | Self::Fields(_)
+            | Self::Undo(_)
+            | Self::Carry(..) => Named::ALL,
             _ => Named::default(),
+        }
+    }
+
+    pub(super) fn cause(&self) -> Cause {
+        match self {
+            Self::Revert(_) | Self::Undo(_) => Cause::Restored,
+            Self::Carry(..) => Cause::Carried,
+            _ => Cause::Authored,
         }
     }
 }
 
-/// Only a save of an existing event has outcomes.
+/// What resolving a change finds out about its fields.
+#[derive(Default)]
+pub(super) struct Remarks {
+    /// Only a save of an existing event has outcomes.
+    pub(super) outcomes: Vec<FieldOutcome>,
+    pub(super) merges: FieldNotes,
+}
+
 pub(super) fn resolve(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     change: Change<'_>,
     condition: &Condition,
-) -> Result<(Resolved, Vec<FieldOutcome>), CommandError> {
+) -> Result<(Resolved, Remarks), CommandError> {
     let (uid, fields) = (target.uid(), target.fields());
     let save = |edits, saw_effective: bool| {
-        let named = terms::resolve(log, calendars, fields, edits)?;
+        let mut named = terms::resolve(log, calendars, fields, edits)?;
+        let record = saw_effective.then(|| PolicyRecord::now(log, calendars, uid));
+        let adopted = record.as_ref().and_then(PolicyRecord::protected).map(event::flatten);
+        let mut base = adopted.transpose()?;
+        let awaits_approval = |record: PolicyRecord<'_>| {
+            named.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once()
+        };
+        if let Some(base) = &mut base
+            && log.levels().active() >= ANNOTATIONS.level
+            && record.is_some_and(awaits_approval)
+        {
+            seen::merge_with_pending(fields, base, &mut named);
+        }
         let names_end = saw_effective || named.contains_key(LAST_DAY);
         let mut edits = target.complete(named)?;
         if !names_end && edits.contains_key(LAST_DAY) {
             terms::keep_days_pending(log, calendars, uid, &mut edits);
         }
-        let record = saw_effective.then(|| PolicyRecord::now(log, calendars, uid));
-        let adopted = record.as_ref().and_then(PolicyRecord::protected).map(event::flatten);
-        let outcomes =
-            seen::outcomes(target, adopted.transpose()?.as_ref().unwrap_or(fields), &edits);
-        Ok((Resolved::Current(edits), outcomes))
+        let outcomes = seen::outcomes(target, base.as_ref().unwrap_or(fields), &edits);
+        Ok((Resolved::Current(edits), Remarks { outcomes, ..Remarks::default() }))
     };
     // A program that read the effective version says so with that version's ETag.
     let seen = match condition {
@@ -143,10 +179,10 @@ pub(super) fn resolve(
     let edits = match change {
         Change::Import { edit, observed, branch_log } => {
             let resolved = import::compare(log, calendars, target, edit, observed, branch_log)?;
-            return Ok((resolved, Vec::new()));
+            return Ok((resolved, Remarks::default()));
         }
         Change::Respond(reply) => attendee::respond(target, &reply),
-        Change::Reclassify => return Ok((Resolved::Reclassify, Vec::new())),
+        Change::Reclassify => return Ok((Resolved::Reclassify, Remarks::default())),
         Change::Publish(publication) => {
             check_condition(condition, target.current())?;
             publication::edits(log, calendars, target, publication, None)
@@ -157,7 +193,8 @@ pub(super) fn resolve(
         }
         Change::WriteBack(changes) => {
             check_condition(condition, target.current())?;
-            write_back::edits(log, calendars, target, changes)
+            let (edits, merges) = write_back::edits(log, calendars, target, changes)?;
+            return Ok((Resolved::Current(edits), Remarks { merges, ..Remarks::default() }));
         }
         Change::PolicyRow { publication, periods, cleared, .. } => {
             let mut edits =
@@ -240,7 +277,7 @@ pub(super) fn resolve(
             }
             Ok(edits)
         }
-        Change::Revert(content) => {
+        Change::Revert(content) | Change::Reinstate(content) => {
             let mut wanted = event::flatten(&content)?;
             let preserved = fields.iter().filter(|(path, _)| event::is_kept(path));
             wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
@@ -256,7 +293,10 @@ pub(super) fn resolve(
             }
             Ok(edits)
         }
-        Change::Fields(edits) => Ok(edits),
+        Change::Fields(edits) | Change::Undo(edits) => Ok(edits),
+        Change::Carry(edits, merges) => {
+            return Ok((Resolved::Current(edits), Remarks { merges, ..Remarks::default() }));
+        }
         Change::Calendar(Some(mut patch)) => {
             patch.insert("@type".into(), json!("Group"));
             patch.insert(REMOVED.into(), Value::Null);
@@ -271,7 +311,7 @@ pub(super) fn resolve(
             Ok(event::replace(fields, &deleted))
         }
     };
-    Ok((Resolved::Current(edits?), Vec::new()))
+    Ok((Resolved::Current(edits?), Remarks::default()))
 }
 
 /// The edits to the working copy, given how a change turns the effective version's fields into others.

@@ -10,10 +10,11 @@ use serde_json::Value;
 use super::target::Target;
 use crate::base::error::{CommandError, Object};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
+use crate::events::merge::{Shape, merge};
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
 use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
-use crate::policy::{FieldOutcome, OutcomeKind, amendments, marks, readable, text};
+use crate::policy::{FieldOutcome, OutcomeKind, amendments, carry, marks, readable, text};
 
 /// Members that mean something only in combination.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];
@@ -41,6 +42,25 @@ pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> 
         }
     };
     edits.iter().filter_map(outcome).collect()
+}
+
+/// Merges each edited value with a pending change that its editor did not see. `base` is the version that the editor saw.
+/// Where nothing clashes, it gets the pending value, because the edit then replaces no change.
+pub(super) fn merge_with_pending(working_copy: &Flat, base: &mut Flat, edits: &mut FieldEdits) {
+    let seen = base.clone();
+    for (path, leaf) in edits.iter_mut() {
+        let (Some(shape), Some(own)) = (Shape::of(path), leaf.as_ref()) else { continue };
+        let [old, pending] = [&seen, working_copy].map(|fields| carry::value_at(fields, path));
+        let variants = (old != pending).then(|| merge(shape, &old, &[&own.to_json(), &pending]));
+        let Some([merged, other]) = variants.as_ref().and_then(Option::as_deref) else { continue };
+        *leaf =
+            Leaf::of(merged).filter(|_| !merged.is_null() || path.starts_with(event::AMENDMENTS));
+        if merged == other {
+            base.remove(path);
+            base.extend(working_copy.get(path).map(|leaf| (path.clone(), leaf.clone())));
+        }
+    }
+    edits.retain(|path, leaf| leaf.is_none() || working_copy.get(path) != leaf.as_ref());
 }
 
 /// Whether Fasti writes a policy's field only because of the other edits.

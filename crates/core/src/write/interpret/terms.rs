@@ -197,6 +197,16 @@ pub(super) fn stay(log: &Replica, path: &str, value: &Value) -> Result<Leaf, Com
     }
 }
 
+/// The stored form of a value from a payload. `None` if it is invalid.
+pub(crate) fn stored_form(
+    log: &Replica,
+    calendars: &CalendarState,
+    path: &str,
+    leaf: Leaf,
+) -> Option<Value> {
+    Some(validate(log, calendars, path, leaf).ok()?.map_or(Value::Null, |leaf| leaf.to_json()))
+}
+
 fn validate(
     log: &Replica,
     calendars: &CalendarState,

@@ -6,18 +6,20 @@ use crate::base::error::CommandError;
 use crate::events::event::FieldEdits;
 use crate::events::overwrite;
 use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
-use crate::policy::write_back::WriteBack;
+use crate::policy::write_back::{MergedValue, WriteBack};
 use crate::policy::{amendments, marks};
 use crate::replication::replica::Replica;
+use crate::replication::statement::annotation::{FieldNote, FieldNotes};
 use crate::state::CalendarState;
+use crate::state::calendars::conflicts::Mark;
 
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
     target: &Target<'_>,
     write_back: &WriteBack,
-) -> Result<FieldEdits, CommandError> {
-    let WriteBack { publication, collisions, periods, is_repeat, .. } = write_back;
+) -> Result<(FieldEdits, FieldNotes), CommandError> {
+    let WriteBack { publication, collisions, periods, is_repeat, merges } = write_back;
     let periods = target.current().map(|copy| periods.select(copy.event.object()));
     let edits_of = |fields| publication::edits(log, calendars, target, fields, periods.as_ref());
     let mut edits = edits_of(publication)?;
@@ -31,6 +33,21 @@ pub(super) fn edits(
         // The system has still not seen what its earlier write-back overwrote.
         let open = calendars.documents().edits(log.graph(), target.uid()).overwritten();
         unseen.extend(open.into_keys().map(|path| (path, None)));
+    }
+    let mut notes = FieldNotes::new();
+    for (path, leaf) in edits.iter().filter(|(path, _)| !seen::is_derived(path, &edits)) {
+        let is_result = |merge: &&MergedValue| {
+            amendments::locate(path).is_some_and(|(_, name)| name == merge.name)
+                && leaf.as_ref().is_some_and(|leaf| leaf.means(&merge.result))
+        };
+        let Some(MergedValue { own, rival, .. }) = merges.iter().find(is_result) else { continue };
+        // The merge has only the value that shows, so an open conflict stays open, with all of its values.
+        let is_open = [Mark::Field, Mark::Overwritten]
+            .iter()
+            .any(|mark| calendars.conflicts().has(target.uid(), &mark(path.clone())));
+        unseen.extend(is_open.then(|| (path.clone(), None)));
+        let (own, rival) = (Some(own.clone()), rival.clone().filter(|_| !is_open));
+        notes.insert(path.clone(), FieldNote { time: None, own, rival });
     }
     unseen.retain(|path, _| edits.contains_key(path) && !seen::is_derived(path, &edits));
     // A removed amendment's values are hidden, so an edit of it conflicts with the removal itself.
@@ -46,5 +63,5 @@ pub(super) fn edits(
         unseen.extend(collides.then(|| (amendments::path_in(day, marks::REMOVED), None)));
     }
     edits.extend(unseen.keys().map(|path| (overwrite::mark(path), None)));
-    Ok(edits)
+    Ok((edits, notes))
 }

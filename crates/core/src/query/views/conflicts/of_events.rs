@@ -18,6 +18,7 @@ use crate::query::views::choices::{choice, conflict_value};
 use crate::query::views::{event as presented, title};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
+use crate::replication::statement::annotation::Annotation;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved};
@@ -31,14 +32,23 @@ pub(super) fn field(
 ) -> ConflictView {
     let (mut values, mut choices) = (Vec::new(), Vec::<ChoiceView>::new());
     let (graph, documents) = (log.graph(), calendars.documents());
-    let live = documents.values(graph, uid, path).into_iter().rev();
+    let live = documents.variants(graph, uid, path).into_iter().rev();
     let mut writes: Vec<_> = live
         .filter_map(|value| Some((graph.index_by_prefix(&value.by)?, Some(value.leaf))))
         .collect();
     let mut problem = format!("{path} was edited concurrently at different offices");
     if calendars.conflicts().has(uid, &Mark::Overwritten(path.to_owned())) {
         let mut others = documents.edits(graph, uid).overwritten().remove(path).unwrap_or_default();
-        others.retain(|write| !writes.contains(write));
+        others.retain(|(other, _)| writes.iter().all(|(at, _)| at != other));
+        // A write-back that merged states what the value that it replaced has become.
+        let rival = writes
+            .iter()
+            .find_map(|(at, _)| Annotation::read(graph, *at).fields.remove(path)?.rival);
+        if let (Some(rival), Some(&(replaced, _))) = (rival, others.first()) {
+            others
+                .retain(|(other, _)| *other != replaced && !log.is_concurrent(*other, &[replaced]));
+            others.insert(0, (replaced, Some(rival)));
+        }
         writes.extend(others);
         if !calendars.shared_fields(graph, uid).contains_key(path) {
             writes.sort_by_key(|(_, leaf)| leaf.is_some());

@@ -17,7 +17,7 @@ use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
-use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, BOTH};
+use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, BOTH, EARLIER, Kind};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, policies};
 
@@ -100,16 +100,35 @@ pub(super) fn outdated_amendment(
     path: &str,
 ) -> Option<ConflictView> {
     let found = outdated::listed(Scope::now(log, calendars), uid, path)?;
-    let both = found.merged().map(|_| choice(BOTH, "keep both changes in the amendment"));
     let own = choice(AS_WRITTEN, "keep the amendment as written, without the earlier change");
+    let both = match found.clashes() {
+        true => "keep both changes in the amendment, and its own passages where they clash",
+        false => "keep both changes in the amendment",
+    };
+    let (label, choices) = match found.kind() {
+        Kind::Withdrawn => (
+            "without the withdrawn change",
+            vec![
+                choice(
+                    AS_WRITTEN,
+                    "keep the amendment's passages, with anything that they have of the withdrawn change",
+                ),
+                choice(EARLIER, "take the other passages, without the amendment's edits of them"),
+            ],
+        ),
+        _ => (
+            "before the amendment",
+            found.merged().map(|_| choice(BOTH, both)).into_iter().chain([own]).collect(),
+        ),
+    };
     let problem = found.problem();
     Some(ConflictView {
         path: path.to_owned(),
         values: vec![
             conflict_value(log, found.writer, found.value, "shown until resolved"),
-            conflict_value(log, found.rival, found.preceding, "before the amendment"),
+            conflict_value(log, found.rival, found.preceding, label),
         ],
-        choices: both.into_iter().chain([own]).collect(),
+        choices,
         ..base(log, calendars, uid, ConflictKind::Field, problem)
     })
 }

@@ -4,10 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use super::reconcile::{Merged, Rules, Source, Texts};
+use super::ancestry::Ancestry;
+use super::ranking::Rules;
+use super::reconcile::{Merged, Source, Variants};
 use crate::events::document::{Edit, Written, author, written_by};
 use crate::events::event::{FieldEdits, Flat, Leaf};
 use crate::events::overwrite;
+use crate::policy::fields::DOCUMENTS;
 use crate::policy::marks::is_clearable;
 use crate::replication::log::graph::Index;
 use crate::replication::statement::EventEdit;
@@ -59,8 +62,8 @@ impl Edits<'_> {
                 }
             }
         }
-        let group = |mut writes: Vec<(Index, Option<Leaf>)>| {
-            writes.sort_by_cached_key(|(at, _)| (Reverse(rules.rank(*at)), graph.node(*at).hash));
+        let group = |path: &str, mut writes: Vec<(Index, Option<Leaf>)>| {
+            rules.sort_newest_first(&mut writes, Some(path), |(at, _)| *at);
             let mut groups: Vec<Write> = Vec::new();
             for (at, leaf) in writes.into_iter().take(WRITES_MAX) {
                 match groups.iter_mut().find(|group| group.leaf == leaf) {
@@ -70,7 +73,14 @@ impl Edits<'_> {
             }
             groups
         };
-        live.into_iter().map(|(path, writes)| (path, group(writes))).collect()
+        live.into_iter().map(|(path, writes)| (path.clone(), group(&path, writes))).collect()
+    }
+
+    /// Whether a field was removed and set concurrently, and those edits merge.
+    pub(super) fn merges_removal(&self, path: &str) -> bool {
+        let ancestry =
+            || Ancestry { rules: self.rules, entries: self.entries.clone(), read: &*self.read };
+        path == DOCUMENTS.path() && ancestry().merge_with_removal(path).is_some()
     }
 
     /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
@@ -99,7 +109,8 @@ impl Edits<'_> {
                     value.is_none()
                         && self.is_policy
                         && is_clearable(path)
-                        && self.rules.rank(*new).is_some()
+                        && self.rules.is_level_3(*new)
+                        && !self.merges_removal(path)
                 };
                 writes.iter().any(|(old, other)| {
                     other != value && (graph.is_ancestor(*old, &[*new]) || clears())
@@ -133,14 +144,14 @@ impl Edits<'_> {
         }
         let values = |path: &str| {
             let values = live.get(path).into_iter().flatten();
-            rules.ranked(values.map(|(_, value)| value.clone()).collect())
+            rules.ranked(path, values.map(|(_, value)| value.clone()).collect())
         };
         for (path, all) in &live {
             merged.fields.extend(values(path).pop().map(|winner| (path.clone(), winner)));
             merged.contested.extend((all.len() > 1).then(|| path.clone()));
         }
         Source { rules, entries: &|| self.entries.clone(), read: &*self.read, values: &values }
-            .reconcile(&mut merged, &mut Texts::new());
+            .reconcile(&mut merged, &mut Variants::new());
         let differs =
             |path: &&String| values(path).windows(2).any(|two| two[0].leaf != two[1].leaf);
         merged.disputed = merged.contested.iter().filter(differs).cloned().collect();

@@ -106,7 +106,10 @@ impl Newest {
         for (path, writes) in edits.latest(|_, path| marks::is_clearable(path)) {
             let [newest, _, ..] = &writes[..] else { continue };
             self.has_clash |= writes.iter().any(|write| write.leaf.is_none());
-            if newest.leaf.is_none() && edits.rules.rank(newest.writers[0]).is_some() {
+            if newest.leaf.is_none()
+                && edits.rules.is_level_3(newest.writers[0])
+                && !edits.merges_removal(&path)
+            {
                 self.cleared.extend((path == text::FIELD).then(|| text::COPY_PATH.to_owned()));
                 self.cleared.insert(path);
             }
@@ -117,8 +120,8 @@ impl Newest {
     fn winner(&mut self, writes: &ScheduleWrites<'_>, id: &str) -> Option<Index> {
         let (rules, mut losers) = (writes.edits.rules, writes.clash(id).writers);
         self.has_clash |= !losers.is_empty();
-        let winner = *rules.heads(losers.iter().copied()).first()?;
-        rules.rank(winner)?;
+        let winner =
+            *rules.heads(losers.iter().copied()).first().filter(|at| rules.is_level_3(**at))?;
         losers.retain(|at| rules.are_concurrent(*at, winner));
         let authors: BTreeSet<_> =
             losers.iter().map(|at| author(&rules.graph.node(*at).hash)).collect();

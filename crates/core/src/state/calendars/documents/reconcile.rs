@@ -1,33 +1,33 @@
-//! The order of concurrent values, and the merge rules of feature level 2, which apply on top of the field-by-field merge.
+//! The merge rules of feature levels 2 and 4, which apply on top of the field-by-field merge.
 //!
 //! They read only the live values and the accepted edits, and store nothing. The result is
 //! therefore the same in any order of arrival, and for past states.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::level::Level;
-use crate::events::document::{self, Author, Written};
+use super::ancestry::Ancestry;
+use super::ranking::Rules;
+use crate::events::document::{self, Written};
 use crate::events::event::{self, Flat, Leaf};
+use crate::events::merge::Shape;
 use crate::events::privacy::Privacy;
 use crate::events::text;
 use crate::events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, START};
+use crate::policy::fields::DOCUMENTS;
 use crate::policy::{days, parse_day};
-use crate::replication::log::graph::{Graph, Index};
+use crate::replication::log::graph::Index;
 use crate::replication::statement::EventEdit;
 
-/// The level from which the newer of two concurrent edits wins.
-const NEWER_WINS: Level = Level(3);
-/// The limit on the versions that one conflict offers.
-const SIDES_MAX: usize = 8;
-/// The limit on the texts that are merged in one event.
+/// The limit on the texts that are merged in one event below level 4.
 const TEXTS_MAX: usize = 8;
+/// The limit on the values that are merged in one event at level 4.
+const VALUES_MAX: usize = 256;
 /// The limit on the participants without an address that are examined in one event.
 const GUESTS_MAX: usize = 64;
 const PARTICIPANTS: &str = "participants/";
 
-/// Merged texts by path. `None` where the conflict remains.
-pub(super) type Texts = BTreeMap<String, Option<String>>;
+/// By path, what each live value becomes in a merge, in the order of the values. `None` where they clash whole.
+pub(super) type Variants = BTreeMap<String, Option<Vec<Leaf>>>;
 
 /// An event's merged state.
 #[derive(Clone, Default)]
@@ -63,78 +63,13 @@ pub(super) struct Source<'a> {
     pub(super) values: &'a dyn Fn(&str) -> Vec<Written>,
 }
 
-/// The merge rules of each edit, which depend on the activations among its ancestors.
-#[derive(Clone, Copy)]
-pub(crate) struct Rules<'a> {
-    pub(super) graph: &'a Graph,
-    pub(super) activations: &'a BTreeMap<Index, Level>,
-}
-
-impl Rules<'_> {
-    /// Whether an entry was written at level 2 or above.
-    pub(crate) fn is_level_2(self, at: Index) -> bool {
-        self.has_level(at, Level(2))
-    }
-
-    /// Orders concurrent edits by time and ID. `None` below level 3.
-    pub(crate) fn rank(self, at: Index) -> Option<(i64, u32, Author)> {
-        self.has_level(at, NEWER_WINS).then(|| {
-            let node = self.graph.node(at);
-            (node.time, node.counter, document::author(&node.hash))
-        })
-    }
-
-    /// Sorts the live values of a field, so that the winner is last.
-    pub(crate) fn ranked(self, mut values: Vec<Written>) -> Vec<Written> {
-        values.sort_by_cached_key(|value| {
-            let entry = self.ranks_by_time().then(|| self.graph.index_by_prefix(&value.by));
-            let time = entry.flatten().and_then(|at| self.rank(at)).map_or(0, |(time, ..)| time);
-            (time, value.counter, value.by)
-        });
-        values
-    }
-
-    /// The edits that none of the others descends from, newest first. Those below level 3 follow, sorted by hash.
-    pub(crate) fn heads(self, edits: impl IntoIterator<Item = Index>) -> Vec<Index> {
-        let mut heads = Vec::new();
-        for at in BTreeSet::from_iter(edits).into_iter().rev() {
-            if !self.graph.is_ancestor(at, &heads) {
-                heads.push(at);
-            }
-        }
-        heads.sort_by_cached_key(|at| (Reverse(self.rank(*at)), self.graph.node(*at).hash));
-        heads.truncate(SIDES_MAX);
-        heads
-    }
-
-    /// Whether any edit can be of level 3.
-    pub(super) fn ranks_by_time(self) -> bool {
-        self.activations.values().any(|level| *level >= NEWER_WINS)
-    }
-
-    pub(super) fn are_concurrent(self, a: Index, b: Index) -> bool {
-        !self.graph.is_ancestor(a, &[b]) && !self.graph.is_ancestor(b, &[a])
-    }
-
-    fn has_level(self, at: Index, least: Level) -> bool {
-        let mut activations = self.activations.iter();
-        activations.any(|(by, level)| *level >= least && self.graph.is_ancestor(*by, &[at]))
-    }
-}
-
 impl Source<'_> {
-    /// `texts` caches results, each of which is valid until its field is edited.
-    pub(super) fn reconcile(&self, merged: &mut Merged, texts: &mut Texts) {
+    /// `cache` has results that are valid until their field is edited.
+    pub(super) fn reconcile(&self, merged: &mut Merged, cache: &mut Variants) {
         if self.rules.activations.is_empty() {
             return;
         }
-        let paths = merged.contested.iter().filter(|path| text::is_mergeable(path));
-        for path in paths.take(TEXTS_MAX).cloned().collect::<Vec<_>>() {
-            let text = texts.entry(path.clone()).or_insert_with(|| self.merge_text(&path));
-            if let Some(text) = text {
-                merged.settle(&path, Leaf::Text(text.clone()));
-            }
-        }
+        self.merge_values(merged, cache);
         self.raise_sequence(merged);
         if merged.fields.contains_key(FIRST_DAY) {
             self.follow_days(merged, START, &[FIRST_DAY]);
@@ -144,6 +79,53 @@ impl Source<'_> {
         self.hide_removed_guests(merged);
     }
 
+    fn merge_values(&self, merged: &mut Merged, cache: &mut Variants) {
+        let is_level_4 = |path: &&String| {
+            self.writers(&(self.values)(path)).iter().all(|at| self.rules.is_level_4(*at))
+        };
+        let (new, old): (Vec<_>, Vec<_>) = merged.contested.iter().partition(is_level_4);
+        let new = new.into_iter().filter(|path| Shape::of(path).is_some()).take(VALUES_MAX);
+        let old = old.into_iter().filter(|path| text::is_mergeable(path)).take(TEXTS_MAX);
+        let paths =
+            new.map(|path| (path.clone(), true)).chain(old.map(|path| (path.clone(), false)));
+        for (path, is_level_4) in Vec::from_iter(paths) {
+            let variants = cache.entry(path.clone()).or_insert_with(|| match is_level_4 {
+                true => self.variants(&path),
+                false => Some(vec![Leaf::Text(self.merge_text(&path)?)]),
+            });
+            if let Some(variants @ [.., newest]) = variants.as_deref() {
+                merged.settle(&path, newest.clone());
+                if variants.iter().any(|variant| variant != newest) {
+                    merged.contested.insert(path);
+                }
+            }
+        }
+        // The original terms store an empty list of documents as no field.
+        let path = DOCUMENTS.path();
+        if merged.may_clash
+            && merged.fields.contains_key(&path)
+            && let Some(list) = self.ancestry().merge_with_removal(&path)
+        {
+            merged.settle(&path, list);
+        }
+        if merged.fields.get(&path).is_some_and(|list| list.leaf.to_json().is_null()) {
+            merged.fields.remove(&path);
+        }
+    }
+
+    fn variants(&self, path: &str) -> Option<Vec<Leaf>> {
+        let side = |value: Written| {
+            Some((self.rules.graph.index_by_prefix(&value.by)?, value.leaf.to_json()))
+        };
+        let sides: Option<Vec<_>> = (self.values)(path).into_iter().rev().map(side).collect();
+        self.ancestry().merge(path, sides?)?.iter().rev().map(Leaf::of).collect()
+    }
+
+    fn ancestry(&self) -> Ancestry<'_> {
+        Ancestry { rules: self.rules, entries: (self.entries)(), read: self.read }
+    }
+
+    /// The line merge of levels 2 and 3.
     fn merge_text(&self, path: &str) -> Option<String> {
         let values = (self.values)(path);
         let writers = self.writers(&values);

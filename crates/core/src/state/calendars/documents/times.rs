@@ -107,7 +107,7 @@ impl<'a> ScheduleWrites<'a> {
                     let is_bystander = |at: &&Index| {
                         let alone = Write { leaf: b.leaf.clone(), writers: vec![**at] };
                         (id, one) == ("", START)
-                            && self.edits.rules.rank(**at).is_some()
+                            && self.edits.rules.is_level_3(**at)
                             && self.are_separate_days(a, other, &alone)
                     };
                     clash.writers.extend(&a.writers);
@@ -154,7 +154,7 @@ impl<'a> ScheduleWrites<'a> {
 
     /// Whether a policy ends before it starts, and an edit of level 3 wrote one of those days.
     pub(super) fn is_inverted(&self) -> bool {
-        let is_level_3 = |at: Index| self.edits.rules.rank(at).is_some();
+        let is_level_3 = |at: Index| self.edits.rules.is_level_3(at);
         self.merged.ends_before_start()
             && self.writers_of("", &[FIRST_DAY, LAST_DAY]).into_iter().any(is_level_3)
     }

@@ -1,4 +1,4 @@
-//! Amendments whose text, documents or stay undo a concurrent change to an earlier period, and meeting rules that
+//! Amendments that undo a concurrent change to an earlier period or clash with a withdrawn one, and meeting rules that
 //! leave a concurrently moved meeting without its day.
 
 use jiff::civil::Date;
@@ -7,15 +7,18 @@ use serde_json::{Value, json};
 use super::{is_covered, moved};
 use crate::base::error::Object;
 use crate::events::event::{self, FieldEdits, Flat};
+use crate::events::merge::Shape;
 use crate::events::parsed::Event;
 use crate::policy::amendments::{self, ORIGINAL, locate, path_in};
 use crate::policy::fields::{DOCUMENTS, MEETING, MOVES, SUSPENDED};
 use crate::policy::timeline::Timeline;
-use crate::policy::{carry, marks, parts, text};
+use crate::policy::{carry, display, marks, parts, paths, text};
 use crate::replication::log::graph::Index;
+use crate::replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::documents::ranking::Authorship;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
@@ -25,19 +28,23 @@ pub(crate) const BOTH: &str = "both";
 /// The decision that leaves the amendment as it is.
 pub(crate) const AS_WRITTEN: &str = "as-written";
 
-/// The fields whose value in an amendment replaces the preceding one as a whole.
+/// The decision that takes the preceding period's passages where the amendment clashes with a withdrawn change.
+pub(crate) const EARLIER: &str = "earlier";
+
+/// The fields that level 3 checks.
 const FIELDS: [&str; 3] = [text::FIELD, DOCUMENTS.name, SUSPENDED.name];
 
 /// A field of an amendment that lacks a change to the preceding value.
 pub(crate) struct Outdated {
     pub(crate) day: Date,
-    name: &'static str,
+    name: String,
+    kind: Kind,
     path: String,
     pub(crate) value: Value,
     pub(crate) writer: Index,
     /// The preceding value that the writer knew.
     base: Value,
-    /// The preceding value now.
+    /// The preceding value now. After a withdrawal, the amendment's value with the preceding passages.
     pub(crate) preceding: Value,
     /// The last concurrent edit of an earlier period.
     pub(crate) rival: Index,
@@ -45,35 +52,79 @@ pub(crate) struct Outdated {
     unseen: Vec<Index>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// It undoes a concurrent change. The shape is present if the merge of level 4 applies.
+    Concurrent(Option<Shape>),
+    /// It changes a passage of a change that was rejected or removed.
+    Withdrawn,
+    /// Its meeting no longer has a day that was moved concurrently.
+    LostMove,
+}
+
 impl Outdated {
     pub(crate) fn path(&self) -> String {
         self.path.clone()
+    }
+
+    pub(crate) fn kind(&self) -> Kind {
+        self.kind
     }
 
     pub(crate) fn is_stay(&self) -> bool {
         self.name == SUSPENDED.name
     }
 
-    pub(crate) fn is_meeting(&self) -> bool {
-        self.name == MEETING.name
-    }
-
     pub(crate) fn problem(&self) -> String {
-        let effect = match self.name {
-            text::FIELD => "undoes a concurrent change to the earlier text",
-            _ if self.is_meeting() => {
-                "has no meeting on a day whose meeting was moved concurrently"
+        let name = paths::name(&self.name);
+        let label = display::label(&name);
+        let effect = match (self.kind, self.name.as_str()) {
+            (Kind::LostMove, _) => {
+                "has no meeting on a day whose meeting was moved concurrently".into()
             }
-            _ if self.is_stay() => "lifts a stay that was entered concurrently",
-            _ => "undoes a concurrent change to the earlier documents",
+            (Kind::Withdrawn, _) => {
+                format!("clashes with a rejected or removed change to {label:?}")
+            }
+            (_, text::FIELD) => "undoes a concurrent change to the earlier text".into(),
+            _ if self.lifts_stay() => "lifts a stay that was entered concurrently".into(),
+            (_, name) if name == DOCUMENTS.name => {
+                "undoes a concurrent change to the earlier documents".into()
+            }
+            _ => format!("undoes a concurrent change to {label:?} in an earlier period"),
         };
         format!("the amendment from {} {effect}", self.day)
     }
 
-    /// The value with both changes, unless they overlap.
+    /// The value with both changes, if that differs from the amendment's. Where they clash, it has the amendment's passages.
     pub(crate) fn merged(&self) -> Option<Value> {
-        let apply = || carry::apply(self.name, &self.base, &self.preceding, &self.value);
-        (!self.is_meeting()).then(apply)?
+        self.variants().map(|[own, _]| own).filter(|merged| *merged != self.value)
+    }
+
+    /// Whether some passages clash.
+    pub(crate) fn clashes(&self) -> bool {
+        self.variants().is_none_or(|[own, other]| own != other)
+    }
+
+    fn lifts_stay(&self) -> bool {
+        let Self { name, base, preceding, value, .. } = self;
+        self.is_stay() && carry::apply(name, base, preceding, value).as_ref() != Some(value)
+    }
+
+    fn variants(&self) -> Option<[Value; 2]> {
+        let Self { name, base, preceding, value, .. } = self;
+        match self.kind {
+            // A stay for all offices is no set.
+            Kind::Concurrent(Some(shape))
+                if !self.is_stay()
+                    || [base, preceding, value].iter().all(|stay| **stay != true) =>
+            {
+                carry::variants(shape, base, preceding, value)
+            }
+            Kind::Concurrent(_) => {
+                carry::apply(name, base, preceding, value).map(|value| [value.clone(), value])
+            }
+            Kind::Withdrawn | Kind::LostMove => None,
+        }
     }
 
     /// Whether a plain edit that resolves it would publish a proposal's content.
@@ -84,7 +135,7 @@ impl Outdated {
     }
 
     fn lacks_change(&self) -> bool {
-        self.merged().as_ref() != Some(&self.value)
+        self.variants().is_none_or(|variants| variants.iter().any(|variant| *variant != self.value))
     }
 }
 
@@ -107,10 +158,13 @@ pub(crate) fn open(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     if is_marked { find(scope, uid) } else { Vec::new() }
 }
 
-/// Like [`open`], for readers without marks. It reads no history unless an amendment has one of the [`FIELDS`].
+/// Like [`open`], for readers without marks. It reads no history unless an amendment has a value with parts.
 pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> Vec<Outdated> {
     let mut all = amendments::all(working_copy).into_values();
     let is_possible = all.any(|fields| FIELDS.iter().any(|name| fields.contains_key(*name)))
+        || has_level_4(scope)
+            && !amendments::all(working_copy).is_empty()
+            && !carry::with_parts(&event::flatten(working_copy).unwrap_or_default()).is_empty()
         || MOVES.value(working_copy).is_some() && !parts::stray_moves(working_copy).is_empty();
     if is_possible { find(scope, uid) } else { Vec::new() }
 }
@@ -119,7 +173,8 @@ pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> 
 pub(crate) fn warnings(scope: Scope<'_>, uid: &str, edits: &FieldEdits) -> Vec<String> {
     let warning = |mut found: Outdated| {
         found.value = edits.get(&found.path())?.as_ref()?.to_json();
-        found.lacks_change().then(|| {
+        // Any value decides a clash with a withdrawn change.
+        (found.kind != Kind::Withdrawn && found.lacks_change()).then(|| {
             format!("this edit closes a conflict, so check the result: {}", found.problem())
         })
     };
@@ -129,7 +184,11 @@ pub(crate) fn warnings(scope: Scope<'_>, uid: &str, edits: &FieldEdits) -> Vec<S
 /// The earliest outdated amendment of each field. Later ones wait, because they must merge with its resolution.
 pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
     let (Scope { log, calendars, includes, .. }, edits) = (scope, scope.edits(uid));
-    if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) {
+    let rules = calendars.documents().rules(log.graph());
+    let has_rival = |at: &Index| {
+        matches!(rules.authorship(*at), Authorship { cause: Cause::Carried, has_rival: true, .. })
+    };
+    if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) && !edits.iter().any(has_rival) {
         return Vec::new();
     }
     let values = history::values_at(log, calendars, uid, includes).unwrap_or_default();
@@ -140,7 +199,8 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
         let written = edit_of(log.graph(), at).into_iter().flat_map(|edit| edit.fields);
         writes.extend(written.map(|(path, _)| (at, path)));
     }
-    let earliest = |name: &'static str| {
+    let shapes = carry::with_parts(&fields);
+    let earliest = |name: &str| {
         let periods = carry::periods(&fields, name);
         let changes = Vec::from_iter(writes.iter().filter_map(|(at, path)| {
             let (day, field) = locate(path)?;
@@ -150,6 +210,23 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
         }));
         periods.iter().filter(|(day, _)| **day != ORIGINAL).find_map(|(&day, leaf)| {
             let writer = log.graph().index_by_prefix(&values.get(&path_in(day, name))?.by)?;
+            let (path, value) = (path_in(day, name), leaf.to_json());
+            let annotation = has_rival(&writer).then(|| Annotation::read(log.graph(), writer));
+            if let Some(other) = annotation.and_then(|mut found| found.fields.remove(&path)?.rival)
+            {
+                return Some(Outdated {
+                    day,
+                    name: name.to_owned(),
+                    kind: Kind::Withdrawn,
+                    path,
+                    value,
+                    writer,
+                    base: Value::Null,
+                    preceding: other.to_json(),
+                    rival: writer,
+                    unseen: Vec::new(),
+                });
+            }
             let previous = periods.range(..day).next_back();
             let span = previous.map_or(ORIGINAL, |(from, _)| *from)..day;
             let unseen = changes
@@ -165,16 +242,19 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             let known = history::fields_at(log, calendars, uid, |at| {
                 includes(at) && scope.precedes(at, writer)
             })?;
-            let base = carry::periods(&known, name)
-                .range(..day)
-                .next_back()
-                .map_or(Value::Null, |(_, leaf)| leaf.to_json());
-            let preceding = previous.map_or(Value::Null, |(_, leaf)| leaf.to_json());
+            let is_level_4 = unseen.iter().chain([&writer]).all(|at| rules.is_level_4(*at));
+            let shape = shapes.get(name).copied().filter(|_| is_level_4);
+            if shape.is_none() && !FIELDS.contains(&name) {
+                return None;
+            }
+            let base = carry::preceding(&carry::periods(&known, name), day);
+            let preceding = carry::preceding(&periods, day);
             let found = Outdated {
                 day,
-                name,
-                path: path_in(day, name),
-                value: leaf.to_json(),
+                name: name.to_owned(),
+                kind: Kind::Concurrent(shape),
+                path,
+                value,
                 writer,
                 base,
                 preceding,
@@ -194,7 +274,8 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
         let start = &MOVES.value(&policy)?[moved.to_string()];
         (!scope.precedes(rival, writer) && !scope.precedes(writer, rival)).then(|| Outdated {
             day: day.max(Timeline::of(&policy).first),
-            name: MEETING.name,
+            name: MEETING.name.to_owned(),
+            kind: Kind::LostMove,
             path,
             value: value.clone(),
             writer,
@@ -204,7 +285,15 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             unseen: vec![rival],
         })
     });
-    FIELDS.into_iter().filter_map(earliest).chain(lost_move).collect()
+    let others = shapes.keys().map(String::as_str).filter(|name| !FIELDS.contains(name));
+    let mut found = Vec::from_iter(FIELDS.into_iter().chain(others).filter_map(earliest));
+    // A path has one conflict at a time.
+    found.extend(lost_move.filter(|lost| found.iter().all(|other| other.path != lost.path)));
+    found
+}
+
+fn has_level_4(scope: Scope<'_>) -> bool {
+    scope.log.levels().active() >= ANNOTATIONS.level
 }
 
 pub(super) fn detect(

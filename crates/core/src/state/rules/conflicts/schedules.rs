@@ -78,7 +78,7 @@ pub(crate) fn choices(
         }
     }
     versions.extend(combine(uid, &combined, &clash).map(|fields| (None, fields)));
-    if heads.iter().any(|head| rules.rank(*head).is_some()) {
+    if heads.iter().any(|head| rules.is_level_3(*head)) {
         // Users can always keep the schedule that shows.
         versions.extend(days::repair(uid, &current, Authority::Terms).map(|fields| (None, fields)));
     }

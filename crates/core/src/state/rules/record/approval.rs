@@ -121,6 +121,7 @@ fn pending_authors(record: &PolicyRecord<'_>, discarded: &BTreeSet<Index>) -> Ve
     let is_change = |at: &Index| {
         !log.graph().is_ancestor(*at, &decisions)
             && !discarded.contains(at)
+            && !record.scope.is_carried(*at)
             && (record.basis == Basis::Approved || record.awaiting.contains(at))
             && !(record.ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, *at))
     };

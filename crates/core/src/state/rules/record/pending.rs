@@ -37,7 +37,7 @@ pub(crate) struct Change {
     pub(crate) label: String,
     /// The unreviewed edits that wrote it.
     pub(crate) edits: BTreeSet<Index>,
-    /// Those of `edits` that wrote an earlier period, whose text or documents this part only repeats.
+    /// Those of `edits` that wrote an earlier period, whose value this part only repeats.
     pub(crate) carried: BTreeSet<Index>,
 }
 
@@ -92,7 +92,9 @@ impl Pending {
             let wrote = |at: &&Index| {
                 let keys =
                     group.iter().filter(|(other, _)| other == *at).flat_map(|(_, keys)| keys);
-                awaits(at) && keys.into_iter().any(|name| selection::covers(name, &key))
+                awaits(at)
+                    && keys.into_iter().any(|name| selection::covers(name, &key))
+                    && !scope.is_carried(**at)
             };
             let mut edits = BTreeSet::from_iter(
                 earlier[reviewed.unwrap_or_default()..].iter().filter(wrote).copied(),
@@ -102,7 +104,7 @@ impl Pending {
             let (name, label) = selection::describe(&key, &paths);
             self.changes.push(Change { key, name, label, edits, carried: BTreeSet::new() });
         }
-        self.add_carried_edits(record);
+        self.add_carried_edits(record, &working);
     }
 
     /// Like `reviews`, or else the rejections of changes to a policy that was never approved.
@@ -113,15 +115,19 @@ impl Pending {
         }
     }
 
-    /// An amendment stores its text and documents whole, so it has the pending changes to earlier periods that its author saw.
-    fn add_carried_edits(&mut self, record: &PolicyRecord<'_>) {
-        for field in carry::FIELDS {
+    /// An amendment stores its values whole, so it has the pending changes to earlier periods that its author saw.
+    fn add_carried_edits(&mut self, record: &PolicyRecord<'_>, working: &Flat) {
+        let (graph, parts) = (record.scope.log.graph(), carry::with_parts(working));
+        let rules = record.scope.calendars.documents().rules(graph);
+        let names = parts.keys().filter_map(|name| name.split('/').next());
+        for field in BTreeSet::from_iter(names.chain(carry::FIELDS)) {
+            let applies = |at: &Index| carry::FIELDS.contains(&field) || rules.is_level_4(*at);
             let original = self.changes.iter().filter(|change| change.key == field);
             let mut earlier = BTreeSet::from_iter(original.flat_map(|change| change.edits.clone()));
             for change in &mut self.changes {
                 if change.key.split_once('/').is_some_and(|(_, name)| name == field) {
                     let own = Vec::from_iter(change.edits.iter().copied());
-                    let is_known = |at: &&Index| record.scope.log.graph().is_ancestor(**at, &own);
+                    let is_known = |at: &&Index| applies(at) && graph.is_ancestor(**at, &own);
                     change.carried.extend(earlier.difference(&change.edits).filter(is_known));
                     change.edits.extend(&change.carried);
                     earlier.extend(own);

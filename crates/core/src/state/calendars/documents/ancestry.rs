@@ -1,0 +1,222 @@
+//! Finds the bases of a field's concurrent values in an event's history, and merges the values by the rules of level 4.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::ranking::Rules;
+use crate::events::event::Leaf;
+use crate::events::merge::{self, SIDES_MAX, Shape};
+use crate::policy::amendments::{ORIGINAL, locate, path_in};
+use crate::policy::{marks, text};
+use crate::replication::log::graph::Index;
+use crate::replication::statement::EventEdit;
+
+/// The limit on nested bases: a base can be the merge of concurrent values, which has a base of its own.
+const DEPTH_MAX: usize = 4;
+
+/// An edit and the value that it wrote. A removal is null.
+type Side = (Index, Value);
+
+/// The accepted edits of one event, or some of them.
+pub(super) struct Ancestry<'a> {
+    pub(super) rules: Rules<'a>,
+    /// Ancestors first.
+    pub(super) entries: Vec<Index>,
+    pub(super) read: &'a dyn Fn(Index) -> Option<EventEdit>,
+}
+
+/// Sides that are merged with each other, newest first.
+struct Group {
+    writers: Vec<Index>,
+    variants: Vec<Value>,
+}
+
+impl Ancestry<'_> {
+    /// What each of these sides becomes. They are newest first. `None` if they clash whole.
+    pub(super) fn merge(&self, path: &str, sides: Vec<Side>) -> Option<Vec<Value>> {
+        self.merge_at(path, sides, 0)
+    }
+
+    /// The merge of a field's live values with a concurrent removal, if that counts as an empty set and nothing clashes.
+    pub(super) fn merge_with_removal(&self, path: &str) -> Option<Leaf> {
+        let sides = self.latest_writes(path, &|_| true);
+        let removals = sides.iter().filter(|(_, value)| value.is_null()).count();
+        if Shape::of(path) != Some(Shape::Documents) || [0, sides.len()].contains(&removals) {
+            return None;
+        }
+        let variants = self.merge(path, sides)?;
+        variants.windows(2).all(|pair| pair[0] == pair[1]).then(|| Leaf::of(&variants[0]))?
+    }
+
+    /// Sides that share more history than the others merge first, so that neither revives what the other has undone.
+    fn merge_at(&self, path: &str, sides: Vec<Side>, depth: usize) -> Option<Vec<Value>> {
+        let (shape, order) = (Shape::of(path)?, Vec::from_iter(sides.iter().map(|(at, _)| *at)));
+        if order.len() > SIDES_MAX || !order.iter().all(|at| self.rules.is_level_4(*at)) {
+            return None;
+        }
+        if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
+            return Some(sides.into_iter().map(|(_, value)| value).collect());
+        }
+        let group = |(at, value)| Group { writers: vec![at], variants: vec![value] };
+        let mut groups = Vec::from_iter(sides.into_iter().map(group));
+        while groups.len() > 1 {
+            let closest = self.closest(path, &groups);
+            let members = Vec::from_iter(closest.iter().map(|index| &groups[*index]));
+            let bases = self.values(path, &|at| self.is_common(at, &members), depth + 1)?;
+            // A side that kept one value of a conflict made a decision, so it must differ from the base.
+            let is_kept =
+                |value: &Value| members.iter().any(|group| group.variants.contains(value));
+            let base = bases.iter().find(|base| bases.len() == 1 || !is_kept(base))?;
+            let joined = Group::join(shape, base, &members)?;
+            closest[1..].iter().rev().for_each(|index| drop(groups.remove(*index)));
+            groups[closest[0]] = joined;
+        }
+        let Group { writers, variants } = groups.pop()?;
+        let variant = |at| Some(variants[writers.iter().position(|other| other == at)?].clone());
+        order.iter().map(variant).collect()
+    }
+
+    /// The positions of the groups that have the latest common write, ascending.
+    fn closest(&self, path: &str, groups: &[Group]) -> Vec<usize> {
+        if groups.len() == 2 {
+            return vec![0, 1];
+        }
+        let shared = |a: usize, b: usize| {
+            let writes =
+                self.latest_writes(path, &|at| self.is_common(at, &[&groups[a], &groups[b]]));
+            let key = |(at, _): Side| {
+                let node = self.rules.graph.node(at);
+                (node.counter, node.hash)
+            };
+            let mut keys = Vec::from_iter(writes.into_iter().map(key));
+            keys.sort_by(|a, b| b.cmp(a));
+            keys
+        };
+        let pairs = (0..groups.len()).flat_map(|a| (a + 1..groups.len()).map(move |b| (a, b)));
+        let pairs = Vec::from_iter(pairs.map(|(a, b)| (shared(a, b), a, b)));
+        // Of equal pairs, the first one counts.
+        let Some((latest, first, _)) = pairs.iter().rev().max_by_key(|(keys, ..)| keys) else {
+            return Vec::new();
+        };
+        let others = pairs.iter().filter(|(keys, a, _)| keys == latest && a == first);
+        [*first].into_iter().chain(others.map(|(.., b)| *b)).collect()
+    }
+
+    fn is_common(&self, at: Index, groups: &[&Group]) -> bool {
+        groups.iter().all(|group| self.rules.graph.is_ancestor(at, &group.writers))
+    }
+
+    /// The distinct values that some edits merge to, newest first. An amendment without the field has those of the
+    /// preceding period, and an absent field is null. `None` if they are unknown.
+    fn values(
+        &self,
+        path: &str,
+        within: &dyn Fn(Index) -> bool,
+        depth: usize,
+    ) -> Option<Vec<Value>> {
+        let own = self.own_values(path, within, depth)?;
+        let inherits = |(day, _): &(_, &str)| own.is_empty() && *day != ORIGINAL;
+        let Some((day, name)) = locate(path).filter(inherits) else {
+            return Some(if own.is_empty() { vec![Value::Null] } else { own });
+        };
+        let edits = self.entries.iter().filter(|at| within(**at)).filter_map(|at| (self.read)(*at));
+        let mut earlier = BTreeSet::new();
+        for (other, _) in edits.flat_map(|edit| edit.fields) {
+            if locate(&other).is_some_and(|(from, field)| from < day && field == name) {
+                earlier.insert(other);
+            }
+        }
+        let mut earlier = Vec::from_iter(earlier);
+        // The latest period is last, and the original text follows its copy.
+        earlier.sort_by_key(|path| (locate(path).map(|(from, _)| from), path != text::COPY_PATH));
+        for other in earlier.iter().rev() {
+            let values = self.own_values(other, within, depth)?;
+            if !values.is_empty() {
+                return Some(values);
+            }
+        }
+        Some(vec![Value::Null])
+    }
+
+    /// Empty for an absent field, and for one of a removed amendment.
+    fn own_values(
+        &self,
+        path: &str,
+        within: &dyn Fn(Index) -> bool,
+        depth: usize,
+    ) -> Option<Vec<Value>> {
+        if let Some((day, _)) = locate(path).filter(|(day, _)| *day != ORIGINAL) {
+            let edited = self.writes(&path_in(day, marks::EDITED), within);
+            if edited.iter().all(|(_, leaf)| leaf.is_none()) {
+                return Some(Vec::new());
+            }
+        }
+        let writes = self.writes(path, within);
+        if writes.iter().all(|(_, leaf)| leaf.is_none()) {
+            return Some(Vec::new());
+        }
+        let sides = Vec::from_iter(writes.into_iter().map(side));
+        if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
+            return Some(sides.into_iter().take(1).map(|(_, value)| value).collect());
+        }
+        // Below level 4, the value that users saw may be the result of other rules.
+        if depth > DEPTH_MAX || !sides.iter().all(|(at, _)| self.rules.is_level_4(*at)) {
+            return None;
+        }
+        let variants = self.merge_at(path, sides.clone(), depth);
+        let mut distinct = Vec::new();
+        for value in variants.unwrap_or_else(|| sides.into_iter().map(|(_, value)| value).collect())
+        {
+            if !distinct.contains(&value) {
+                distinct.push(value);
+            }
+        }
+        Some(distinct)
+    }
+
+    fn latest_writes(&self, path: &str, within: &dyn Fn(Index) -> bool) -> Vec<Side> {
+        self.writes(path, within).into_iter().map(side).collect()
+    }
+
+    /// The writes of a field that no other one among some edits replaces, newest first.
+    fn writes(&self, path: &str, within: &dyn Fn(Index) -> bool) -> Vec<(Index, Option<Leaf>)> {
+        let (mut writers, mut writes) = (Vec::new(), Vec::new());
+        for &at in self.entries.iter().rev() {
+            if !self.rules.graph.is_ancestor(at, &writers) && within(at) {
+                let mut fields = (self.read)(at).into_iter().flat_map(|edit| edit.fields);
+                if let Some((_, leaf)) = fields.find(|(other, _)| other == path) {
+                    writers.push(at);
+                    writes.push((at, leaf));
+                }
+            }
+        }
+        self.rules.sort_newest_first(&mut writes, Some(path), |(at, _)| *at);
+        writes
+    }
+}
+
+impl Group {
+    /// Each side merges with the newest side of each other group.
+    fn join(shape: Shape, base: &Value, groups: &[&Self]) -> Option<Self> {
+        let newest = Vec::from_iter(groups.iter().map(|group| &group.variants[0]));
+        let common = merge::merge(shape, base, &newest)?;
+        let mut joined = Self { writers: Vec::new(), variants: Vec::new() };
+        for (position, group) in groups.iter().enumerate() {
+            for (writer, own) in group.writers.iter().zip(&group.variants) {
+                let mut sides = newest.clone();
+                sides[position] = own;
+                joined.writers.push(*writer);
+                joined.variants.push(match own == newest[position] {
+                    true => common[position].clone(),
+                    false => merge::merge(shape, base, &sides)?.swap_remove(position),
+                });
+            }
+        }
+        Some(joined)
+    }
+}
+
+fn side((at, leaf): (Index, Option<Leaf>)) -> Side {
+    (at, leaf.map_or(Value::Null, |leaf| leaf.to_json()))
+}

@@ -1,0 +1,87 @@
+//! Finds the value that a write-back started from. Its base has only a digest.
+
+use std::cell::OnceCell;
+
+use serde_json::Value;
+
+use super::publisher;
+use crate::base::error::Object;
+use crate::events::event::Leaf;
+use crate::policy::amendments::locate;
+use crate::policy::fields::REVIEW;
+use crate::policy::write_back::History;
+use crate::policy::{PolicyEvent, carry};
+use crate::replication::log::graph::Index;
+use crate::replication::statement::annotation::Annotation;
+use crate::state::calendars::documents::edit_of;
+use crate::state::rules::history;
+use crate::write::interpret::stored_form;
+use crate::write::transaction::Transaction;
+
+/// The limit on the latest edits that are searched.
+const EDITS_MAX: usize = 1024;
+/// The limit on the merged values that are computed again. Each costs a merge of the history.
+const MERGES_MAX: usize = 8;
+
+/// The history of the policy that a write-back edits.
+pub(super) struct Earlier<'a, 't> {
+    tx: &'a Transaction<'t>,
+    request: &'a PolicyEvent,
+    protected: OnceCell<Option<Object>>,
+}
+
+impl<'a, 't> Earlier<'a, 't> {
+    pub(super) fn new(tx: &'a Transaction<'t>, request: &'a PolicyEvent) -> Self {
+        Self { tx, request, protected: OnceCell::new() }
+    }
+}
+
+impl History for Earlier<'_, '_> {
+    fn protected(&self) -> Option<&Object> {
+        let Self { tx, request, .. } = *self;
+        let find = || {
+            let record = tx.policy(&request.uid());
+            let applies = request.data.get(REVIEW.name).is_none_or(Value::is_null)
+                && (record.applies_edits_at_once() || publisher::adopts(tx, request));
+            record.protected().filter(|_| applies).cloned()
+        };
+        self.protected.get_or_init(find).as_ref()
+    }
+
+    fn stored_form(&self, name: &str, leaf: &Leaf) -> Option<Value> {
+        let path = carry::path_of(name);
+        stored_form(self.tx.log(), self.tx.calendars(), &path, leaf.clone())
+    }
+
+    fn find(&self, name: &str, test: &dyn Fn(&Value) -> bool) -> Option<Value> {
+        let (log, calendars, uid) = (self.tx.log(), self.tx.calendars(), self.request.uid());
+        let is_field = |path: &String| locate(path).is_some_and(|(_, field)| field == name);
+        let mut writers: Vec<Index> = Vec::new();
+        for at in history::edits(log, calendars, &uid).into_iter().rev().take(EDITS_MAX) {
+            let mut fields = edit_of(log.graph(), at).map(|edit| edit.fields).unwrap_or_default();
+            fields.retain(|(path, _)| is_field(path));
+            if fields.is_empty() {
+                continue;
+            }
+            writers.push(at);
+            let mut values = fields.into_iter().filter_map(|(_, leaf)| Some(leaf?.to_json()));
+            if let Some(value) = values.find(test) {
+                return Some(value);
+            }
+            // The system's record has what it sent, and not the result of the merge.
+            let notes = Annotation::read(log.graph(), at).fields.into_iter();
+            let mut sent =
+                notes.filter(|(path, _)| is_field(path)).filter_map(|(_, note)| note.own);
+            if let Some(own) = sent.find(|own| test(&own.to_json())) {
+                return self.stored_form(name, &own);
+            }
+        }
+        // No entry has the merge of concurrent values. This node delivered it after the later one had arrived.
+        let concurrent = writers.windows(2).filter(|pair| log.is_concurrent(pair[0], &[pair[1]]));
+        concurrent.take(MERGES_MAX).find_map(|pair| {
+            let fields = history::fields_at(log, calendars, &uid, |at| at <= pair[0])?;
+            let values = fields.into_iter().filter(|(path, _)| is_field(path));
+            values.map(|(_, leaf)| leaf.to_json()).find(test)
+        })
+    }
+}

@@ -1,0 +1,76 @@
+//! The fields of a timed publication that only repeat the adopted value. They write no entry, so this node keeps their times.
+
+use fasti_calendar::three_way::normalized;
+use serde_json::Value;
+
+use crate::events::event::{Flat, unflatten};
+use crate::events::status::Status;
+use crate::policy::fields::END;
+use crate::policy::sender_time::{self, Sender};
+use crate::policy::write_back::{record_of, value};
+use crate::policy::{NO_END, PolicyEvent, PolicyKind, STATUS, amendments, carry, paths};
+use crate::write::interpret::stored_form;
+use crate::write::transaction::Transaction;
+
+/// Today's adopted terms and all amendments, by their paths in a payload.
+pub(super) struct Adopted<'a, 't> {
+    tx: &'a Transaction<'t>,
+    paths: Vec<String>,
+    /// Null if nothing is adopted.
+    record: Value,
+}
+
+pub(super) struct Repeat {
+    /// The path in the publication.
+    pub(super) path: String,
+    /// The path that it would write.
+    pub(super) target: String,
+    pub(super) value: Option<Value>,
+}
+
+impl<'a, 't> Adopted<'a, 't> {
+    pub(super) fn of(tx: &'a Transaction<'t>, request: &PolicyEvent) -> Self {
+        let policy = tx.policy(&request.uid());
+        if !policy.basis.is_adopted() {
+            return Self { tx, paths: Vec::new(), record: Value::Null };
+        }
+        let fields = record_of(&amendments::on(policy.content(), policy.today), policy.content());
+        let mut record = unflatten(&fields);
+        record.insert(STATUS.into(), Status::has_cancellation(policy.content()).into());
+        Self { tx, paths: fields.into_keys().collect(), record: record.into() }
+    }
+
+    pub(super) fn repeats(&self, kind: PolicyKind, fields: &Flat) -> Vec<Repeat> {
+        let from = paths::from_day(fields);
+        let repeat =
+            |path: &str| {
+                let target = paths::target(path, from);
+                let sent = match fields.get(path) {
+                    None => Some((kind == PolicyKind::Cancel).into()),
+                    Some(leaf) => value(&target, leaf).map(|sent| {
+                        let path = carry::path_of(paths::split(path).1);
+                        stored_form(self.tx.log(), self.tx.calendars(), &path, leaf.clone())
+                            .unwrap_or(sent)
+                    }),
+                };
+                let adopted = self.get(&target);
+                (!self.record.is_null() && sent.as_ref().map(normalized) == adopted)
+                    .then(|| Repeat { path: path.to_owned(), target, value: adopted })
+            };
+        sender_time::set_by(kind, fields).filter_map(repeat).collect()
+    }
+
+    /// Tells the sender which adopted values a later publication has repeated, including absent ones among its own fields.
+    pub(super) fn compare_repeats(&self, kind: PolicyKind, fields: &Flat, sender: &mut Sender) {
+        let from = paths::from_day(fields);
+        let targets = sender_time::set_by(kind, fields).map(|path| paths::target(path, from));
+        for path in targets.chain(self.paths.iter().cloned()) {
+            sender.compare_repeat(&path, self.get(&path).as_ref());
+        }
+    }
+
+    fn get(&self, path: &str) -> Option<Value> {
+        let value = self.record.pointer(&format!("/{path}"));
+        value.filter(|day| path != END.name || *day != NO_END).map(normalized)
+    }
+}
