@@ -88,7 +88,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "core/state",
         &["approvals retention settings", "present", "calendars", "rules", "derive snapshot"],
     ),
-    ("core/write", &["interpret", "watch", "transaction", "handlers"]),
+    ("core/write", &["interpret", "reason", "watch", "transaction", "handlers"]),
     (
         "store",
         &[

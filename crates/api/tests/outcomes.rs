@@ -110,14 +110,14 @@ fn every_write_route_refuses_or_names_an_unknown_member() {
 }
 
 #[test]
-fn a_reason_for_an_approval_or_a_revocation_gets_a_warning() {
+fn an_unknown_member_of_an_approval_or_a_revocation_gets_a_warning() {
     let node = with_policy(json!({}));
     assert_eq!(json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#).header("fasti-warning"), "");
     for (action, state) in [("approve", "approved"), ("revoke", "withdrawn")] {
-        let body = json!({ "reason": "Court order", "supersedes": null });
+        let body = json!({ "comment": "Court order", "supersedes": null });
         let decided = post(&node, &format!("/v1/policies/A/{action}?dry_run=false"), &body);
         assert_eq!(decided["state"], state);
-        let expected = "\"reason\": ignored, because this route does not read it";
+        let expected = "\"comment\": ignored, because this route does not read it";
         assert_eq!(decided["warnings"], json!([expected]));
     }
 }

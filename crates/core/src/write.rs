@@ -3,5 +3,6 @@
 pub(crate) mod authorship;
 pub(crate) mod handlers;
 pub(crate) mod interpret;
+pub(crate) mod reason;
 pub(crate) mod transaction;
 pub(crate) mod watch;

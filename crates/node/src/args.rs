@@ -644,6 +644,9 @@ pub struct UndoArgs {
     /// Show what would be reverted, and change nothing
     #[arg(long)]
     pub preview: bool,
+    /// The reason.
+    #[command(flatten)]
+    pub reason: ReasonArgs,
 }
 
 /// `fasti audit`

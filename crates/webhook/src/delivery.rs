@@ -27,6 +27,13 @@ pub struct Delivery {
     pub more: Map<String, Value>,
 }
 
+impl Delivery {
+    /// When the author made the change that led to this state (RFC 3339). `None` from releases up to 0.4.
+    pub fn changed(&self) -> Option<&str> {
+        self.more.get("changed")?.as_str()
+    }
+}
+
 /// An event as it stands.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Data {

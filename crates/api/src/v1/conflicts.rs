@@ -14,10 +14,10 @@ use crate::http::extract::{Id, Query};
 use crate::http::json::JsonObject;
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{LIMIT_MAX, Paging};
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::http::response::Rendered;
 use crate::state::AppState;
-use crate::v1::effects::{Mode, WriteResult};
+use crate::v1::effects::{self, Mode, WriteResult};
 
 /// Decisions that the audit log names.
 const DECISIONS: [&str; 7] =
@@ -62,6 +62,8 @@ pub(crate) async fn list(
 pub(crate) struct ResolveConflictBody {
     /// The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field.
     keep: Value,
+    /// For a policy: the reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 impl<S: Sync> FromRequest<S> for ResolveConflictBody {
@@ -69,7 +71,11 @@ impl<S: Sync> FromRequest<S> for ResolveConflictBody {
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         let (parts, body) = request.into_parts();
-        body::typed(body::parsed(&parts.headers, body).await?).map_err(|_| {
+        let body: Value = body::parsed(&parts.headers, body).await?;
+        if !matches!(body["reason"], Value::Null | Value::String(_)) {
+            return Err(invalid("reason", "expected a string"));
+        }
+        body::typed(body).map_err(|_| {
             let detail = "\"keep\" is missing: the value to keep, such as {\"keep\": \"Room 2\"}";
             Problem::unprocessable(detail)
         })
@@ -90,14 +96,15 @@ pub(crate) async fn resolve(
     app: AppState,
     mode: Mode,
     Id(conflict): Id,
-    ResolveConflictBody { keep }: ResolveConflictBody,
+    ResolveConflictBody { keep, reason }: ResolveConflictBody,
 ) -> Result<(Extension<Did>, WriteResult), Problem> {
     // A value may be somebody's text; what is approved, given up and the like is a version, or one of a few words.
     let is_version = |it: &str| !it.is_empty() && it.bytes().all(|it| it.is_ascii_hexdigit());
     let is_told = |it: &&str| DECISIONS.contains(it) || is_version(it);
     let what = keep.as_str().filter(is_told).unwrap_or("a value");
     let what = what.to_owned();
-    let outcome = mode.write(&app, Resolve { conflict: conflict.clone(), keep }).await?;
+    let resolve = Resolve { conflict: conflict.clone(), keep };
+    let outcome = mode.write(&app, effects::reason(reason.as_deref())?.attach(resolve)).await?;
     let about = match &*outcome.answer.uid {
         "" => String::new(),
         uid => format!(" about event {uid:?}"),

@@ -4,10 +4,10 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::{Extension, Json};
 use fasti_core::CommandError;
-use fasti_core::command::{DryRun, Outcome, Request, WithEffects, Written};
+use fasti_core::command::{DryRun, Outcome, Reason, Request, WithEffects, Written};
 use fasti_core::policy::{Effects, FieldOutcome};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::guard::audit::{self, Did};
 use crate::http::conditions::typed_etag;
@@ -27,6 +27,15 @@ pub(crate) struct Mode {
     /// Return the effects and warnings that the request would have, and change nothing.
     #[serde(default)]
     pub(crate) dry_run: bool,
+}
+
+/// The query of a write whose body is an event or is absent, and so has no member for a reason.
+pub(crate) struct Explained(pub(crate) Mode, pub(crate) Reason);
+
+#[derive(Deserialize, JsonSchema)]
+struct ReasonQuery {
+    /// For a policy: the reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 /// The result of a write.
@@ -112,4 +121,30 @@ impl Input for Mode {
     fn describe(operation: &mut Operation<'_>) {
         Query::<Self>::describe(operation);
     }
+}
+
+impl<S: Sync> FromRequestParts<S> for Explained {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let Query(query) = Query::<ReasonQuery>::from_request_parts(parts, state).await?;
+        Ok(Self(Mode::from_request_parts(parts, state).await?, reason(query.reason.as_deref())?))
+    }
+}
+
+impl Input for Explained {
+    fn describe(operation: &mut Operation<'_>) {
+        Mode::describe(operation);
+        let own = ReasonQuery::json_schema(&mut operation.schemas.requests);
+        if let Some(query) = &mut operation.query {
+            query.ensure_object()["properties"]["reason"] =
+                own.as_value()["properties"]["reason"].clone();
+        }
+        operation.errors.insert(422);
+    }
+}
+
+/// Validates a request's optional reason.
+pub(crate) fn reason(text: Option<&str>) -> Result<Reason, Problem> {
+    Ok(Reason::new(text.unwrap_or_default())?)
 }

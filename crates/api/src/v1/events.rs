@@ -35,7 +35,7 @@ use crate::http::response::{
 };
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
-use crate::v1::effects::{Mode, WriteResult};
+use crate::v1::effects::{self, Explained, Mode, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::{me, report};
 
@@ -261,22 +261,24 @@ pub(crate) const CREATE: Doc = Doc::new("createEvent", "Create events")
 
 pub(crate) async fn create(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     header: KeyHeader,
     Events(value): Events,
 ) -> Result<CreateResponse, Problem> {
     let key = header.key(&value);
     let event = match value {
         Value::Array(events) => {
-            let all = events.into_iter().map(creation).collect();
+            let all = events.into_iter().map(|event| Ok(reason.attach(creation(event)?))).collect();
             return batch::write(&app, mode, key, all, not_created)
                 .await
                 .map(CreateResponse::Batch);
         }
         event => event,
     };
-    let outcome =
-        mode.write(&app, Once { key, request: creation(event)? }).await.map_err(not_created)?;
+    let outcome = mode
+        .write(&app, Once { key, request: reason.attach(creation(event)?) })
+        .await
+        .map_err(not_created)?;
     let location = format!("/v1/events/{}", path_segment(&outcome.answer.uid));
     let location = HeaderValue::try_from(location).ok().map(Location);
     Ok(CreateResponse::One(Created((location, mode.result(outcome)?))))
@@ -382,6 +384,8 @@ pub(crate) struct RestoreEventBody {
     /// `recurrenceOverrides/2024-04-08T09:00:00`. The default is all fields.
     #[serde(default)]
     fields: Vec<String>,
+    /// For a policy: the reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 pub(crate) const RESTORE: Doc = Doc::new("restoreEvent", "Restore an earlier state of an event")
@@ -393,10 +397,10 @@ pub(crate) async fn restore(
     mode: Mode,
     Id(uid): Id,
     Precondition(condition): Precondition,
-    JsonBody(RestoreEventBody { as_of, fields }): JsonBody<RestoreEventBody>,
+    JsonBody(RestoreEventBody { as_of, fields, reason }): JsonBody<RestoreEventBody>,
 ) -> Result<WriteResult, Problem> {
     let restore = Restore { uid, as_of: report::as_of(&as_of)?, fields, condition };
-    mode.result(mode.write(&app, restore).await?)
+    mode.result(mode.write(&app, effects::reason(reason.as_deref())?.attach(restore)).await?)
 }
 
 responses! {
@@ -411,12 +415,12 @@ pub(crate) const PUT: Doc = Doc::new("putEvent", "Create or replace an event")
 
 pub(crate) async fn put(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(uid): Id,
     Precondition(condition): Precondition,
     Event(event): Event,
 ) -> Result<PutResponse, Problem> {
-    let outcome = mode.write(&app, Put { uid, event, condition }).await?;
+    let outcome = mode.write(&app, reason.attach(Put { uid, event, condition })).await?;
     Ok(match outcome.answer.created {
         true => PutResponse::New(Created(mode.result(outcome)?)),
         false => PutResponse::Replaced(mode.result(outcome)?),
@@ -427,12 +431,12 @@ pub(crate) const PATCH: Doc = Doc::new("patchEvent", "Change fields of an event"
 
 pub(crate) async fn patch(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(uid): Id,
     Precondition(condition): Precondition,
     EventPatch(patch): EventPatch,
 ) -> Result<WriteResult, Problem> {
-    mode.result(mode.write(&app, Patch { uid, patch, condition }).await?)
+    mode.result(mode.write(&app, reason.attach(Patch { uid, patch, condition })).await?)
 }
 
 responses! {
@@ -449,11 +453,11 @@ pub(crate) const CANCEL: Doc = Doc::new("cancelEvent", "Cancel an event")
 
 pub(crate) async fn cancel(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(uid): Id,
     Precondition(condition): Precondition,
 ) -> Result<CancelResponse, Problem> {
-    let outcome = mode.write(&app, Cancel { uid: uid.clone(), condition }).await?;
+    let outcome = mode.write(&app, reason.attach(Cancel { uid: uid.clone(), condition })).await?;
     if mode.dry_run {
         return Ok(CancelResponse::DryRun(Accepted(mode.result(outcome)?)));
     }

@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_calendar::merge::Incoming;
-use fasti_core::command::{Outcome, Predictions, SourceItem, SourceOutcome};
+use fasti_core::CommandError;
+use fasti_core::command::{Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome};
 use fasti_core::import::{ItemContext, ItemImport, ItemImported};
 use fasti_core::policy::Standing;
 use fasti_import::{Item, Mapping, Message, Report, Subject};
@@ -68,6 +69,35 @@ pub(crate) struct ImportResult {
     /// The rows of a dry run that would change a policy. They decide the effects of removing a missing row.
     #[serde(skip)]
     predicted: Vec<ItemImport>,
+    #[serde(skip)]
+    reason: Option<ReasonOutcome>,
+}
+
+impl ImportResult {
+    /// Sends requests with the query's reason.
+    async fn send(
+        &mut self,
+        app: &AppState,
+        query: &ItemsQuery,
+        requests: Vec<ItemImport>,
+    ) -> Result<Vec<Result<Outcome<ItemImported>, CommandError>>, Problem> {
+        let reason = query.reason()?;
+        let requests = requests.into_iter().map(|request| reason.attach(request)).collect();
+        let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
+        self.reason =
+            answers.iter().flatten().map(|answer| answer.reason).fold(self.reason, Ord::max);
+        Ok(answers)
+    }
+
+    /// One warning for all items. Only a whole file shows that the reason changed nothing.
+    fn warn_of_reason(&mut self, is_whole_file: bool) {
+        let outcome =
+            self.reason.filter(|found| is_whole_file || *found != ReasonOutcome::Unchanged);
+        let warning = outcome.and_then(ReasonOutcome::warning);
+        self.report
+            .warnings
+            .extend(warning.map(|text| Message { is_error: false, ..file_message(text) }));
+    }
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -124,6 +154,7 @@ pub(crate) async fn items(
     while groups.len() > 0 && result.stopped.is_none() {
         write(&app, groups.by_ref().take(BATCH).collect(), &query, &mut result).await?;
     }
+    result.warn_of_reason(false);
     result.report.finish(Vec::from_iter(warning));
     Ok(respond(result))
 }
@@ -152,7 +183,8 @@ pub(crate) async fn finish(
         .report
         .warnings
         .extend(body.mapping.as_ref().and_then(|given| ignored(given, is_stored)));
-    finish_source(&app, body, &query, &mut result).await;
+    finish_source(&app, body, &query, &mut result).await?;
+    result.warn_of_reason(false);
     Ok(respond(result))
 }
 
@@ -161,7 +193,7 @@ async fn finish_source(
     body: ImportFinish,
     query: &ItemsQuery,
     result: &mut ImportResult,
-) {
+) -> Result<(), Problem> {
     let mapping = body.mapping.map(|mapping| {
         let (name, calendar) = (query.source.clone(), query.calendar.clone().or(mapping.calendar));
         let mapping =
@@ -183,7 +215,7 @@ async fn finish_source(
             context: Box::new(query.context()),
         }));
         let mut report = Report::default();
-        let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
+        let answers = result.send(app, query, requests).await?;
         for answer in answers.into_iter().skip(result.predicted.len()) {
             match answer.map_err(Problem::from) {
                 Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
@@ -201,9 +233,10 @@ async fn finish_source(
         }
         result.report.add(report);
         if result.stopped.is_some() {
-            return;
+            break;
         }
     }
+    Ok(())
 }
 
 /// A warning about the members of a request's mapping that have no effect.
@@ -320,10 +353,11 @@ async fn import_file(
             query,
             &mut result,
         )
-        .await;
+        .await?;
     }
     (result.report.sheets, result.report.continues) = (summary.sheets, summary.continues);
     result.report.warnings.extend(warning);
+    result.warn_of_reason(true);
     result.report.finish(summary.messages);
     Ok(respond(result))
 }
@@ -367,7 +401,7 @@ async fn write_batch(
         items.map(|item| request(item, query)).unzip();
     let is_kept = query.dry_run && query.cancel_missing && query.subject == Subject::Policies;
     let copies = if is_kept { requests.clone() } else { Vec::new() };
-    let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
+    let answers = result.send(app, query, requests).await?;
     let changes = copies.into_iter().zip(&answers).filter(|(_, answer)| {
         answer.as_ref().is_ok_and(|outcome| outcome.answer.outcome != SourceOutcome::Unchanged)
     });

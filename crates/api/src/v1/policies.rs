@@ -5,8 +5,8 @@ mod in_range;
 use axum::{Extension, Json};
 use fasti_core::command::{
     Approve, ApproveChanges, DatedPolicy, FourEyes, Outcome, PolicyRange, PolicyView, Propose,
-    ReadPlan, ReadScope, Reinstate, Reject, RejectChanges, Request, RetractProposal, Revoke,
-    RoomClashes, Withdraw,
+    ReadPlan, ReadScope, ReasonOutcome, Reinstate, Reject, RejectChanges, Request, RetractProposal,
+    Revoke, RoomClashes, Withdraw,
 };
 use fasti_core::policy::Effects;
 use fasti_core::query::Page;
@@ -22,7 +22,7 @@ use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
-use crate::v1::effects::Mode;
+use crate::v1::effects::{self, Explained, Mode};
 
 pub(super) const POLICY: &str = "The publisher's policy ID, or the event's UID.";
 
@@ -125,7 +125,9 @@ async fn decide(
     mode: Mode,
     request: impl Request<Answer = PolicyView>,
 ) -> Result<Json<DecidedPolicy>, Problem> {
-    let Outcome { answer: view, effects, warnings, .. } = mode.write(app, request).await?;
+    let Outcome { answer: view, effects, mut warnings, reason, .. } =
+        mode.write(app, request).await?;
+    warnings.extend(reason.and_then(ReasonOutcome::warning));
     let mut policy = dated(app, view.policy.clone()).await?;
     if !mode.dry_run {
         policy.policy = view;
@@ -149,11 +151,11 @@ pub(crate) const PROPOSE: Doc =
 
 pub(crate) async fn propose(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(policy): Id,
     Precondition(condition): Precondition,
 ) -> Result<Json<DecidedPolicy>, Problem> {
-    decide(&app, mode, Propose { policy, condition }).await
+    decide(&app, mode, reason.attach(Propose { policy, condition })).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -162,10 +164,12 @@ pub(crate) struct ApprovePolicyBody {
     supersedes: Option<Vec<String>>,
     /// Approve only these of the `pending_changes`, by name or by an amendment's day. The default is the whole working copy.
     only: Option<Vec<String>>,
+    /// The reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 impl Expected for ApprovePolicyBody {
-    const DETAIL: &'static str = "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"], and \"only\" a list of pending changes";
+    const DETAIL: &'static str = "\"supersedes\" must be a list of policies, such as [\"YSP-2023\"], \"only\" a list of pending changes, and \"reason\" a string";
 }
 
 pub(crate) const APPROVE: Doc = Doc::new("approvePolicy", "Approve a policy's current version")
@@ -179,12 +183,13 @@ pub(crate) async fn approve(
     Precondition(condition): Precondition,
     OptionalBody(request): OptionalBody<ApprovePolicyBody>,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
+    let reason = effects::reason(request.reason.as_deref())?;
     let supersedes = request.supersedes.unwrap_or_default();
     let done = mode.did(format!("approved policy {policy:?}"));
     let approve = Approve { policy, supersedes, condition };
     let mut decided = match request.only {
-        Some(only) => decide(&app, mode, ApproveChanges { approve, only }).await?,
-        None => decide(&app, mode, approve).await?,
+        Some(only) => decide(&app, mode, reason.attach(ApproveChanges { approve, only })).await?,
+        None => decide(&app, mode, reason.attach(approve)).await?,
     };
     if !mode.dry_run {
         // The approval stands even if this fails.
@@ -244,11 +249,11 @@ pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Withdraw a proposal
 
 pub(crate) async fn withdraw(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("withdrew policy {policy:?}"));
-    Ok((done, decide(&app, mode, Withdraw { policy }).await?))
+    Ok((done, decide(&app, mode, reason.attach(Withdraw { policy })).await?))
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's proposal")
@@ -258,11 +263,11 @@ pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's p
 
 pub(crate) async fn retract(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("retracted the proposal of policy {policy:?}"));
-    Ok((done, decide(&app, mode, RetractProposal { policy }).await?))
+    Ok((done, decide(&app, mode, reason.attach(RetractProposal { policy })).await?))
 }
 
 pub(crate) const REINSTATE: Doc =
@@ -273,11 +278,11 @@ pub(crate) const REINSTATE: Doc =
 
 pub(crate) async fn reinstate(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("reinstated the ended work on policy {policy:?}"));
-    Ok((done, decide(&app, mode, Reinstate { policy }).await?))
+    Ok((done, decide(&app, mode, reason.attach(Reinstate { policy })).await?))
 }
 
 pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from today on")
@@ -287,9 +292,9 @@ pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from 
 
 pub(crate) async fn revoke(
     app: AppState,
-    mode: Mode,
+    Explained(mode, reason): Explained,
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("revoked policy {policy:?}"));
-    Ok((done, decide(&app, mode, Revoke { policy }).await?))
+    Ok((done, decide(&app, mode, reason.attach(Revoke { policy })).await?))
 }

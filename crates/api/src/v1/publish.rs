@@ -8,7 +8,7 @@ use axum::Extension;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;
-use fasti_core::command::{Condition, IdempotencyKey, Once};
+use fasti_core::command::{Condition, IdempotencyKey, Once, WithReason};
 use fasti_core::policy::PolicyEvent;
 use fasti_core::policy::documents::Document;
 use serde_json::Value;
@@ -24,7 +24,7 @@ use crate::http::response::{Created, responses};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
 use crate::v1::documents::published;
-use crate::v1::effects::{Mode, WriteResult};
+use crate::v1::effects::{self, Mode, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 
 const ONE: &str = "application/cloudevents+json";
@@ -100,21 +100,22 @@ pub(crate) async fn publish(
             let mut documents = Vec::new();
             for item in &mut items {
                 let named = Vec::from_iter(
-                    item.iter().flat_map(|item| Document::in_publication(&item.request)),
+                    item.iter().flat_map(|item| Document::in_publication(&item.request.request)),
                 );
                 match published::check(&app, named.clone()).await {
                     Ok(()) => documents.extend(named),
                     Err(problem) => *item = Err(problem),
                 }
             }
-            let uids: Vec<_> = items.iter().flatten().map(|item| item.request.uid()).collect();
+            let uids: Vec<_> =
+                items.iter().flatten().map(|item| item.request.request.uid()).collect();
             let results = batch::write(&app, mode, key, items, Problem::from).await?;
             published::finish(&app, documents).await;
             Ok((done(&uids), PublishResponse::Batch(results)))
         }
         value => {
             let request = publication(value, condition, &mut budget)?;
-            let documents = Document::in_publication(&request.request);
+            let documents = Document::in_publication(&request.request.request);
             published::check(&app, documents.clone()).await?;
             let outcome = mode.write(&app, Once { key, request }).await?;
             published::finish(&app, documents).await;
@@ -154,11 +155,15 @@ fn publication(
     mut value: Value,
     condition: Condition,
     budget: &mut ParseBudget,
-) -> Result<Once<PolicyEvent>, Problem> {
+) -> Result<Once<WithReason<PolicyEvent>>, Problem> {
     cloud_event::normalize(&mut value, budget)?;
     // A delivery that is posted back keeps its ID through any number of edits. Its base makes retries harmless.
     let is_delivery = value["base"].is_string()
         && value["source"].as_str().is_some_and(|source| source.starts_with("/fasti/"));
     let key = IdempotencyKey::of_cloud_event(&value).filter(|_| !is_delivery);
-    Ok(Once { key, request: PolicyEvent { condition, ..PolicyEvent::from_json(value)? } })
+    // Any other value stays an ignored member, as in earlier releases.
+    let text = value.get_mut("reason").filter(|text| text.is_string()).map(Value::take);
+    let reason = effects::reason(text.as_ref().and_then(Value::as_str))?;
+    let publication = PolicyEvent { condition, ..PolicyEvent::from_json(value)? };
+    Ok(Once { key, request: reason.attach(publication) })
 }

@@ -1,7 +1,7 @@
 //! Taking back what somebody did.
 
 use axum::{Extension, Json};
-use fasti_core::command::{Undo, UndoOutcome, UndoWithEffects};
+use fasti_core::command::{ReasonOutcome, Undo, UndoOutcome, UndoWithEffects};
 use fasti_core::policy::Effects;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -13,7 +13,7 @@ use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
-use crate::v1::effects::Mode;
+use crate::v1::effects::{self, Mode};
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -29,6 +29,8 @@ pub(crate) struct UndoBody {
     /// Return the result and change nothing.
     #[serde(default)]
     preview: bool,
+    /// For policies: the reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 #[derive(Default, Serialize, JsonSchema)]
@@ -77,8 +79,11 @@ pub(crate) async fn undo(
         preview: false,
     };
     let (mode, mut result) = (Mode { dry_run: asked.preview }, UndoResult::default());
+    let (reason, mut recorded) = (effects::reason(asked.reason.as_deref())?, None);
     loop {
-        let outcome = mode.write(&app, UndoWithEffects { undo: undo.clone() }).await?;
+        let outcome =
+            mode.write(&app, reason.attach(UndoWithEffects { undo: undo.clone() })).await?;
+        recorded = recorded.max(outcome.reason);
         let (some, more) = outcome.answer;
         undo.after = some.last().map(|it| it.event.uid.clone()).unwrap_or_default();
         result.events.extend(some);
@@ -88,6 +93,7 @@ pub(crate) async fn undo(
             break;
         }
     }
+    result.warnings.extend(recorded.and_then(ReasonOutcome::warning));
     let answer = Json(result);
     Ok(match mode.dry_run {
         true => (None, answer),

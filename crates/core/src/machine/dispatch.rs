@@ -7,13 +7,15 @@ use super::recovery::Recovery;
 use super::upkeep::Upkeep;
 use crate::base::actor::Actor;
 use crate::base::disk::Pages;
-use crate::base::error::CommandError;
+use crate::base::error::{CommandError, invalid};
 use crate::base::ids::{EntryHash, Incarnation, OfficeId};
 use crate::base::person::Tag;
 use crate::base::time::{Now, Rng};
 use crate::events::privacy::is_redacted;
 use crate::machine::idempotency::{self, Created, Lookup};
-use crate::model::command::{Answer, Command, IdempotencyKey, Outcome, Reply, Request};
+use crate::model::command::{
+    Answer, Command, IdempotencyKey, Outcome, ReasonOutcome, Reply, Request,
+};
 use crate::model::lists::Page;
 use crate::model::read_plan::ReadPlan;
 use crate::model::{
@@ -36,6 +38,7 @@ use crate::write::handlers::{
     rewrite, settings, sign_off, split, undo,
 };
 use crate::write::interpret::Change;
+use crate::write::reason::PendingReason;
 use crate::write::transaction::{Notes, Transaction};
 use crate::write::watch::Watch;
 
@@ -87,6 +90,7 @@ impl Dispatcher<'_> {
             }
             Command::Once { key, command } => self.execute_once(actor, &key, *command),
             Command::WithEffects(command) => self.execute_with_effects(actor, *command),
+            Command::WithReason(text, command) => self.execute_with_reason(actor, text, *command),
             Command::DryRun(commands) => self.dry_run(actor, commands),
             Command::ClaimKey(claim) => {
                 claim.reply(|claim| idempotency::claim(self.pages, self.now.wall, &claim.key))
@@ -476,6 +480,9 @@ impl Dispatcher<'_> {
                 rules::meetings::check_visible(log, calendars, actor, &copy.uid)?;
                 Ok(rules::record::PolicyRecord::of(log, calendars, copy).awaits_approval())
             }),
+            Command::AuthorTimes(query) => {
+                query.reply(|query| Ok(views::author_times(log, calendars, &query.entries)))
+            }
             Command::DeadSystems(query) => query.reply(|query| {
                 rules::meetings::check_visible(log, calendars, actor, &query.uid)?;
                 Ok(self.outbox.dead_systems(&query.uid))
@@ -604,12 +611,42 @@ impl Dispatcher<'_> {
         self.notes.watch = Some(Watch::default());
         let reply = self.execute(actor, command);
         let mut warnings = self.compare_policies();
-        let Watch { effects, outcomes, .. } = self.notes.watch.take().unwrap_or_default();
+        let Watch { effects, outcomes, reason, .. } = self.notes.watch.take().unwrap_or_default();
         let mut answer = reply?;
         if let Answer::Written(written) = &mut answer {
             written.warnings.append(&mut warnings);
         }
-        Ok(Answer::WithEffects(Box::new(Outcome { answer, effects, outcomes, warnings })))
+        Ok(Answer::WithEffects(Box::new(Outcome { answer, effects, outcomes, warnings, reason })))
+    }
+
+    fn execute_with_reason(&mut self, actor: &Actor, text: String, command: Command) -> Reply {
+        let inside = |command| Command::WithReason(text.clone(), command);
+        match command {
+            // The reason goes inside the other wrappers, so that a retry repeats its warning and a dry run's copy has it.
+            Command::Once { key, command } => self.execute_once(actor, &key, inside(command)),
+            Command::WithEffects(command) => self.execute_with_effects(actor, inside(command)),
+            Command::DryRun(all) => {
+                self.dry_run(actor, all.into_iter().map(Box::new).map(inside).collect())
+            }
+            Command::WithReason(..) | Command::Reject(_) | Command::RejectChanges(_) => {
+                Err(invalid("reason", "the request already has one"))
+            }
+            command => {
+                self.notes.reason = Some(PendingReason::new(text));
+                let (reply, reason) = (self.execute(actor, command), self.notes.reason.take());
+                let mut answer = reply?;
+                let written = answer.written_mut();
+                let uid = written.as_ref().map(|written| written.uid.as_str());
+                let outcome = reason.map(|reason| reason.outcome(self.log, self.calendars, uid));
+                if let Some(written) = written {
+                    written.warnings.extend(outcome.and_then(ReasonOutcome::warning));
+                }
+                if let Some(watch) = &mut self.notes.watch {
+                    watch.reason = outcome;
+                }
+                Ok(answer)
+            }
+        }
     }
 
     fn compare_policies(&mut self) -> Vec<String> {

@@ -5,12 +5,14 @@ mod table;
 pub(crate) mod compat;
 mod effects;
 mod once;
+mod reason;
 mod slices;
 
 use std::sync::Arc;
 
 pub use self::effects::{DryRun, Outcome, WithEffects};
 pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
+pub use self::reason::{Reason, ReasonOutcome, WithReason};
 pub(crate) use self::slices::Contents;
 pub use self::slices::{
     BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
@@ -255,6 +257,8 @@ commands! {
     SyncLoops(Vec<String>) for SyncLoops;
     DeadSystems(Vec<String>) for DeadSystems;
     AwaitsApproval(bool) for AwaitsApproval;
+    /// Unix milliseconds, for the edits that state a time.
+    AuthorTimes(std::collections::BTreeMap<crate::base::ids::EntryHash, i64>) for AuthorTimes;
     /// The signed entries.
     ReceiptProof(ReceiptProof) for ReceiptProofQuery;
     /// One step.
@@ -286,7 +290,7 @@ impl Command {
     pub(crate) fn user_role(&self) -> UserRole {
         match self {
             Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
-            Self::WithEffects(command) => command.user_role(),
+            Self::WithEffects(command) | Self::WithReason(_, command) => command.user_role(),
             Self::DryRun(commands) => {
                 commands.iter().map(Self::user_role).max().unwrap_or(UserRole::Reader)
             }

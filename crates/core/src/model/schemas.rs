@@ -53,6 +53,15 @@ pub(super) fn unused_conflict_fields(schema: &mut Schema) {
     }
 }
 
+/// The API adds this member to a conflict value, whose type cannot grow.
+pub(super) fn author_time(schema: &mut Schema) {
+    schema.ensure_object()["properties"]["changed"] = json!({
+        "type": "integer",
+        "format": "int64",
+        "description": "When its author made the edit, if that differs from `time` (Unix milliseconds). Concurrent values rank by it.",
+    });
+}
+
 fn id(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": "string", "pattern": "^[0-9a-f]{64}$" })
 }
@@ -217,6 +226,13 @@ fn time() -> Schema {
     })
 }
 
+fn reason() -> Schema {
+    json_schema!({
+        "description": "Why the policy changes, in up to 2,000 bytes. All offices can read it. It is not a term.",
+        "type": ["string", "null"],
+    })
+}
+
 fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
     json_schema!({
         "type": "object",
@@ -226,6 +242,7 @@ fn plain_envelope(generator: &mut SchemaGenerator) -> Schema {
             "payload": generator.subschema_for::<Payload>(),
             "base": base(),
             "time": time(),
+            "reason": reason(),
         },
     })
 }
@@ -243,6 +260,7 @@ fn cloud_envelope(generator: &mut SchemaGenerator) -> Schema {
             "data": generator.subschema_for::<Payload>(),
             "base": base(),
             "time": time(),
+            "reason": reason(),
         },
     })
 }

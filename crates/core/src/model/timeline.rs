@@ -6,7 +6,9 @@ use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{ApprovalView, Approve, PolicyView, Reject, SignOff, SignOffView, SignatureView};
+use super::{
+    ApprovalView, Approve, PolicyView, ReasonView, Reject, SignOff, SignOffView, SignatureView,
+};
 use crate::base::error::Object;
 use crate::base::ids::{EntryHash, OfficeId};
 use crate::policy::{ChangedParagraph, DutyState, Effects, Standing, text};
@@ -218,6 +220,10 @@ pub struct DatedPolicy {
     /// The terms in which the working copy differs from the closest open proposal. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changed_since_proposal: Vec<ChangedTerm>,
+    /// The reasons for the pending changes, the open proposals, the decisions in effect and the latest entry, oldest first.
+    /// Absent in a list of policies, and if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<ReasonView>,
 }
 
 /// A term that has another value in the working copy, for display.
@@ -334,6 +340,10 @@ pub struct Compliance {
     /// All withdrawals and rejections by approvers, oldest first. Absent in an overview, and if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refusals: Vec<PolicyRefusal>,
+    /// The reasons in the latest 1,000 edits and decisions other than rejections, oldest first. Absent in an overview, and if
+    /// there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<ReasonView>,
 }
 
 /// An approver's withdrawal of a policy, or rejection of a version.
@@ -344,7 +354,7 @@ pub struct PolicyRefusal {
     pub by: SignatureView,
     /// The digest of the rejected version. Null for a withdrawal.
     pub version: Option<String>,
-    /// The reason for a rejection. Empty for a withdrawal.
+    /// The reason for a rejection. Empty for a withdrawal, whose reason is in `reasons`.
     pub reason: String,
     /// The effects that the rejected change would have had on that day. Absent in a bundle from release 0.3.
     #[serde(flatten)]

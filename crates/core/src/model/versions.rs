@@ -6,9 +6,29 @@ use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::WrittenView;
+use super::{Decision, SignatureView, WrittenView};
 use crate::base::ids::EntryHash;
 use crate::policy::effects::{Effects, Facts};
+
+requests! {
+    /// The times that edits' authors stated.
+    AuthorTimes(AuthorTimes) for Anyone, query = true;
+}
+
+/// Asks when the authors of edits made them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AuthorTimes {
+    /// The edits' entries.
+    pub entries: Vec<EntryHash>,
+}
+
+impl AuthorTimes {
+    /// Asks about these entries.
+    pub fn of(entries: Vec<EntryHash>) -> Self {
+        Self { entries }
+    }
+}
 
 /// An entry in an event's history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -20,6 +40,29 @@ pub struct HistoryEntry {
     /// For a policy: its effects on its day, as far as its author could know them.
     #[serde(flatten)]
     pub effects: Effects,
+    /// When its author made the change, if the entry states that (Unix milliseconds). `time` is when it was recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "i64")]
+    pub changed: Option<i64>,
+    /// The author's reason, if there is one. Of the entries that one request wrote, only one has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub reason: Option<String>,
+}
+
+/// The reason for a change or a decision.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Reason")]
+#[non_exhaustive]
+pub struct ReasonView {
+    /// The entry, its author and its time.
+    pub by: SignatureView,
+    /// The decision. Absent for an edit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Decision")]
+    pub decision: Option<Decision>,
+    /// The author's text.
+    pub reason: String,
 }
 
 /// Selects a version of a policy.

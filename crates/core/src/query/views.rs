@@ -8,6 +8,7 @@ pub(crate) mod erasures;
 pub(crate) mod levels;
 pub(crate) mod offices;
 pub(crate) mod policies;
+pub(crate) mod reasons;
 pub(crate) mod systems;
 pub(crate) mod terms;
 
@@ -15,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::actor::Actor;
 use crate::base::error::CommandError;
-use crate::base::ids::OfficeId;
+use crate::base::ids::{EntryHash, OfficeId};
 use crate::base::person::UserRole;
 use crate::events::parsed::Event;
 use crate::model::lists::Page;
@@ -99,6 +100,21 @@ pub(crate) fn history(
         WrittenView { by: history::signature(log, at), fields, decision }
     });
     Some(Page { items: edits.collect(), next })
+}
+
+/// Unix times in milliseconds, for the edits whose authors stated another time than their entry's.
+pub(crate) fn author_times(
+    log: &Replica,
+    calendars: &CalendarState,
+    entries: &[EntryHash],
+) -> BTreeMap<EntryHash, i64> {
+    let (graph, rules) = (log.graph(), calendars.documents().rules(log.graph()));
+    let stated = |entry: &EntryHash| {
+        let at = graph.index(entry)?;
+        let time = rules.authorship(at).time.div_euclid(1000);
+        (time != graph.node(at).time).then_some((*entry, time))
+    };
+    entries.iter().filter_map(stated).collect()
 }
 
 fn decision(what: &What) -> Decision {

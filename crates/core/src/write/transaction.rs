@@ -16,6 +16,7 @@ use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::parsed::Event;
 use crate::events::personal::Personal;
 use crate::events::place::{Place, REMOVED, is_calendar, known_as};
+use crate::policy::id_in;
 use crate::policy::marks::REVIEW_PATH;
 use crate::policy::outcomes::{self, FieldOutcome, OutcomeKind};
 use crate::query::viewer::Context;
@@ -40,11 +41,12 @@ use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::retention::Keep;
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{history, meetings};
+use crate::state::rules::{history, meetings, policies};
 use crate::write::authorship::AuthorTime;
 use crate::write::interpret::{
     Change, Edit, Effect, Input, Interpretation, Parts, PrivateUpdate, Target, interpret,
 };
+use crate::write::reason::PendingReason;
 use crate::write::watch::Watch;
 
 /// The size of each entry when an event is written again after an erasure.
@@ -68,8 +70,8 @@ pub(crate) struct Notes {
     pub(crate) audit_records: Vec<String>,
     /// Present during a command that reports its effects on policies.
     pub(crate) watch: Option<Watch>,
-    /// The reason that the current command gives for its entries about policies. Empty without one.
-    pub(crate) reason: String,
+    /// Present during a command that has a reason.
+    pub(crate) reason: Option<PendingReason>,
 }
 
 /// Any statement except an edit of an event, which must come from [`interpret`].
@@ -230,6 +232,11 @@ impl<'a> Transaction<'a> {
     /// Writes an edit. Returns its entry, or the event's last one if nothing is shared.
     pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, Effect), CommandError> {
         let Parts { uid, mut shared, private, personal, branch, mut effect } = edit.into_parts();
+        let reason = self.reason_for(&uid, |calendars| {
+            !matches!(private, Some(PrivateUpdate::Set(_)))
+                && (id_in(&uid, effect.after.object()).is_some()
+                    || policies::has_approvals(calendars, &uid))
+        });
         // Only this can fail, so it comes first: a refused edit must not cost the private details.
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
@@ -245,7 +252,8 @@ impl<'a> Transaction<'a> {
                 );
             }
             let annotation = self.annotate(&uid, &shared, &mut effect, branch.is_some());
-            let entry = self.append_edit(&uid, shared, annotation, branch)?;
+            let entry =
+                self.append_edit(&uid, shared, Annotation { reason, ..annotation }, branch)?;
             if let Some(watch) = &mut self.notes.watch {
                 watch.after_edit(&uid, &effect);
             }
@@ -283,7 +291,10 @@ impl<'a> Transaction<'a> {
     }
 
     pub(crate) fn append(&mut self, record: impl Into<Record>) -> Result<EntryHash, CommandError> {
-        self.append_statement(&record.into().0, Annotation::default(), None)
+        let Record(statement) = record.into();
+        let reason = subject(&statement).map(|uid| self.reason_for(uid, |_| true));
+        let annotation = Annotation { reason: reason.unwrap_or_default(), ..Annotation::default() };
+        self.append_statement(&statement, &annotation, None)
     }
 
     /// Applies the pending changes to bookings, which are folded on demand.
@@ -572,25 +583,48 @@ impl<'a> Transaction<'a> {
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
         let edit = EventEdit { uid: uid.to_owned(), fields: edits.into_iter().collect() };
-        self.append_statement(&Statement::Edit(edit), annotation, branch)
+        self.append_statement(&Statement::Edit(edit), &annotation, branch)
     }
 
     fn append_statement(
         &mut self,
         statement: &Statement,
-        mut annotation: Annotation,
+        annotation: &Annotation,
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
         if let Some(watch) = &mut self.notes.watch {
             watch.before_statement(self.log, self.calendars, statement);
         }
-        annotation.reason.clone_from(&self.notes.reason);
         let person = self.actor.name().unwrap_or_default();
-        let draft = Draft { statement, person, time: self.time, annotation: &annotation };
-        match branch {
+        let draft = Draft { statement, person, time: self.time, annotation };
+        let entry = match branch {
             None => self.log.append(self.calendars, &draft),
             Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch),
+        }?;
+        if let (Some(reason), Some(uid)) = (&mut self.notes.reason, subject(statement))
+            && !annotation.reason.is_empty()
+        {
+            let (graph, documents) = (self.log.graph(), self.calendars.documents());
+            let is_level_4 = |at| documents.rules(graph).is_level_4(at);
+            reason.note_entry(uid, graph.index(&entry).is_some_and(is_level_4));
         }
+        Ok(entry)
+    }
+
+    /// The command's reason, if the next entry about this event is to store it.
+    fn reason_for(&mut self, uid: &str, is_policy: impl FnOnce(&CalendarState) -> bool) -> String {
+        let Some(reason) = &mut self.notes.reason else { return String::new() };
+        reason.for_entry(uid, !self.calendars.private().contains(uid) && is_policy(self.calendars))
+    }
+}
+
+/// The event of a statement that can have a reason in its annotation.
+fn subject(statement: &Statement) -> Option<&str> {
+    match statement {
+        Statement::Edit(edit) => Some(&edit.uid),
+        Statement::Approval(Approval::Reject(_)) => None,
+        Statement::Approval(approval) => approval.uids().next().map(String::as_str),
+        _ => None,
     }
 }
 

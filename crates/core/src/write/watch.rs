@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::events::parsed::Event;
+use crate::model::command::ReasonOutcome;
 use crate::policy::effects::{Effects, Named};
 use crate::policy::{self, FieldOutcome};
 use crate::replication::replica::Replica;
@@ -28,6 +29,7 @@ pub(crate) struct Watch {
     pub(crate) outcomes: Vec<FieldOutcome>,
     /// The handler's own, if its answer has no place for them.
     pub(crate) warnings: Vec<String>,
+    pub(crate) reason: Option<ReasonOutcome>,
 }
 
 struct Touched {

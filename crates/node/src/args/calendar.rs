@@ -43,6 +43,17 @@ pub enum PolicyCall {
         policy: String,
     },
     /// Request approval of a policy's current version
+    #[command(name = "propose")]
+    ProposeWithReason {
+        /// Which policy.
+        #[command(flatten)]
+        args: ApprovalArgs,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
+    },
+    /// [`Self::ProposeWithReason`] without a reason. The parser does not return it.
+    #[command(skip)]
     Propose(ApprovalArgs),
     /// Approve and sign a policy's current version; requires an approver office
     ///
@@ -60,6 +71,9 @@ pub enum PolicyCall {
         /// Approve only this pending change: an amendment's day, or a name from `fasti policy show` (repeatable)
         #[arg(long, value_name = "CHANGE")]
         only: Vec<String>,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
     /// Reject a proposal or a pending change; requires an approver office
     ///
@@ -82,6 +96,9 @@ pub enum PolicyCall {
         /// Show the effects and warnings, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
     /// Record that this office has implemented a policy
     SignOff(SignOffArgs),
@@ -105,6 +122,9 @@ pub enum PolicyCall {
         /// Show the effects and warnings, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
     /// Bring back a draft, proposal or pending change that another user retracted or discarded
     Reinstate {
@@ -113,6 +133,9 @@ pub enum PolicyCall {
         /// Show the effects and warnings, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
     /// Withdraw a policy from today on; requires an approver office
     Revoke {
@@ -121,6 +144,9 @@ pub enum PolicyCall {
         /// Show the effects and warnings, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
     /// Show the time zone in which policies' days begin, or set it at an admin office
     TimeZone {
@@ -157,6 +183,25 @@ pub enum PolicyCall {
         #[arg(long, value_name = "POLICY")]
         against: Option<String>,
     },
+}
+
+/// The reason for a change or a decision.
+#[derive(Debug, Default, Args)]
+#[non_exhaustive]
+pub struct ReasonArgs {
+    /// Record why, in the policy's history; all offices can read it
+    #[arg(long = "reason", id = "reason", value_name = "TEXT", help_heading = None)]
+    pub text: Option<String>,
+}
+
+impl ReasonArgs {
+    /// Adds the member only if there is a reason, because an older node may refuse it.
+    pub(crate) fn added_to(&self, mut body: Value) -> Value {
+        if let Some(text) = &self.text {
+            body["reason"] = text.as_str().into();
+        }
+        body
+    }
 }
 
 /// On or off.
@@ -204,6 +249,9 @@ pub struct PublishArgs {
     /// Show the effects and warnings, and change nothing
     #[arg(long)]
     pub dry_run: bool,
+    /// The reason.
+    #[command(flatten)]
+    pub reason: ReasonArgs,
 }
 
 /// `fasti event`
@@ -253,6 +301,9 @@ pub enum EventCall {
         /// Show the effects and warnings, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
     /// Record an attendee's response to a meeting
     ///
@@ -564,6 +615,9 @@ pub struct RestoreEventArgs {
     /// Show the effects and warnings, and change nothing
     #[arg(long)]
     pub dry_run: bool,
+    /// The reason.
+    #[command(flatten)]
+    pub reason: ReasonArgs,
 }
 
 /// `fasti report`
@@ -706,6 +760,9 @@ pub struct EditArgs {
     /// Show the effects and warnings, and change nothing
     #[arg(long)]
     pub dry_run: bool,
+    /// The reason.
+    #[command(flatten)]
+    pub reason: ReasonArgs,
 }
 
 /// A field and its new value.
@@ -730,5 +787,8 @@ pub enum ConflictsCall {
         /// Show the effects and warnings, and change nothing
         #[arg(long)]
         dry_run: bool,
+        /// The reason.
+        #[command(flatten)]
+        reason: ReasonArgs,
     },
 }

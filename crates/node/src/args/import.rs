@@ -86,6 +86,9 @@ pub struct PolicyImportArgs {
     /// The source.
     #[command(flatten)]
     pub source: SourceArgs,
+    /// The reason.
+    #[command(flatten)]
+    pub reason: super::ReasonArgs,
 }
 
 /// `fasti event check`

@@ -103,6 +103,12 @@ pub(crate) fn write_path(path: &str, dry_run: bool) -> String {
     format!("{path}{}", if dry_run { "?dry_run=true" } else { "" })
 }
 
+/// Like [`write_path`], for a write whose body has no member for its reason.
+pub(crate) fn explained_path(path: &str, dry_run: bool, reason: Option<&str>) -> String {
+    let query = parameters(&[("dry_run", dry_run.then_some("true")), ("reason", reason)]);
+    format!("{path}{}", query.replacen('&', "?", 1))
+}
+
 /// The running node.
 #[derive(Clone)]
 pub(crate) struct Client {

@@ -1,7 +1,7 @@
 //! The query parameters of imports.
 
 use fasti_calendar::Zone;
-use fasti_core::command::ImportSource;
+use fasti_core::command::{ImportSource, Reason};
 use fasti_core::import::ItemContext;
 use fasti_import::dates::DateOrder;
 use fasti_import::{Mapping, Options, Subject};
@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::http::problem::Problem;
+use crate::v1::effects;
 
 /// The choice for a row that an earlier import stored under another ID, such as 4.1 for 4.10.
 #[derive(Clone, Copy, PartialEq, Deserialize, JsonSchema)]
@@ -63,6 +64,8 @@ pub(crate) struct FileQuery {
     date_order: Option<DateOrder>,
     /// The text's encoding, if it is not Unicode. The default is the `charset` in `Content-Type`.
     encoding: Option<String>,
+    /// For policies: the reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -93,6 +96,8 @@ pub(crate) struct ItemsQuery {
     /// For policies, a later first day of a running policy starts an amendment.
     #[serde(default)]
     amend: bool,
+    /// For policies: the reason, in up to 2,000 bytes. All offices can read it.
+    reason: Option<String>,
 }
 
 impl FileQuery {
@@ -140,12 +145,17 @@ impl FileQuery {
                 cancel_missing,
                 changed_ids,
                 amend: self.amend,
+                reason: self.reason,
             },
         ))
     }
 }
 
 impl ItemsQuery {
+    pub(super) fn reason(&self) -> Result<Reason, Problem> {
+        effects::reason(self.reason.as_deref())
+    }
+
     pub(super) fn context(&self) -> ItemContext {
         ItemContext {
             source: ImportSource {

@@ -14,7 +14,7 @@ use crate::http::problem::{Problem, invalid};
 /// The event of a request in binary mode, whose attributes are `ce-` headers and whose body is `data`.
 pub(super) fn from_binary_mode(headers: &HeaderMap, data: Value) -> Result<Value, Problem> {
     let mut event = Object::new();
-    for attribute in ["specversion", "id", "source", "type", "time", "base"] {
+    for attribute in ["specversion", "id", "source", "type", "time", "base", "reason"] {
         if let Some(value) = headers.get(format!("ce-{attribute}")) {
             // The HTTP binding percent-encodes header values. Older SDKs send raw UTF-8 or Latin-1 instead.
             let text = String::from_utf8(value.as_bytes().to_vec())

@@ -1,7 +1,8 @@
 //! Phrases for a policy's standing, timeline and sign-off duties, which the text, CSV and HTML reports share.
 
 use fasti_core::command::{
-    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, SignOffRecord, UncheckedApproval,
+    Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, ReasonView, SignOffRecord,
+    UncheckedApproval,
 };
 use fasti_core::policy::DutyState;
 
@@ -19,6 +20,7 @@ fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
     let fields = fields.iter().filter(|field| !NOT_LISTED.contains(&field.name.as_str()));
     facts.extend(fields.map(|field| ("term", format!("{}: {}", field.label, field.text))));
     facts.extend(timeline(compliance).into_iter().map(|period| ("timeline", period)));
+    facts.extend(reasons(compliance).into_iter().map(|phrase| ("reason", phrase)));
     facts.extend(flags(compliance).into_iter().map(|flag| ("review", flag)));
     facts.extend(without_four_eyes(compliance).into_iter().map(|phrase| ("four eyes", phrase)));
     facts.extend(key_replacements(compliance).into_iter().map(|phrase| ("new key", phrase)));
@@ -28,6 +30,15 @@ fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
             .map(|field| ("conflict", format!("{field}: concurrent values await a decision"))),
     );
     facts
+}
+
+pub(super) fn reasons(compliance: &Compliance) -> Vec<String> {
+    let describe = |ReasonView { by, decision, reason, .. }: &ReasonView| {
+        let action = serde_json::json!(decision);
+        let action = action.as_str().unwrap_or("edited");
+        format!("{action} by {} at {}: {reason:?}", signer(by), dated(by))
+    };
+    compliance.reasons.iter().map(describe).collect()
 }
 
 pub(super) fn key_replacements(compliance: &Compliance) -> Vec<String> {

@@ -6,7 +6,7 @@ use fasti_core::command::{DatedReport, HolderView, OfficeDuties, OfficeEvidence}
 use serde_json::json;
 
 use super::compliance::{
-    duties, flags, key_replacements, own_timeline, sign_offs, timeline, without_four_eyes,
+    duties, flags, key_replacements, own_timeline, reasons, sign_offs, timeline, without_four_eyes,
 };
 use super::schedule;
 use super::wording::{
@@ -28,7 +28,7 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
          evidence_version,evidence_approved,evidence_current,implement_by,received_at,received_entry,confirmed_at,confirmed_entry,\
          signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
          changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline,\
-         evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes,effects\r\n",
+         evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes,effects,reasons\r\n",
     );
     for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
@@ -92,11 +92,12 @@ pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> Strin
             .collect();
         let caveats = [compliance.map(key_replacements), compliance.map(without_four_eyes)]
             .map(|phrases| phrases.unwrap_or_default().join("; "));
+        let reasons = compliance.map(reasons).unwrap_or_default().join("; ");
         let no_duties = Default::default();
         let mut row = |office: [String; 5], (evidence, keys, effects): EvidenceCells| {
             let cells = of_policy.iter().chain(&office).chain(&evidence).chain(&details);
             let cells = cells.chain(duties.get(&office[1]).unwrap_or(&no_duties));
-            let cells = cells.chain(&keys).chain(&caveats).chain([&effects]);
+            let cells = cells.chain(&keys).chain(&caveats).chain([&effects, &reasons]);
             out.push_str(&csv::row(cells));
         };
         // The holders' rows also carry the evidence for the version in force.

@@ -1,5 +1,6 @@
 //! Wrappers that make any write report its effects on policies, or predict them.
 
+use super::ReasonOutcome;
 use super::compat::{Answer, Command, Reply, Request};
 use crate::base::error::CommandError;
 use crate::policy::FieldOutcome;
@@ -21,6 +22,8 @@ pub struct Outcome<T> {
     pub outcomes: Vec<FieldOutcome>,
     /// The surprising effects. A [`Written`](super::Written) has them among its own warnings instead.
     pub warnings: Vec<String>,
+    /// Whether the request's reason was stored, if it has one and is no retry. A [`Written`](super::Written) also has the warning.
+    pub reason: Option<ReasonOutcome>,
 }
 
 /// Carries out requests in order on a copy of the node's state, and discards the copy.
@@ -38,24 +41,26 @@ impl<R: Request> From<WithEffects<R>> for Command {
 impl<R: Request> Request for WithEffects<R> {
     type Answer = Outcome<R::Answer>;
 
-    fn answer(Outcome { answer, effects, outcomes, warnings }: Self::Answer) -> Answer {
+    fn answer(Outcome { answer, effects, outcomes, warnings, reason }: Self::Answer) -> Answer {
         let answer = R::answer(answer).unpack();
         Answer::pack(super::Answer::WithEffects(Box::new(Outcome {
             answer,
             effects,
             outcomes,
             warnings,
+            reason,
         })))
     }
 
     fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
         let super::Answer::WithEffects(outcome) = reply?.unpack() else { return Err(unexpected()) };
-        let Outcome { answer, effects, outcomes, warnings } = *outcome;
+        let Outcome { answer, effects, outcomes, warnings, reason } = *outcome;
         Ok(Outcome {
             answer: R::from_reply(Ok(Answer::pack(answer)))?,
             effects,
             outcomes,
             warnings,
+            reason,
         })
     }
 }

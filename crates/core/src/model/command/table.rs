@@ -11,6 +11,7 @@ macro_rules! commands {
             By { person: Requester, command: Box<Command> },
             Once { key: IdempotencyKey, command: Box<Command> },
             WithEffects(Box<Command>),
+            WithReason(String, Box<Command>),
             DryRun(Vec<Command>),
             $($($name(type_of!($name $($type)?)),)*)*
         }
@@ -58,7 +59,7 @@ macro_rules! commands {
             fn is_query(&self) -> bool {
                 match self {
                     Self::By { command, .. } => command.is_query(),
-                    Self::Once { .. } | Self::WithEffects(_) | Self::DryRun(_) => false,
+                    Self::Once { .. } | Self::WithEffects(_) | Self::WithReason(..) | Self::DryRun(_) => false,
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::IS_QUERY,)*)*
                 }
             }
@@ -66,7 +67,7 @@ macro_rules! commands {
             fn right(&self) -> Right {
                 match self {
                     Self::By { command, .. } | Self::Once { command, .. } => command.right(),
-                    Self::WithEffects(command) => command.right(),
+                    Self::WithEffects(command) | Self::WithReason(_, command) => command.right(),
                     Self::DryRun(commands) => commands.iter().map(Self::right).max().unwrap_or(Right::Anyone),
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::RIGHT,)*)*
                 }

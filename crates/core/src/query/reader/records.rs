@@ -29,6 +29,7 @@ use crate::model::lists::Page;
 use crate::replication::bodies::resource::{Define, Describe, Description, Reservation};
 use crate::replication::log::Entries;
 use crate::replication::log::entry::Link;
+use crate::replication::statement::annotation::Annotation;
 use crate::replication::statement::{Statement, is_erasable};
 use crate::state::approvals::{Approval, object};
 use crate::state::calendars::cleanup;
@@ -358,7 +359,16 @@ impl Reader<'_> {
 
 /// What was said, for people; null if this version can't read it.
 fn said(entry: EntryHash, link: &Link) -> Value {
-    Statement::of(link).map_or(Value::Null, |statement| words(entry, &statement))
+    let Ok(body) = &link.body else { return Value::Null };
+    let Ok((statement, annotation)) = Statement::decode_annotated(link.kind, &body.statement)
+    else {
+        return Value::Null;
+    };
+    let mut record = words(entry, &statement);
+    for (name, value) in annotation.iter().flat_map(Annotation::content) {
+        record[name] = value;
+    }
+    record
 }
 
 fn words(entry: EntryHash, statement: &Statement) -> Value {

@@ -16,7 +16,7 @@ use crate::policy::duties::{DutyState, Request};
 use crate::policy::effects::Effects;
 use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, Term};
 use crate::policy::{amendments, display, marks, text};
-use crate::query::views::terms;
+use crate::query::views::{reasons, terms};
 use crate::replication::log::graph::Index;
 use crate::replication::log::row::{Rejection, Verdict};
 use crate::replication::statement::Role;
@@ -101,6 +101,7 @@ pub(super) fn of(
         key_replacements: key_replacements(record),
         evidence_keys: BTreeMap::new(),
         refusals: if is_full { refusals(record) } else { Vec::new() },
+        reasons: if is_full { reasons::all(record) } else { Vec::new() },
         without_four_eyes: if is_full { without_four_eyes(record) } else { Vec::new() },
     }
 }

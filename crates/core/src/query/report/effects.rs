@@ -20,6 +20,7 @@ use crate::policy::{self, amendments, selection};
 use crate::query::viewer::Context;
 use crate::query::views;
 use crate::replication::log::graph::Index;
+use crate::replication::statement::annotation::Annotation;
 use crate::state::approvals::What;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::Scope;
@@ -47,8 +48,9 @@ impl ReadPlan {
             return Err(CommandError::UnknownEvent(String::new()));
         };
         self.open(disk, false, None)?.finish(|log, calendars| {
-            let has_effects =
-                policy::candidate_id(uid).is_some() && !calendars.private().contains(uid);
+            let (is_public, decisions) =
+                (!calendars.private().contains(uid), calendars.approvals().policy(uid));
+            let has_effects = policy::candidate_id(uid).is_some() && is_public;
             let edits = if has_effects { history::edits(log, calendars, uid).len() } else { 0 };
             let limit = limit.min(EDIT_READS_MAX / edits.max(1));
             let cx = Context { log, calendars, actor: &self.actor, now: self.time };
@@ -56,9 +58,21 @@ impl ReadPlan {
                 .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))?;
             let mut past = Past::new(Scope::now(log, calendars), uid);
             let entry = |edit: WrittenView| {
-                let at = log.graph().index(&edit.by.entry).filter(|_| has_effects);
-                let effects = at.map(|at| past.effects_of(at, self.sees_drafts(), Detail::Text));
-                HistoryEntry { edit, effects: effects.unwrap_or_default() }
+                let at = log.graph().index(&edit.by.entry);
+                let effects = (at.filter(|_| has_effects))
+                    .map(|at| past.effects_of(at, self.sees_drafts(), Detail::Text));
+                let Annotation { time, reason, .. } =
+                    at.map(|at| Annotation::read(log.graph(), at)).unwrap_or_default();
+                let reason = match at.and_then(|at| Some(&decisions?.said.get(&at)?.what)) {
+                    Some(What::Rejected { reason, .. }) => reason.clone(),
+                    _ => reason,
+                };
+                HistoryEntry {
+                    edit,
+                    effects: effects.unwrap_or_default(),
+                    changed: time.map(|micros| micros.div_euclid(1000)),
+                    reason: Some(reason).filter(|text| is_public && !text.is_empty()),
+                }
             };
             Ok(Page { items: items.into_iter().map(entry).collect(), next })
         })

@@ -78,7 +78,10 @@ impl ReadPlan {
             let office = named_office(log, viewpoint.office.as_deref())?.unwrap_or(log.origin());
             let day = viewpoint.on.unwrap_or(calendars.today());
             self.policies_in_scope(log, calendars, |record| {
-                views::terms::dated(record, &self.actor, &office, day)
+                let is_shown = matches!(self.scope, ReadScope::One(_))
+                    && !calendars.private().contains(&record.uid);
+                let reasons = if is_shown { views::reasons::current(&record) } else { Vec::new() };
+                DatedPolicy { reasons, ..views::terms::dated(record, &self.actor, &office, day) }
             })
         })
     }

@@ -76,6 +76,7 @@ pub(crate) fn dated(
         pending_changes,
         changed_terms,
         changed_since_proposal,
+        reasons: Vec::new(),
     }
 }
 

@@ -4,11 +4,13 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::{EDIT, Statement};
 use crate::base::codec;
+use crate::base::error::Object;
 use crate::base::level::{Feature, Level};
-use crate::events::event::Leaf;
+use crate::events::event::{self, Leaf};
 use crate::replication::bodies::approval::REASON_BYTES_MAX;
 use crate::replication::log::graph::{Graph, Index};
 
@@ -64,6 +66,21 @@ impl Annotation {
         let kind = graph.node(at).kind;
         let body = may_follow(kind).then(|| graph.body(at))??;
         Some(Statement::decode_annotated(kind, &body.statement).ok()?.1.unwrap_or_default())
+    }
+
+    /// The content that only the annotation has, for searches: the reason, and the values that a merge did not write.
+    pub(crate) fn content(&self) -> Object {
+        let values = |of: fn(&FieldNote) -> &Option<Leaf>| {
+            let leaves =
+                self.fields.iter().filter_map(|(path, note)| Some((path, of(note).as_ref()?)));
+            Some(event::unflatten(leaves)).filter(|values| !values.is_empty()).map(Value::Object)
+        };
+        let members = [
+            ("reason", (!self.reason.is_empty()).then(|| self.reason.as_str().into())),
+            ("own", values(|note| &note.own)),
+            ("rival", values(|note| &note.rival)),
+        ];
+        members.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
     }
 
     /// The bytes that follow the statement.

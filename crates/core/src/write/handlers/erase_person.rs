@@ -30,6 +30,7 @@ use crate::policy::marks;
 use crate::query::views;
 use crate::replication::replica::erasures::is_erased;
 use crate::replication::statement::Statement;
+use crate::replication::statement::annotation::Annotation;
 use crate::state::approvals::{Approval, object};
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::retention::{Kept, Rules};
@@ -277,7 +278,7 @@ fn is_in_log(
     let subject = calendars.documents().about(uid);
     let entries = history::entries(calendars, uid).into_iter();
     entries.filter(|at| !is_erased(log.graph(), calendars, &subject, &[*at])).any(|at| {
-        let content = Value::Object(match log.statement(at) {
+        let mut content = Value::Object(match log.statement(at) {
             Some(Statement::Edit(edit)) => event::unflatten(
                 edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?))),
             ),
@@ -295,6 +296,7 @@ fn is_in_log(
             ) => [("description".to_owned(), sign_off.note.into())].into_iter().collect(),
             _ => Default::default(),
         });
+        content["fasti:annotation"] = Annotation::read(log.graph(), at).content().into();
         log.person_of(at).is_some_and(|author| {
             let is_user = if log.origin_of(at) == log.origin() {
                 account.is_some_and(|account| account.has_author(&author))

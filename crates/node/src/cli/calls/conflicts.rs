@@ -16,9 +16,10 @@ use crate::cli::print::{
 };
 
 pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::Result<String> {
-    let ConflictsCall::Resolve { id, keep, dry_run } = call;
+    let ConflictsCall::Resolve { id, keep, dry_run, reason } = call;
     let path = format!("/v1/conflicts/{}/resolve", path_segment(&id));
-    let written = client.post(&write_path(&path, dry_run), &json!({ "keep": keep }))?;
+    let written =
+        client.post(&write_path(&path, dry_run), &reason.added_to(json!({ "keep": keep })))?;
     if json {
         return Ok(pretty(&written));
     }

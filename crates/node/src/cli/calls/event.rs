@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use super::agenda::occurrences;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
-use crate::cli::client::{Client, parameters, write_path};
+use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
     Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, warning, written,
 };
@@ -51,7 +51,7 @@ pub(crate) fn call(
             let [from, to] = [from, to].map(|time| time.map(|time| time.in_utc()));
             list(&client()?, from, to, json)
         }
-        EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run }) => {
+        EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
             let patch = match merge {
                 Some(patch) => patch,
                 None => {
@@ -63,14 +63,14 @@ pub(crate) fn call(
             let patch = Value::Object(patch);
             let (answer, _) = client()?.ask(
                 "PATCH",
-                &write_path(&path(&uid), dry_run),
+                &explained_path(&path(&uid), dry_run, reason.text.as_deref()),
                 if_match.as_deref(),
                 Some(&patch),
             )?;
             written(&answer, json)
         }
-        EventCall::Cancel { uid, if_match, dry_run } => {
-            let path = write_path(&path(&uid), dry_run);
+        EventCall::Cancel { uid, if_match, dry_run, reason } => {
+            let path = explained_path(&path(&uid), dry_run, reason.text.as_deref());
             let (answer, etag, [effects, warnings]) =
                 client()?.cancel(&path, if_match.as_deref())?;
             if dry_run {

@@ -10,6 +10,7 @@ use std::thread;
 
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
+use fasti_core::command::ReasonOutcome;
 use fasti_core::policy::PolicyEffect;
 use fasti_import::{Item, Mapping, Message, Options, Report, Subject};
 use serde_json::{Value, json};
@@ -33,6 +34,7 @@ struct Job<'a> {
     scope: String,
     /// The query parameters that allow changes.
     parameters: String,
+    reason: Option<&'a str>,
     dry_run: bool,
 }
 
@@ -54,6 +56,7 @@ pub(crate) fn events(
         source: &args.source,
         scope,
         parameters,
+        reason: None,
         dry_run: args.dry_run,
     }
     .run(client, json)
@@ -76,6 +79,7 @@ pub(crate) fn policies(
         source: &args.source,
         scope,
         parameters,
+        reason: args.reason.text.as_deref(),
         dry_run: args.dry_run,
     }
     .run(client, json)
@@ -175,6 +179,22 @@ impl Job<'_> {
             )?;
         }
         (report.sheets, report.continues) = (summary.sheets, summary.continues);
+        // The node sees only one batch at a time.
+        let is_unchanged =
+            report.created + report.changed + report.canceled + report.pending_cancellations == 0;
+        if let Some(reason) = ReasonOutcome::Unchanged.warning()
+            && self.reason.is_some()
+            && is_unchanged
+            && !is_offline
+        {
+            report.warnings.push(Message {
+                source: None,
+                line: 0,
+                item: None,
+                reason,
+                is_error: false,
+            });
+        }
         report.finish(summary.messages);
         let text = if json { self.as_json(&report) } else { self.as_text(&report, is_offline) };
         if report.problems.is_empty() && report.found > 0 {
@@ -210,8 +230,11 @@ impl Job<'_> {
         let (path, ids) =
             (self.source_path(route), parameter("changed_ids", self.source.changed_ids.as_deref()));
         format!(
-            "{path}&dry_run={}&cancel_missing={}{ids}{}",
-            self.dry_run, self.source.cancel_missing, self.parameters
+            "{path}&dry_run={}&cancel_missing={}{ids}{}{}",
+            self.dry_run,
+            self.source.cancel_missing,
+            self.parameters,
+            parameter("reason", self.reason)
         )
     }
 

@@ -9,8 +9,10 @@ use fasti_core::policy::{Standing, path_label};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, PublishArgs, Switch, TermsQueryArgs};
-use crate::cli::client::{Client, Refused, parameters, read, write_path};
+use crate::args::{
+    ApprovalArgs, PolicyCall, PolicyListArgs, PublishArgs, ReasonArgs, Switch, TermsQueryArgs,
+};
+use crate::cli::client::{Client, Refused, explained_path, parameters, read, write_path};
 use crate::cli::print::{
     Cell, DRY_RUN, GREEN, RED, YELLOW, card, cell, clean, effects, paragraphs, pretty, signer,
     styled, table, time, warning, warnings, word, written,
@@ -40,11 +42,11 @@ const OPTIONS: &[(&str, &str)] = &[
 ];
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
-    let decide = |what: &str, args: &ApprovalArgs, body: Value| {
-        shown(&send_decision(client, what, args, &body)?, json)
+    let decide = |what: &str, args: &ApprovalArgs, reason: ReasonArgs| {
+        shown(&send_decision(client, what, args, reason.text.as_deref(), &json!({}))?, json)
     };
-    let end = |what: &str, policy: String, dry_run: bool| {
-        decide(what, &ApprovalArgs { policy, if_match: None, dry_run }, json!({}))
+    let end = |what: &str, policy: String, dry_run: bool, reason: ReasonArgs| {
+        decide(what, &ApprovalArgs { policy, if_match: None, dry_run }, reason)
     };
     match call {
         PolicyCall::Publish(args) => publish(client, args, json),
@@ -57,19 +59,24 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             let answer = client.get(&format!("/v1/policies/{}", path_segment(&policy)))?;
             shown(&answer, json)
         }
-        PolicyCall::Propose(args) => decide("propose", &args, json!({})),
-        PolicyCall::Approve { args, supersedes, only } => {
+        PolicyCall::Propose(args) => decide("propose", &args, ReasonArgs::default()),
+        PolicyCall::ProposeWithReason { args, reason } => decide("propose", &args, reason),
+        PolicyCall::Approve { args, supersedes, only, reason } => {
             let body = select(client, &args.policy, &only, json!({ "supersedes": supersedes }))?;
-            approve(client, &args, &body, json)
+            approve(client, &args, &reason.added_to(body), json)
         }
         PolicyCall::Reject { args, reason, only } => {
             let body = select(client, &args.policy, &only, json!({ "reason": reason }))?;
-            decide("reject", &args, body)
+            shown(&send_decision(client, "reject", &args, None, &body)?, json)
         }
-        PolicyCall::Withdraw { policy, dry_run } => end("withdraw", policy, dry_run),
-        PolicyCall::Retract { policy, dry_run } => end("retract", policy, dry_run),
-        PolicyCall::Reinstate { policy, dry_run } => end("reinstate", policy, dry_run),
-        PolicyCall::Revoke { policy, dry_run } => end("revoke", policy, dry_run),
+        PolicyCall::Withdraw { policy, dry_run, reason } => {
+            end("withdraw", policy, dry_run, reason)
+        }
+        PolicyCall::Retract { policy, dry_run, reason } => end("retract", policy, dry_run, reason),
+        PolicyCall::Reinstate { policy, dry_run, reason } => {
+            end("reinstate", policy, dry_run, reason)
+        }
+        PolicyCall::Revoke { policy, dry_run, reason } => end("revoke", policy, dry_run, reason),
         PolicyCall::Compare { policy, from, to, against } => {
             let query = parameters(&[
                 ("from", Some(&from)),
@@ -108,10 +115,11 @@ fn send_decision(
     client: &Client,
     what: &str,
     args: &ApprovalArgs,
+    reason: Option<&str>,
     body: &Value,
 ) -> anyhow::Result<Value> {
     let path = format!("/v1/policies/{}/{what}", path_segment(&args.policy));
-    let path = write_path(&path, args.dry_run);
+    let path = explained_path(&path, args.dry_run, reason);
     Ok(client.ask("POST", &path, args.if_match.as_deref(), Some(body))?.0)
 }
 
@@ -139,7 +147,7 @@ fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<Str
     let before = (!json && !args.dry_run && payload.contains_key("fasti:amendments"))
         .then(|| client.get(&format!("/v1/policies/{}", path_segment(&args.policy))).ok())
         .flatten();
-    let event = json!({ "type": args.kind.as_str(), "payload": payload });
+    let event = args.reason.added_to(json!({ "type": args.kind.as_str(), "payload": payload }));
     let path = write_path("/v1/publish", args.dry_run);
     let (answer, _) =
         client.ask("POST", &path, if_match.as_deref(), Some(&event)).map_err(|error| {
@@ -190,7 +198,7 @@ fn approve(
     let path = format!("/v1/policies/{}", path_segment(&args.policy));
     let before: DatedPolicy = read(&client.get(&path)?)?;
     let conflicts: Vec<ConflictView> = client.all("/v1/conflicts?", "conflicts")?;
-    let answer = send_decision(client, "approve", args, body)?;
+    let answer = send_decision(client, "approve", args, None, body)?;
     if args.dry_run {
         return shown(&answer, json);
     }
@@ -310,7 +318,7 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     }
     let dated: DatedPolicy = read(answer)?;
     let (changes, edits) = (pending_changes(&dated), since_proposal(&dated));
-    let DatedPolicy { policy, terms, pending_changes: separate, .. } = dated;
+    let DatedPolicy { policy, terms, pending_changes: separate, reasons, .. } = dated;
     let mut facts = vec![("state", state(&policy, terms.as_ref()))];
     for (by, when) in signatures(&policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
@@ -325,6 +333,10 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     for rejection in &policy.rejected {
         facts.push(("rejected", cell(format!("by {}: {}", user(&rejection.by), rejection.reason))));
     }
+    facts.extend(reasons.iter().map(|found| {
+        let action = found.decision.map_or_else(|| "edited".into(), word);
+        ("reason", cell(format!("{action} by {}: {}", user(&found.by), found.reason)))
+    }));
     facts.extend(changes.into_iter().map(|change| ("changed", cell(change))));
     facts.extend(separate.iter().map(|change| {
         let authors = change.by.iter().map(|by| signer(&by.name, by.person.as_deref()));

@@ -17,7 +17,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         "until": until.map(|it| it.to_string()),
         "preview": args.preview,
     });
-    let answer = client.post("/v1/undo", &asked)?;
+    let answer = client.post("/v1/undo", &args.reason.added_to(asked))?;
     if json {
         return Ok(pretty(&answer));
     }

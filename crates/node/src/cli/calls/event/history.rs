@@ -25,7 +25,7 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
         [cell(time(it.by.time)), cell(by), cell(what), cell(entry)]
     };
     let rows = table(["WHEN", "BY", "CHANGES", "ENTRY"], edits.iter().map(row).collect());
-    let (mut out, mut lists) = (String::new(), edits.iter().map(|edit| edit.effects.lines()));
+    let (mut out, mut lists) = (String::new(), edits.iter().map(details));
     for (at, row) in rows.split_inclusive('\n').enumerate() {
         out.push_str(row);
         let effects = if at > 0 { lists.next().unwrap_or_default() } else { Vec::new() };
@@ -37,15 +37,22 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
     Ok(out)
 }
 
+/// The lines below an entry's row.
+fn details(entry: &HistoryEntry) -> Vec<String> {
+    let changed = entry.changed.map(|at| format!("changed by its author at {}", time(at)));
+    let reason = entry.reason.as_ref().map(|reason| format!("reason: {reason}"));
+    changed.into_iter().chain(reason).chain(entry.effects.lines()).collect()
+}
+
 pub(super) fn restore(
     client: &Client,
     args: &RestoreEventArgs,
     json: bool,
 ) -> anyhow::Result<String> {
-    let RestoreEventArgs { uid, as_of, fields, occurrences, dry_run } = args;
+    let RestoreEventArgs { uid, as_of, fields, occurrences, dry_run, reason } = args;
     let of_series = occurrences.iter().map(|it| format!("recurrenceOverrides/{}", it.date_time()));
     let fields: Vec<String> = fields.iter().cloned().chain(of_series).collect();
-    let asked = json!({ "as_of": as_of.as_str(), "fields": fields });
+    let asked = reason.added_to(json!({ "as_of": as_of.as_str(), "fields": fields }));
     let path = write_path(&format!("{}/restore", path(uid)), *dry_run);
     written(&client.post(&path, &asked)?, json)
 }

@@ -1,0 +1,100 @@
+//! A wrapper that gives any write to a policy, and any decision, a reason.
+
+use super::compat::{Answer, Command, Reply, Request};
+use crate::base::error::{CommandError, invalid};
+use crate::replication::bodies::approval::REASON_BYTES_MAX;
+
+/// An author's explanation, which all offices can read. The default is none.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Reason(String);
+
+/// A write with a [`Reason`], which is stored in its first entry about each policy.
+///
+/// ```
+/// use fasti_core::command::{Reason, Revoke, WithEffects};
+///
+/// let reason = Reason::new("Repealed by Act 12")?;
+/// let request = WithEffects(reason.attach(Revoke { policy: "YSP-2024".into() }));
+/// # Ok::<(), fasti_core::CommandError>(())
+/// ```
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct WithReason<R> {
+    /// The reason.
+    pub reason: Reason,
+    /// The write. A rejection has its own reason, and is refused with a second one.
+    pub request: R,
+}
+
+/// Whether a [`Reason`] was stored. Among several writes with one reason, the greatest outcome is the one to report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum ReasonOutcome {
+    /// The write changed no policy.
+    Unchanged,
+    /// It is in the history of each policy that the write changed.
+    Recorded,
+    /// The write changed a private or ordinary event, whose entries never have a reason.
+    NotPolicy,
+    /// The network is below feature level 4.
+    NeedsLevel,
+}
+
+impl Reason {
+    /// Trims the text. An empty one is no reason.
+    ///
+    /// # Errors
+    /// [`CommandError::Invalid`] if it has more than 2,000 bytes.
+    pub fn new(text: &str) -> Result<Self, CommandError> {
+        let text = text.trim();
+        if text.len() > REASON_BYTES_MAX {
+            let problem =
+                format!("expected at most {REASON_BYTES_MAX} bytes, found {}", text.len());
+            return Err(invalid("reason", problem));
+        }
+        Ok(Self(text.to_owned()))
+    }
+
+    /// Gives a request this reason.
+    pub fn attach<R>(&self, request: R) -> WithReason<R> {
+        WithReason { reason: self.clone(), request }
+    }
+}
+
+impl ReasonOutcome {
+    /// The warning for the author, unless the reason was stored.
+    pub fn warning(self) -> Option<String> {
+        let cause = match self {
+            Self::Recorded => return None,
+            Self::Unchanged => ", because no policy changed",
+            Self::NotPolicy => {
+                " for private or ordinary events, because only policies have reasons"
+            }
+            Self::NeedsLevel => {
+                ", because reasons need feature level 4; an admin can run `fasti member activate-level`"
+            }
+        };
+        Some(format!("the reason was not recorded{cause}"))
+    }
+}
+
+impl<R: Request> From<WithReason<R>> for Command {
+    fn from(WithReason { reason: Reason(text), request }: WithReason<R>) -> Self {
+        if text.is_empty() {
+            return request.into();
+        }
+        Self::pack(super::Command::WithReason(text, Box::new(request.into().unpack())))
+    }
+}
+
+impl<R: Request> Request for WithReason<R> {
+    type Answer = R::Answer;
+
+    fn answer(answer: Self::Answer) -> Answer {
+        R::answer(answer)
+    }
+
+    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
+        R::from_reply(reply)
+    }
+}

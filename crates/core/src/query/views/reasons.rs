@@ -1,0 +1,68 @@
+//! The reasons that authors gave for their changes and decisions.
+
+use std::collections::BTreeSet;
+
+use crate::model::ReasonView;
+use crate::replication::log::graph::Index;
+use crate::replication::statement::annotation::Annotation;
+use crate::state::approvals::What;
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::history::signature;
+use crate::state::rules::record::PolicyRecord;
+
+/// The number of entries, from the latest, whose reasons a review or a report has.
+const ENTRIES_MAX: usize = 1000;
+
+/// The reasons in a policy's history. Rejections have their own lists.
+pub(crate) fn all(record: &PolicyRecord<'_>) -> Vec<ReasonView> {
+    describe(record, entries(record).collect())
+}
+
+/// The reasons for the work that awaits a decision, for the decisions in effect, and for the latest entry.
+pub(crate) fn current(record: &PolicyRecord<'_>) -> Vec<ReasonView> {
+    let (scope, statements, view) = (record.scope, &*record.statements, record.view());
+    let (graph, edits) = (scope.log.graph(), scope.edits(&record.uid));
+    let proposals = view.proposed.iter().flat_map(|version| &version.by);
+    let mut shown = BTreeSet::from_iter(proposals.filter_map(|by| graph.index(&by.entry)));
+    shown.extend(&statements.decisions);
+    shown.extend(entries(record).max_by_key(|at| order(scope, *at)));
+    if record.basis.is_adopted() {
+        shown.extend(record.pending().changes.iter().flat_map(|change| &change.edits));
+    } else {
+        let decided = Vec::from_iter(&statements.decisions | &statements.rejections);
+        shown.extend(edits.iter().filter(|at| !graph.is_ancestor(**at, &decided)));
+    }
+    // A command's reason is in its first entry, such as the edit before a publisher's approval.
+    let is_first = |edit: &Index| shown.iter().any(|at| scope.is_written_with(*edit, *at));
+    let first = Vec::from_iter(edits.into_iter().rev().take(ENTRIES_MAX).filter(is_first));
+    shown.extend(first);
+    describe(record, shown)
+}
+
+fn entries<'a>(record: &'a PolicyRecord<'_>) -> impl Iterator<Item = Index> + 'a {
+    record.scope.edits(&record.uid).into_iter().chain(record.statements.said.keys().copied())
+}
+
+/// Oldest first, and alike on every node.
+fn order(scope: Scope<'_>, at: Index) -> impl Ord + use<> {
+    let node = scope.log.graph().node(at);
+    (node.time, node.depth, node.hash)
+}
+
+fn describe(record: &PolicyRecord<'_>, entries: BTreeSet<Index>) -> Vec<ReasonView> {
+    let Scope { log, calendars, .. } = record.scope;
+    let rules = calendars.documents().rules(log.graph());
+    let mut entries = Vec::from_iter(entries.into_iter().filter(|at| rules.is_level_4(*at)));
+    entries.sort_by_key(|at| order(record.scope, *at));
+    let view = |at: &Index| {
+        let what = record.statements.said.get(at).map(|said| &said.what);
+        // That approval belongs to the successor's history.
+        if matches!(what, Some(What::Superseded(_))) {
+            return None;
+        }
+        let reason = Annotation::read(log.graph(), *at).reason;
+        let decision = what.map(super::decision);
+        (!reason.is_empty()).then(|| ReasonView { by: signature(log, *at), decision, reason })
+    };
+    entries[entries.len().saturating_sub(ENTRIES_MAX)..].iter().filter_map(view).collect()
+}

@@ -1,0 +1,62 @@
+//! Chooses the entries that store a command's reason.
+//!
+//! Only the command's first entry about each policy has it. History therefore shows it once, and it cannot make an entry too
+//! large that must follow one which is already written.
+
+use std::collections::BTreeSet;
+
+use crate::model::command::ReasonOutcome;
+use crate::replication::replica::Replica;
+use crate::replication::statement::annotation::Annotation;
+use crate::state::CalendarState;
+use crate::state::rules::history;
+
+/// The number of a policy's latest entries in which a repeated reason is found.
+const RECENT_MAX: usize = 16;
+
+/// The reason of the current command.
+pub(crate) struct PendingReason {
+    text: String,
+    /// The UIDs of the policies that have it.
+    recorded: BTreeSet<String>,
+    outcome: ReasonOutcome,
+}
+
+impl PendingReason {
+    pub(crate) fn new(text: String) -> Self {
+        Self { text, recorded: BTreeSet::new(), outcome: ReasonOutcome::Unchanged }
+    }
+
+    /// The reason for the next entry about an event. Empty if that entry gets none.
+    pub(super) fn for_entry(&mut self, uid: &str, is_public_policy: bool) -> String {
+        if !is_public_policy {
+            self.outcome = self.outcome.max(ReasonOutcome::NotPolicy);
+        }
+        let is_first = is_public_policy && !self.recorded.contains(uid);
+        if is_first { self.text.clone() } else { String::new() }
+    }
+
+    /// Notes an entry that was given the reason. Below level 4, it does not store it.
+    pub(super) fn note_entry(&mut self, uid: &str, is_level_4: bool) {
+        self.recorded.insert(uid.to_owned());
+        let outcome = if is_level_4 { ReasonOutcome::Recorded } else { ReasonOutcome::NeedsLevel };
+        self.outcome = self.outcome.max(outcome);
+    }
+
+    /// `uid` is the command's event, if it has one. A resend of a recorded change and its reason loses nothing.
+    pub(crate) fn outcome(
+        &self,
+        log: &Replica,
+        calendars: &CalendarState,
+        uid: Option<&str>,
+    ) -> ReasonOutcome {
+        let is_repeat = |uid| {
+            let mut recent = history::entries(calendars, uid).into_iter().rev().take(RECENT_MAX);
+            recent.any(|at| Annotation::read(log.graph(), at).reason == self.text)
+        };
+        match self.outcome {
+            ReasonOutcome::Unchanged if uid.is_some_and(is_repeat) => ReasonOutcome::Recorded,
+            outcome => outcome,
+        }
+    }
+}
