@@ -25,12 +25,13 @@ POLL_SECONDS = 0.2
 
 
 class WriteOptions(TypedDict, total=False):
-    """The arguments of `publish_event` for ordering, retries and dry runs."""
+    """The arguments of `publish_event` for ordering, retries, dry runs and reasons."""
 
     time: datetime | None
     idempotency_key: str | None
     if_match: str | None
     dry_run: bool
+    reason: str | None
 
 
 class TermOptions(WriteOptions, total=False):
@@ -146,6 +147,7 @@ class SyncEngine:
         idempotency_key: str | None = None,
         if_match: str | None = None,
         dry_run: bool = False,
+        reason: str | None = None,
     ) -> Publication:
         """Publishes a policy event, and returns once the node has stored it.
 
@@ -168,7 +170,8 @@ class SyncEngine:
         unless the policy still has that ETag.
 
         With `dry_run`, the call returns its effects and warnings, and changes nothing.
-        Every method that publishes or decides has this argument.
+        `reason` says why, in up to 2,000 bytes that all offices can read. It is not a term.
+        Every method that publishes or decides has both arguments.
         """
         headers = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())}
         headers |= _precondition(if_match)
@@ -183,6 +186,8 @@ class SyncEngine:
         body = {"type": event_type, "payload": {**payload, **given}, "base": base}
         if time is not None:
             body["time"] = time.astimezone(UTC).isoformat()
+        if reason is not None:
+            body["reason"] = reason
         path = _write_path("/v1/publish", dry_run)
         written = self._transport.request("POST", path, body, headers)
         messages = tuple(written.get("warnings", ()))
@@ -329,10 +334,15 @@ class SyncEngine:
         return self.publish_event(event_type, proposal, **options)
 
     def propose(
-        self, policy_id: str, *, if_match: str | None = None, dry_run: bool = False
+        self,
+        policy_id: str,
+        *,
+        if_match: str | None = None,
+        dry_run: bool = False,
+        reason: str | None = None,
     ) -> Policy:
         """Requests approval of the working copy."""
-        return self._decide(policy_id, "propose", {}, if_match, dry_run)
+        return self._decide(policy_id, "propose", {}, if_match, dry_run, reason)
 
     def approve(
         self,
@@ -342,13 +352,17 @@ class SyncEngine:
         if_match: str | None = None,
         only: Sequence[str | date] | None = None,
         dry_run: bool = False,
+        reason: str | None = None,
     ) -> Policy:
         """Approves the working copy. Pass the ETag that was reviewed as `if_match`.
 
         `only` names some of `Policy.pending_changes`, or the days of amendments. The
         other changes stay pending.
         """
-        body = {"supersedes": supersedes, **self._selection(policy_id, only)}
+        body: dict[str, Any] = {"supersedes": supersedes}
+        body |= self._selection(policy_id, only)
+        if reason is not None:
+            body["reason"] = reason
         return self._decide(policy_id, "approve", body, if_match, dry_run)
 
     def reject(
@@ -367,24 +381,32 @@ class SyncEngine:
         body = {"reason": reason, **self._selection(policy_id, only)}
         return self._decide(policy_id, "reject", body, if_match, dry_run)
 
-    def withdraw(self, policy_id: str, *, dry_run: bool = False) -> Policy:
+    def withdraw(
+        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+    ) -> Policy:
         """Withdraws the caller's open proposal, if there is one.
 
         Otherwise it ends the approval, and calendars show the policy as canceled.
         """
-        return self._decide(policy_id, "withdraw", {}, None, dry_run)
+        return self._decide(policy_id, "withdraw", {}, None, dry_run, reason)
 
-    def retract(self, policy_id: str, *, dry_run: bool = False) -> Policy:
+    def retract(
+        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+    ) -> Policy:
         """Ends this office's proposal. It never ends the policy."""
-        return self._decide(policy_id, "retract", {}, None, dry_run)
+        return self._decide(policy_id, "retract", {}, None, dry_run, reason)
 
-    def reinstate(self, policy_id: str, *, dry_run: bool = False) -> Policy:
+    def reinstate(
+        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+    ) -> Policy:
         """Brings back a draft, proposal or change that another user retracted or discarded."""
-        return self._decide(policy_id, "reinstate", {}, None, dry_run)
+        return self._decide(policy_id, "reinstate", {}, None, dry_run, reason)
 
-    def revoke(self, policy_id: str, *, dry_run: bool = False) -> Policy:
+    def revoke(
+        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+    ) -> Policy:
         """Withdraws the policy at every office from today on."""
-        return self._decide(policy_id, "revoke", {}, None, dry_run)
+        return self._decide(policy_id, "revoke", {}, None, dry_run, reason)
 
     def sign_off(
         self,
@@ -519,9 +541,10 @@ class SyncEngine:
         body: Mapping[str, Any],
         if_match: str | None,
         dry_run: bool,
+        reason: str | None = None,
     ) -> Policy:
         # Decisions have no idempotency key. Withdrawing twice would end the approval.
-        path = _write_path(f"{_path(policy_id)}/{action}", dry_run)
+        path = _write_path(f"{_path(policy_id)}/{action}", dry_run, reason)
         headers = _precondition(if_match)
         return Policy.from_json(
             self._transport.request("POST", path, body, headers, repeatable=dry_run)
@@ -532,8 +555,9 @@ def _path(policy_id: str) -> str:
     return f"/v1/policies/{quote(policy_id, safe='')}"
 
 
-def _write_path(path: str, dry_run: bool) -> str:
-    return f"{path}?dry_run=true" if dry_run else path
+def _write_path(path: str, dry_run: bool, reason: str | None = None) -> str:
+    query = _query(dry_run="true" if dry_run else None, reason=reason)
+    return f"{path}?{query}" if query else path
 
 
 def _query(**parameters: str | date | None) -> str:

@@ -70,6 +70,21 @@ class Rejection:
 
 
 @dataclass(frozen=True)
+class Reason:
+    """An author's explanation of an edit or a decision."""
+
+    text: str
+    by: Signature
+    decision: str | None
+    """Such as "proposed" or "approved". None for an edit."""
+
+    @classmethod
+    def from_json(cls, json: Json) -> Self:
+        by = Signature.from_json(json["by"])
+        return cls(json["reason"], by, json.get("decision"))
+
+
+@dataclass(frozen=True)
 class PendingChange:
     """A change that can be approved or rejected separately."""
 
@@ -110,6 +125,8 @@ class Policy:
     omitted_effects: int = field(default=0, compare=False)
     warnings: tuple[str, ...] = field(default=(), compare=False)
     """The surprising ones among them."""
+    reasons: tuple[Reason, ...] = ()
+    """Those for the open work, the decisions in effect and the latest entry."""
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
@@ -136,6 +153,7 @@ class Policy:
             effects=effects_in(json),
             omitted_effects=json.get("omitted_effects", 0),
             warnings=tuple(json.get("warnings", ())),
+            reasons=tuple(map(Reason.from_json, json.get("reasons", ()))),
         )
 
 

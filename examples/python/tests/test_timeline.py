@@ -61,6 +61,23 @@ class TimelineTest(unittest.TestCase):
         self.assertEqual({effect.after for effect in revoked.effects}, {"canceled"})
         self.assertEqual(limit("DRY"), ("in_force", 50))
 
+    def test_changes_and_decisions_have_reasons(self):
+        def reasons(policy):
+            return [(reason.decision, reason.text) for reason in policy.reasons]
+
+        publish("WHY", limit=50)
+        engine.amend("WHY", date(2021, 1, 1), {"limit": 60}, reason="Prices rose")
+        self.assertEqual(reasons(engine.policy("WHY")), [(None, "Prices rose")])
+        proposed = engine.propose("WHY", reason="Q&A done")
+        self.assertIn(("proposed", "Q&A done"), reasons(proposed))
+        approved = engine.approve("WHY", reason="Budgeted")
+        self.assertEqual(reasons(approved), [("approved", "Budgeted")])
+        engine.revoke("WHY", dry_run=True, reason="Tried")
+        revoked = engine.revoke("WHY", reason="Repealed")
+        self.assertEqual(reasons(revoked), [("withdrawn", "Repealed")])
+        with self.assertRaisesRegex(RequestError, "at most 2000 bytes"):
+            engine.suspend("WHY", reason="x" * 2001)
+
     def test_a_rule_rises_in_stages_and_is_stayed(self):
         july, november, january = date(2024, 7, 1), date(2024, 11, 15), date(2025, 1, 1)
         first = publish("OT/24", july, limit=844)
