@@ -58,6 +58,7 @@ mod ports;
 mod private;
 mod publish_subscribe;
 mod published;
+mod reasons;
 mod records;
 mod recovery;
 mod registers;

@@ -24,6 +24,7 @@ mod paging;
 mod people;
 mod plans;
 mod policy_meetings;
+mod reasons;
 mod report;
 mod retries;
 mod search;
