@@ -88,7 +88,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "core/state",
         &["approvals retention settings", "present", "calendars", "rules", "derive snapshot"],
     ),
-    ("core/write", &["interpret", "reason", "watch", "transaction", "handlers"]),
+    ("core/write", &["authorship interpret", "reason", "watch", "transaction", "handlers"]),
     (
         "store",
         &[

@@ -77,7 +77,7 @@ impl Shape {
     }
 
     /// Whether the value has a type that merges. Numbers and booleans in a list are positional.
-    fn accepts(self, value: &Value) -> bool {
+    pub(crate) fn accepts(self, value: &Value) -> bool {
         match (self, value) {
             (_, Value::Null)
             | (Self::Text | Self::Custom, Value::String(_))

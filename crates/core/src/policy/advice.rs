@@ -84,7 +84,6 @@ pub(crate) fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BT
         warnings.extend(overridden(&all, period, path, &is_new));
         warnings.extend(after_last_day(&timeline, period));
     }
-    warnings.extend(on_removal(before, after));
     let previous = Timeline::of(before);
     warnings.extend(on_delay(previous.first, timeline.first, after));
     if previous.last != timeline.last {
@@ -164,7 +163,8 @@ fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
     due.into_iter().chain(amendment).collect()
 }
 
-/// Names the first later amendment whose text or documents keep a change that a removed one made.
+/// Names the first later amendment whose text or documents keep a change that a removed one made. From level 4, the
+/// write itself carries the removal into later amendments.
 pub(crate) fn on_removal(before: &Object, after: &Object) -> Vec<String> {
     let (mut removed, kept) = (amendments::all(before), amendments::all(after));
     removed.retain(|day, _| !kept.contains_key(day));

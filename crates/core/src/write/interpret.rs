@@ -51,7 +51,7 @@ use crate::events::{responses, series_edit};
 use crate::policy::effects::Named;
 use crate::policy::{FieldOutcome, advice, marks};
 use crate::replication::replica::{Branch, Replica};
-use crate::replication::statement::annotation::{Cause, FieldNotes};
+use crate::replication::statement::annotation::{ANNOTATIONS, Cause, FieldNotes};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
 use crate::state::rules::adoption::Scope;
@@ -346,6 +346,9 @@ fn edit_current_version(
         if let Some(copy) = target.current().filter(|copy| copy.event.policy().is_some()) {
             warnings.extend(conflicts::outdated::warnings(Scope::now(log, calendars), uid, &edits));
             warnings.extend(advice::on_edit(copy.event.object(), &after, &edits));
+            if log.levels().active() < ANNOTATIONS.level {
+                warnings.extend(advice::on_removal(copy.event.object(), &after));
+            }
             terms::keep_revoked_past(log, calendars, uid, &mut edits);
         }
         mark_amendments(log, calendars, &target, &mut edits)?;

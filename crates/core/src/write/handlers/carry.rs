@@ -10,7 +10,7 @@ use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::merge::Shape;
 use crate::events::overwrite;
 use crate::policy::amendments::{self, ORIGINAL, path_in};
-use crate::policy::{advice, carry, display, marks, paths};
+use crate::policy::{carry, display, marks, paths};
 use crate::replication::log::graph::Index;
 use crate::replication::statement::annotation::{Annotation, Cause, FieldNote, FieldNotes};
 use crate::state::calendars::conflicts::Mark;
@@ -26,30 +26,37 @@ pub(super) fn commit(
 ) -> Result<(EntryHash, Effect), CommandError> {
     let uid = edit.uid().to_owned();
     let (entry, mut effect) = tx.commit(edit)?;
-    let Some(Carried { edits, notes, warnings }) = Carried::after(tx, &uid, &effect) else {
-        return Ok((entry, effect));
-    };
+    let Carried { edits, notes, mut warnings } =
+        Carried::after(tx, &uid, &effect).unwrap_or_default();
     // The first edit cannot be taken back, so an error must not end the command.
-    let carried =
-        tx.interpret(&uid, Change::Carry(edits, notes), &Condition::Always).and_then(|found| {
-            let Interpretation::Edit(edit) = found else { return Ok(None) };
-            tx.commit(*edit).map(|(_, carried)| Some(carried))
-        });
-    match carried {
-        Ok(Some(carried)) => {
-            if let Some(before) = &effect.before {
-                let [old, new] = [&effect.after, &carried.after]
-                    .map(|after| advice::on_removal(before.object(), after.object()));
-                effect.warnings.retain(|warning| !old.contains(warning));
-                effect.warnings.extend(new.into_iter().filter(|_| warnings.is_empty()));
-            }
-            (effect.after, effect.etag) = (carried.after, carried.etag);
-            warnings.into_iter().for_each(|warning| tx.warn(warning));
-        }
+    match write(tx, &uid, edits, notes) {
+        Ok(Some(carried)) => (effect.after, effect.etag) = (carried.after, carried.etag),
         Ok(None) => {}
-        Err(error) => tx.warn(format!("later amendments may still contain the withdrawn change; check them before approval: {error}")),
+        Err(error) => warnings.push(format!(
+            "later amendments may still contain the withdrawn change; check them before approval: {error}"
+        )),
+    }
+    // The answer to a rejection or an undo has no warnings of its own.
+    match effect.cause {
+        Cause::Restored => warnings.into_iter().for_each(|warning| tx.warn(warning)),
+        _ => effect.warnings.extend(warnings),
     }
     Ok((entry, effect))
+}
+
+fn write(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    edits: FieldEdits,
+    notes: FieldNotes,
+) -> Result<Option<Effect>, CommandError> {
+    if edits.is_empty() {
+        return Ok(None);
+    }
+    match tx.interpret(uid, Change::Carry(edits, notes), &Condition::Always)? {
+        Interpretation::Edit(edit) => Ok(Some(tx.commit(*edit)?.1)),
+        _ => Ok(None),
+    }
 }
 
 #[derive(Default)]
@@ -92,11 +99,8 @@ impl Carried {
         for (name, shape) in carry::with_parts(&withdrawal.before) {
             withdrawal.carry(&name, shape, &mut carried);
         }
-        if carried.edits.is_empty() {
-            return None;
-        }
         // Without the mark, an edit of a published policy would put the pending amendments in force.
-        if record.basis == Basis::Published {
+        if record.basis == Basis::Published && !carried.edits.is_empty() {
             carried
                 .edits
                 .insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
@@ -109,27 +113,44 @@ impl Withdrawal<'_, '_> {
     /// Follows one field through the amendments, each of which inherits from the one before.
     fn carry(&self, name: &str, shape: Shape, carried: &mut Carried) {
         let [old, new] = [&self.before, &self.after].map(|fields| carry::periods(fields, name));
-        let (mut preceding, mut previous, mut is_withdrawn) = (Value::Null, None, false);
+        let (mut preceding, mut previous, mut withdrawn) = (Value::Null, ORIGINAL, None);
+        let label = display::label(&paths::name(name)).to_string();
         for (&day, &leaf) in &new {
-            let span = previous.replace(day).unwrap_or(ORIGINAL)..day;
-            is_withdrawn |= old.range(span).any(|(day, leaf)| match new.get(day) {
-                Some(new) => self.cause == Cause::Restored && new != leaf,
+            let is_withdrawn = |(day, leaf): &(&Date, &&Leaf)| match new.get(day) {
+                Some(new) => self.cause == Cause::Restored && new != *leaf,
                 None => true,
-            });
-            let path = path_in(day, name);
-            let is_due = is_withdrawn
-                && old.get(&day) == Some(&leaf)
-                && self.adopted.get(&path) != Some(leaf);
-            let before = carry::preceding(&old, day);
-            let result = (is_due && before != preceding)
-                .then(|| self.without_change(shape, (day, name), [&before, &preceding], leaf))
-                .flatten();
-            preceding = result.as_ref().map_or(leaf, |(value, _)| value).to_json();
-            let Some((value, rival)) = result else { continue };
+            };
+            withdrawn =
+                old.range(previous..day).rfind(is_withdrawn).map(|(day, _)| *day).or(withdrawn);
+            let (path, before) = (path_in(day, name), carry::preceding(&old, day));
+            let after = std::mem::replace(&mut preceding, leaf.to_json());
+            previous = day;
+            let Some(source) =
+                withdrawn.filter(|_| old.get(&day) == Some(&leaf) && before != after)
+            else {
+                continue;
+            };
+            let Some((value, rival)) =
+                self.without_change(shape, (day, name), [&before, &after], leaf)
+            else {
+                continue;
+            };
+            if self.adopted.get(&path) == Some(leaf) {
+                let source = if source == ORIGINAL {
+                    "in the original terms".into()
+                } else {
+                    format!("from {source}")
+                };
+                carried.warnings.push(format!(
+                    "the amendment from {day} may still contain the change to {label:?} {source}; check it and any later ones"
+                ));
+                continue;
+            }
+            preceding = value.to_json();
+            let rival = rival.filter(|_| self.adopted.get(&path) != Some(&value));
             if rival.is_some() {
                 carried.warnings.push(format!(
-                    "{:?} in the amendment from {day} clashes with the withdrawn change; resolve that conflict before approval",
-                    display::label(&paths::name(name))
+                    "{label:?} in the amendment from {day} clashes with the withdrawn change; resolve that conflict before approval"
                 ));
                 carried.notes.insert(path.clone(), FieldNote { rival, ..FieldNote::default() });
             }
@@ -158,8 +179,8 @@ impl Withdrawal<'_, '_> {
         let is_known = |at: Index| log.graph().is_ancestor(at, &writers);
         let known = history::fields_at(log, calendars, self.uid, is_known)?;
         let known = carry::preceding(&carry::periods(&known, name), day);
-        // Its authors never saw the withdrawn change, so an equal passage is their own.
-        if known == *after {
+        // An amendment that removes the field inherits nothing. If its authors never saw the change, an equal passage is theirs.
+        if known == *after || *own == amendments::null() {
             return None;
         }
         // The edit ends the field's open conflicts, so it must either settle them or keep one of their values as its rival.
@@ -175,9 +196,7 @@ impl Withdrawal<'_, '_> {
         let losers = losers
             .map(|leaf| rebase(&leaf.to_json()).map_or_else(|| leaf.to_json(), |[own, _]| own));
         let rival = losers.chain([other]).find(|rival| *rival != value);
-        let value = Leaf::of(&value)?;
-        let rival =
-            rival.filter(|_| self.adopted.get(&path) != Some(&value)).as_ref().and_then(Leaf::of);
+        let (value, rival) = (Leaf::of(&value)?, rival.as_ref().and_then(Leaf::of));
         (value != *own || rival.is_some()).then_some((value, rival))
     }
 

@@ -58,6 +58,9 @@ impl Ancestry<'_> {
         if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
             return Some(sides.into_iter().map(|(_, value)| value).collect());
         }
+        if !sides.iter().all(|(_, value)| shape.accepts(value)) {
+            return None;
+        }
         let group = |(at, value)| Group { writers: vec![at], variants: vec![value] };
         let mut groups = Vec::from_iter(sides.into_iter().map(group));
         while groups.len() > 1 {

@@ -118,12 +118,15 @@ pub(crate) fn discarded(record: &PolicyRecord<'_>) -> Vec<ApprovalView> {
 fn pending_authors(record: &PolicyRecord<'_>, discarded: &BTreeSet<Index>) -> Vec<SignatureView> {
     let (log, pending) = (record.scope.log, record.pending());
     let decisions = pending.last_decisions(record);
+    let has_no_author = |at: Index| {
+        record.scope.is_carried(at)
+            || record.ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, at)
+    };
     let is_change = |at: &Index| {
         !log.graph().is_ancestor(*at, &decisions)
             && !discarded.contains(at)
-            && !record.scope.is_carried(*at)
             && (record.basis == Basis::Approved || record.awaiting.contains(at))
-            && !(record.ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, *at))
+            && !has_no_author(*at)
     };
     let edits = record.scope.edits(&record.uid).into_iter().filter(is_change);
     authors(log, edits.chain(pending.left_over.iter().copied()))
