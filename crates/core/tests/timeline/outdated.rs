@@ -123,7 +123,7 @@ fn known_and_included_changes_are_no_conflict() {
 #[test]
 fn overlapping_changes_offer_no_merge_and_an_edit_that_ends_the_conflict_warns() {
     let mut network = Network::with_text();
-    network.diverge(&[amendment(MAY, "A B c")], amendment(JULY, "a X c"));
+    network.diverge(&[amendment(MAY, "a B c")], amendment(JULY, "a X c"));
     let conflict = network.field_conflicts().remove(0).id;
     assert!(network.world.ask(network.core, Resolve { conflict, keep: json!("both") }).is_err());
     let warnings = network.update(amendment(JULY, "a X C")).warnings;

@@ -73,9 +73,11 @@ fn every_order_of_arrival_gives_the_result_of_the_senders_order() {
         let expected = network.stored();
         for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
             let (mut network, _) = delivered(first.clone());
+            let start = network.now();
+            network.world.pass(3 * HOUR);
             for index in order {
                 let (kind, payload) = history[index].clone();
-                let result = network.send_at(index as i64 * HOUR, kind, payload);
+                let result = network.send_at(start + index as i64 * HOUR, kind, payload);
                 let has_lost = outcomes(&result).to_string().contains("not_applied");
                 assert_eq!(result.answer.warnings.concat().contains("later time"), has_lost);
                 network.world.restart(network.branch);
@@ -89,10 +91,12 @@ fn every_order_of_arrival_gives_the_result_of_the_senders_order() {
 fn a_late_publication_reaches_neither_an_amendment_nor_a_day_that_a_later_one_set() {
     let (mut network, _) = delivered(json!({"limit": 50}));
     let later = json!({"limit": 60, "fasti:from": "2022-01-01", "end_date": "2090-01-01"});
-    network.send_at(HOUR, "policy_update", later);
+    let start = network.now();
+    network.world.pass(2 * HOUR);
+    network.send_at(start + HOUR, "policy_update", later);
     let (before, entries) = (network.stored(), network.world.status(network.branch).entries);
     let result =
-        network.send_at(0, "policy_update", json!({"limit": 55, "start_date": "2091-01-01"}));
+        network.send_at(start, "policy_update", json!({"limit": 55, "start_date": "2091-01-01"}));
     assert_eq!(outcomes(&result), json!({"limit": "not_applied", "start_date": "not_applied"}));
     assert_eq!(network.world.status(network.branch).entries, entries);
     assert_eq!(network.stored(), before);
@@ -221,7 +225,7 @@ fn only_the_changed_fields_of_a_whole_record_are_pending() {
     let (mut network, _) = delivered(json!({"budget": 1, "cap": 1}));
     network.run([approve()]);
     let result = network.send_at(
-        0,
+        network.now(),
         "policy_start",
         json!({"start_date": "2020-04-01", "budget": 2, "cap": 1}),
     );

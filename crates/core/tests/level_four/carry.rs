@@ -1,0 +1,240 @@
+//! Amendments store whole values, so a change to an earlier period has to be carried into later ones.
+
+use fasti_core::command::{FourEyes, Policy, Undo};
+
+use super::*;
+
+const FEBRUARY: &str = "2024-02-01";
+const MARCH: &str = "2024-03-01";
+const APRIL: &str = "2024-04-01";
+const ORIGINAL: &str = "Meals: $50. Mileage: 60 cents. Hotels: $100.";
+
+impl Network {
+    /// Dana's February amendment and Maria's later ones await approval. Each of Maria's has Dana's change.
+    fn with_pending_amendments(is_approved: bool, march: &str) -> Self {
+        let mut network = Self::new(text(ORIGINAL));
+        network.world.ask(network.core, FourEyes { on: true }).unwrap();
+        if is_approved {
+            network.approve(&[]).unwrap();
+        }
+        let february =
+            amended(FEBRUARY, "description", "Meals: $60. Mileage: 60 cents. Hotels: $100.");
+        network.propose(network.erie, "dana", february);
+        network.propose(network.waco, "maria", amended(MARCH, "description", march));
+        network
+    }
+
+    fn pending_authors(&mut self) -> Value {
+        let policy = self.world.ask(self.reno, Policy { policy: "A".into() }).unwrap();
+        policy.changed_by.into_iter().map(|by| by.person).collect()
+    }
+
+    /// The amendments that are in force, as a system receives them.
+    fn adopted_amendments(&mut self) -> Value {
+        published_amendments(&self.subscribe(self.reno, Filter::default()).event).into()
+    }
+}
+
+#[test]
+fn a_rejected_passage_leaves_all_later_pending_amendments() {
+    for is_approved in [true, false] {
+        let mut network = Network::with_pending_amendments(
+            is_approved,
+            "Meals: $60. Mileage: 70 cents. Hotels: $100.",
+        );
+        network.propose(
+            network.waco,
+            "maria",
+            amended(APRIL, "description", "Meals: $60. Mileage: 70 cents. Hotels: $120."),
+        );
+        assert_eq!(network.reject(FEBRUARY), [""; 0]);
+        let expected = json!({
+            MARCH: text("Meals: $50. Mileage: 70 cents. Hotels: $100."),
+            APRIL: text("Meals: $50. Mileage: 70 cents. Hotels: $120."),
+        });
+        let terms = network.terms();
+        assert_eq!(json!({MARCH: terms[MARCH], APRIL: terms[APRIL]}), expected);
+        assert_eq!(network.disputed(), json!([]));
+        assert_eq!(network.pending_authors(), json!(["maria"]));
+        assert_eq!(network.adopted_amendments(), json!({}));
+        // The approver who rejected the change is no author of the others.
+        network.approve(&[]).unwrap();
+        assert_eq!(json!(published_amendments(&network.delivery(network.reno).event)), expected);
+    }
+}
+
+#[test]
+fn removing_or_undoing_a_change_does_the_same() {
+    let withdrawals: [fn(&mut Network); 2] = [
+        |network| {
+            let result = network.propose(
+                network.erie,
+                "dana",
+                json!({"fasti:amendments": {FEBRUARY: null}}),
+            );
+            assert!(!result.answer.warnings.concat().contains("may still contain"), "{result:?}");
+            assert_eq!(result.answer.etag, network.world.event(network.erie, UID).unwrap().etag);
+        },
+        |network| {
+            let undo = Undo {
+                person: "dana".into(),
+                since: 0,
+                until: i64::MAX,
+                after: String::new(),
+                preview: false,
+            };
+            network.ask_as(network.erie, "dana", undo).unwrap();
+        },
+    ];
+    for withdraw in withdrawals {
+        for is_approved in [true, false] {
+            let mut network = Network::with_pending_amendments(
+                is_approved,
+                "Meals: $60. Mileage: 70 cents. Hotels: $100.",
+            );
+            withdraw(&mut network);
+            assert_eq!(
+                network.terms()[MARCH],
+                text("Meals: $50. Mileage: 70 cents. Hotels: $100.")
+            );
+            assert_eq!(network.adopted_amendments(), json!({}));
+        }
+    }
+}
+
+#[test]
+fn a_clash_is_a_conflict_that_blocks_approval() {
+    let [own, other] = [
+        "Meals: $65. Mileage: 70 cents. Hotels: $100.",
+        "Meals: $50. Mileage: 70 cents. Hotels: $100.",
+    ];
+    for is_approved in [true, false] {
+        for (choice, expected) in [("as-written", own), ("earlier", other)] {
+            let mut network = Network::with_pending_amendments(is_approved, own);
+            assert!(network.reject(FEBRUARY).concat().contains("2024-03-01 clashes"));
+            assert_eq!(network.disputed(), json!([[own, other]]));
+            for only in [&[][..], &[MARCH]] {
+                let error = network.approve(only).unwrap_err().to_string();
+                assert!(error.contains("clashes with a rejected or removed change"), "{error}");
+            }
+            network.resolve(network.waco, choice);
+            assert_eq!(network.disputed(), json!([]));
+            assert_eq!(network.adopted_amendments(), json!({}));
+            network.approve(&[]).unwrap();
+            assert_eq!(network.terms()[MARCH], text(expected));
+        }
+    }
+}
+
+#[test]
+fn every_value_with_parts_loses_the_rejected_part() {
+    let with = |details: Value| meeting(details);
+    for (name, [original, rejected, later], expected) in [
+        ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a", "b"])], json!(["c", "a"])),
+        ("note", ["A. B.", "A1. B.", "A1. B1."].map(Value::from), json!("A. B1.")),
+        (
+            "fasti:offices",
+            [json!(["Erie"]), json!(["Erie", "Waco"]), json!(["Erie", "Reno", "Waco"])],
+            json!(["Erie", "Reno"]),
+        ),
+        (
+            "fasti:meeting",
+            [
+                with(json!({})),
+                with(json!({"title": "New"})),
+                with(json!({"title": "New", "except": ["2024-03-04"]})),
+            ],
+            json!([null, ["2024-03-04"]]),
+        ),
+    ] {
+        let mut network = Network::new(json!({ name: original }));
+        network.approve(&[]).unwrap();
+        network.propose(network.erie, "dana", json!({ name: rejected }));
+        network.propose(network.waco, "maria", amended(MARCH, name, later));
+        network.reject(name);
+        let value = &network.terms()[MARCH][name];
+        let value = match name {
+            "fasti:offices" => names(value),
+            "fasti:meeting" => json!([value["title"], value["except"]]),
+            _ => value.clone(),
+        };
+        assert_eq!(value, expected);
+        assert_eq!(network.disputed(), json!([]));
+    }
+}
+
+#[test]
+fn an_amendment_keeps_what_its_author_wrote_first_and_what_is_approved() {
+    let march = "Meals: $60. Mileage: 70 cents. Hotels: $100.";
+    let february = amended(FEBRUARY, "description", "Meals: $60. Mileage: 60 cents. Hotels: $100.");
+    let mut network = Network::new(text(ORIGINAL));
+    network.approve(&[]).unwrap();
+    network.propose(network.waco, "maria", amended(MARCH, "description", march));
+    network.propose(network.erie, "dana", february);
+    network.reject(FEBRUARY);
+    assert_eq!(network.terms()[MARCH], text(march));
+
+    let mut network = Network::with_pending_amendments(true, march);
+    network.approve(&[]).unwrap();
+    let result =
+        network.propose(network.erie, "dana", json!({"fasti:amendments": {FEBRUARY: null}}));
+    assert!(result.answer.warnings.concat().contains("may still contain"), "{result:?}");
+    assert_eq!(network.terms()[MARCH], text(march));
+}
+
+#[test]
+fn an_amendment_that_is_concurrent_with_the_rejection_is_a_conflict() {
+    let mut network =
+        Network::with_pending_amendments(true, "Meals: $60. Mileage: 70 cents. Hotels: $100.");
+    network.partition();
+    network.reject(FEBRUARY);
+    network.propose(
+        network.reno,
+        "kim",
+        amended(APRIL, "description", "Meals: $60. Mileage: 70 cents. Hotels: $120."),
+    );
+    network.heal();
+    assert!(network.approve(&[]).is_err());
+    network.resolve(network.reno, "both");
+    assert_eq!(network.terms()[APRIL], text("Meals: $50. Mileage: 70 cents. Hotels: $120."));
+}
+
+#[test]
+fn undoing_a_concurrent_earlier_change_is_a_conflict_for_every_value_with_parts() {
+    for (name, [original, earlier, later], both) in [
+        ("description", ["A. B.", "A1. B.", "A. B1."].map(Value::from), json!("A1. B1.")),
+        ("description", ["A. B.", "A1. B1.", "A. B2."].map(Value::from), json!("A1. B2.")),
+        ("note", ["A. B.", "A1. B.", "A. B1."].map(Value::from), json!("A1. B1.")),
+        ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a"])], json!(["c", "a", "b"])),
+        (
+            "fasti:offices",
+            [json!(["Erie"]), json!(["Erie", "Waco"]), json!(["Erie", "Reno"])],
+            json!(["Erie", "Reno", "Waco"]),
+        ),
+        // These have no parts, so the later amendment simply replaces them.
+        ("contact", ["HR", "Legal", "Finance"].map(Value::from), Value::Null),
+        ("limit", [1, 2, 3].map(Value::from), Value::Null),
+    ] {
+        let mut network = Network::new(json!({ name: original }));
+        network.partition();
+        network.update(network.erie, amended(FEBRUARY, name, earlier));
+        network.update(network.waco, amended(MARCH, name, later));
+        assert_eq!(network.disputed() == json!([]), both.is_null(), "{name}");
+        if !both.is_null() {
+            network.resolve(network.reno, "both");
+            let value = &network.terms()[MARCH][name];
+            assert_eq!(if name == "fasti:offices" { names(value) } else { value.clone() }, both);
+            assert_eq!(network.disputed(), json!([]));
+        }
+    }
+}
+
+#[test]
+fn a_rejection_names_an_approved_amendment_that_has_the_passage() {
+    let march = "Meals: $60. Mileage: 70 cents. Hotels: $100.";
+    let mut network = Network::with_pending_amendments(true, march);
+    network.approve(&[MARCH]).unwrap();
+    let warnings = network.reject(FEBRUARY).concat();
+    assert!(warnings.contains("2024-03-01 may still contain"), "{warnings}");
+    assert_eq!(network.terms()[MARCH], text(march));
+}

@@ -1,0 +1,167 @@
+//! A system edits a delivered value while the same value changes in Fasti.
+
+use super::*;
+
+const BASE: &str = "Pay 5. Ask HR. Apply by May.";
+const JULY: &str = "2024-07-01";
+
+/// Erie's system holds a delivery, and Core has changed the policy since.
+fn stale(fields: Value, change: Value) -> (Network, Delivery) {
+    let mut network = Network::new(fields);
+    let delivery = network.subscribe(network.erie, Filter::default());
+    network.world.pass(60 * MINUTE);
+    network.update(network.core, change);
+    network.world.settle_for(2);
+    (network, delivery)
+}
+
+#[test]
+fn both_edits_of_a_value_survive_and_the_system_gets_the_result() {
+    let skips = |days: &[&str]| meeting(json!({"except": days}));
+    for (name, [base, theirs, ours, expected]) in [
+        (
+            "description",
+            [
+                BASE,
+                "Pay 6. Ask HR. Apply by May.",
+                "Pay 5. Ask Legal. Apply by May.",
+                "Pay 6. Ask Legal. Apply by May.",
+            ]
+            .map(Value::from),
+        ),
+        ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a"]), json!(["c", "a", "b"])]),
+        (
+            "fasti:offices",
+            [
+                json!(["Erie"]),
+                json!(["Erie", "Waco"]),
+                json!(["Erie", "Reno"]),
+                json!(["Erie", "Reno", "Waco"]),
+            ],
+        ),
+        (
+            "fasti:meeting",
+            [
+                skips(&[]),
+                skips(&["2024-01-01"]),
+                skips(&["2024-01-08"]),
+                json!(["2024-01-01", "2024-01-08"]),
+            ],
+        ),
+    ] {
+        let readable = |terms: &Value| match name {
+            "fasti:offices" => names(&terms[name]),
+            "fasti:meeting" => terms[name]["except"].clone(),
+            _ => terms[name].clone(),
+        };
+        for age in [None, Some(30 * MINUTE)] {
+            let (mut network, delivery) = stale(json!({ name: base }), json!({ name: theirs }));
+            let time = age.map(|age| network.world.wall() - age);
+            let result = network.write_back(network.erie, (&delivery, time), json!({ name: ours }));
+            assert_eq!(outcomes(&result), json!({ name: "applied" }));
+            assert_eq!(readable(&network.terms()), expected);
+            assert_eq!(network.disputed(), json!([]));
+            assert_eq!(readable(&json!(network.delivery(network.erie).payload)), expected);
+        }
+    }
+}
+
+#[test]
+fn a_clash_lists_values_that_differ_only_there() {
+    let (mut network, delivery) = stale(text(BASE), text("Pay 6. Ask Legal. Apply by May."));
+    let result =
+        network.write_back(network.erie, (&delivery, None), text("Pay 7. Ask HR. Apply by June."));
+    assert_eq!(outcomes(&result), json!({"description": "conflict"}));
+    let [ours, theirs] = ["Pay 7. Ask Legal. Apply by June.", "Pay 6. Ask Legal. Apply by June."];
+    assert_eq!(network.disputed(), json!([[ours, theirs]]));
+    assert_eq!(network.conflicts_at(network.reno)[0].values[1].office, network.core);
+    network.resolve(network.waco, theirs);
+    assert_eq!(network.terms()["description"], theirs);
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn an_older_write_back_loses_only_the_passages_that_clash() {
+    let (mut network, delivery) = stale(text(BASE), text("Pay 6. Ask HR. Apply by May."));
+    let time = Some(network.world.wall() - 30 * MINUTE);
+    let result =
+        network.write_back(network.erie, (&delivery, time), text("Pay 7. Ask HR. Apply by June."));
+    assert_eq!(outcomes(&result), json!({"description": "not_applied"}));
+    assert!(result.answer.warnings.concat().contains("other edits of this value were merged"));
+    assert_eq!(network.terms()["description"], "Pay 6. Ask HR. Apply by June.");
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn later_edits_of_one_delivery_merge_too() {
+    let (mut network, delivery) = stale(text(BASE), text("Pay 6. Ask HR. Apply by May."));
+    for (sent, expected) in [
+        ("Pay 5. Ask Legal. Apply by May.", "Pay 6. Ask Legal. Apply by May."),
+        ("Pay 5. Ask IT. Apply by June.", "Pay 6. Ask IT. Apply by June."),
+        (BASE, "Pay 6. Ask HR. Apply by May."),
+    ] {
+        network.write_back(network.erie, (&delivery, None), text(sent));
+        assert_eq!(network.terms()["description"], expected);
+        assert_eq!(network.disputed(), json!([]));
+    }
+}
+
+#[test]
+fn the_base_can_be_a_merge_of_concurrent_edits() {
+    let mut network = Network::new(text("A. B. C. D."));
+    network.partition();
+    network.update(network.waco, text("A1. B. C. D."));
+    network.update(network.reno, text("A. B1. C. D."));
+    network.heal();
+    let delivery = network.subscribe(network.erie, Filter::default());
+    network.update(network.core, text("A1. B1. C1. D."));
+    network.world.settle_for(2);
+    network.write_back(network.erie, (&delivery, None), text("A1. B1. C. D1."));
+    assert_eq!(network.terms()["description"], "A1. B1. C1. D1.");
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn a_field_that_is_new_to_an_amendment_merges_from_the_delivered_terms() {
+    let (mut network, delivery) =
+        stale(text(BASE), amended(JULY, "description", "Pay 6. Ask HR. Apply by May."));
+    let change = amended(JULY, "description", "Pay 5. Ask Legal. Apply by May.");
+    network.write_back(network.erie, (&delivery, None), change);
+    let terms = network.terms();
+    assert_eq!(
+        [&terms["description"], &terms[JULY]["description"]],
+        [BASE, "Pay 6. Ask Legal. Apply by May."]
+    );
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn a_merge_puts_no_pending_passage_in_force() {
+    let ours = "Pay 5. Ask Legal. Apply by May.";
+    for (is_approved, expected) in [(false, ours), (true, "Pay 9. Ask Legal. Apply by May.")] {
+        let mut network = Network::new(text(BASE));
+        if is_approved {
+            network.approve(&[]).unwrap();
+        }
+        let delivery = network.subscribe(network.erie, Filter::default());
+        network.propose(network.waco, "dana", text("Pay 9. Ask HR. Apply by May."));
+        let result = network.write_back(network.erie, (&delivery, None), text(ours));
+        assert_eq!(result.answer.pending, is_approved);
+        assert_eq!(network.terms()["description"], expected);
+        let in_force = network.delivery(network.erie).payload.unwrap();
+        assert_eq!(in_force["description"], if is_approved { BASE } else { ours });
+    }
+}
+
+#[test]
+fn a_publishers_write_back_adopts_no_pending_passage() {
+    let mut network = Network::new(text(BASE));
+    network.approve(&[]).unwrap();
+    let delivery = network.subscribe(network.core, Filter::default());
+    network.propose(network.waco, "dana", text("Pay 9. Ask HR. Apply by May."));
+    let ours = "Pay 5. Ask Legal. Apply by May.";
+    let person = Person::token("platform", PersonRole::Editor, true);
+    let command = Box::new(publication(write_back(&delivery, None, text(ours))).into());
+    network.world.ask(network.core, Command::By { person, command }).unwrap();
+    assert_eq!(network.delivery(network.core).payload.unwrap()["description"], ours);
+}
