@@ -36,6 +36,25 @@ impl Hunk {
     }
 }
 
+/// A token of a merged value.
+#[derive(Clone, Copy)]
+pub(super) struct Placed {
+    /// The hunk that adds it. `None` for a token of the base.
+    pub(super) hunk: Option<usize>,
+    /// Its index in the hunk's side, or in the base.
+    pub(super) index: usize,
+}
+
+impl Placed {
+    pub(super) fn source<'h, 'a>(self, hunks: &'h Hunks<'a>) -> &'h Numbered<'a> {
+        self.hunk.map_or(&hunks.base, |hunk| &hunks.sides[hunks.all[hunk].side].version)
+    }
+
+    pub(super) fn id(self, hunks: &Hunks<'_>) -> usize {
+        self.source(hunks).ids[self.index]
+    }
+}
+
 /// One of the concurrent versions.
 pub(super) struct Side<'a> {
     pub(super) version: Numbered<'a>,

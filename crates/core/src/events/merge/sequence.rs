@@ -6,30 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use automerge::transaction::Transactable as _;
 use automerge::{ActorId, AutoCommit, AutomergeError, ObjType, ROOT, ReadDoc as _, ScalarValue};
 
-use super::diff::Numbered;
-use super::hunks::Hunks;
+use super::hunks::{Hunks, Placed};
 use super::spacing::{self, Spacing};
 use super::tokens::Tokens;
 use crate::events::document::caught;
-
-/// A token of a merged value.
-#[derive(Clone, Copy)]
-pub(super) struct Placed {
-    /// The hunk that adds it. `None` for a token of the base.
-    pub(super) hunk: Option<usize>,
-    /// Its index in the hunk's side, or in the base.
-    pub(super) index: usize,
-}
-
-impl Placed {
-    pub(super) fn source<'h, 'a>(self, hunks: &'h Hunks<'a>) -> &'h Numbered<'a> {
-        self.hunk.map_or(&hunks.base, |hunk| &hunks.sides[hunks.all[hunk].side].version)
-    }
-
-    fn id(self, hunks: &Hunks<'_>) -> usize {
-        self.source(hunks).ids[self.index]
-    }
-}
 
 /// Each side's variant. `None` if the sides clash whole.
 pub(super) fn merge<'a>(base: Tokens<'a>, sides: Vec<Tokens<'a>>) -> Option<Vec<Tokens<'a>>> {

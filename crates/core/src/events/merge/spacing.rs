@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::hunks::{Hunk, Hunks};
-use super::sequence::Placed;
+use super::hunks::{Hunk, Hunks, Placed};
 use super::tokens::{Tokens, separates};
 
 /// How much a gap divides: 0 within a line, 1 between lines, 2 between paragraphs, and 3 at the start or the end.
