@@ -14,6 +14,7 @@ mod tokens;
 
 use serde_json::Value;
 
+pub(crate) use self::sets::{DOCUMENTS_MAX, SKIPPED_DAYS_MAX};
 use self::tokens::Tokens;
 use super::event::{AMENDMENTS, canonical};
 

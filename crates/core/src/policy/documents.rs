@@ -13,12 +13,11 @@ use super::{PolicyEvent, amendments};
 use crate::base::error::{CommandError, Object, invalid};
 pub use crate::base::ids::DocumentHash;
 use crate::events::event::{self, Leaf};
+use crate::events::merge::DOCUMENTS_MAX;
 
 /// The size of the largest document.
 pub const DOCUMENT_BYTES_MAX: u64 = 25 << 20;
 
-/// The most documents in one list.
-const DOCUMENTS_MAX: usize = 50;
 const NAME_BYTES_MAX: usize = 255;
 
 pub(crate) const EXPECTED: &str =

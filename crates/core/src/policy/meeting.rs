@@ -18,11 +18,11 @@ use super::days::{OCCURRENCES_MAX, schedule_patch};
 use super::fields::MEETING;
 use crate::base::error::{CommandError, Object, invalid};
 use crate::base::ids::ResourceId;
+use crate::events::merge::SKIPPED_DAYS_MAX;
 use crate::events::overrides::OVERRIDES;
 use crate::events::schedule::Schedule;
 
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(24);
-const SKIPPED_DAYS_MAX: usize = 500;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 /// The most documents in one list.
-const DOCUMENTS_MAX: usize = 50;
+pub(crate) const DOCUMENTS_MAX: usize = 50;
 /// The most days that a meeting skips.
-const SKIPPED_DAYS_MAX: usize = 500;
+pub(crate) const SKIPPED_DAYS_MAX: usize = 500;
 
 /// The members of a meeting that merge. The others are its schedule.
 const MEETING_DETAILS: [&str; 3] = ["title", "room", "except"];
