@@ -43,6 +43,20 @@ fn check(shape: Shape, cases: &Value) {
 }
 
 #[test]
+fn the_protocols_vectors_hold() {
+    let document = include_str!("../../../../../docs/protocol.md");
+    let vectors = document.split_once("```values\n").unwrap().1.split_once("```").unwrap().0;
+    let parse = |values: &str| {
+        Vec::from_iter(values.split('|').map(|json| serde_json::from_str::<Value>(json).unwrap()))
+    };
+    for line in vectors.lines() {
+        let (inputs, variants) = line.split_once(" => ").unwrap();
+        let (inputs, expected) = (parse(inputs), (variants != "whole").then(|| parse(variants)));
+        assert_eq!(distinct(Shape::Custom, &inputs[0], &inputs[1..]), expected, "{line}");
+    }
+}
+
+#[test]
 fn paths_have_shapes() {
     let amended = |name: &str| Shape::of(&format!("fasti:policy/amendments/2027-07-01/{name}"));
     for (found, expected) in [
