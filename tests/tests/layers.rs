@@ -125,7 +125,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "api",
         &[
-            "document files http readers services yielding",
+            "conflict document files http readers services yielding",
             "doctor inventory",
             "handle",
             "client",

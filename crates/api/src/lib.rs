@@ -18,6 +18,7 @@
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
 //! | `document`, `document_keeper` | the policy calendar as an Automerge document |
 //! | `files`, `inventory` | the files that policies name as their documents |
+//! | `conflict` | a conflict with its passages, for all responses |
 //! | `duties` | the items that each user must act on |
 //! | [`services`] | the traits that the node implements, one per job |
 //! | `compat` | the combined trait of release 0.1 |
@@ -26,6 +27,7 @@ mod access;
 mod caldav;
 mod client;
 mod compat;
+mod conflict;
 mod demo;
 pub mod doctor;
 mod document;

@@ -101,6 +101,35 @@ fn add(node: &TestNode, uid: &str, title: &str) -> Value {
 }
 
 #[test]
+fn every_response_with_a_conflict_has_its_passages() {
+    let node = TestNode::start();
+    let text = |rate: u8| json!({ "description": format!("Intro. Scope: clubs.\nRate: {rate}. Ask HR. End.") });
+    send_json(&node, "POST /v1/events", r#"{"uid":"a","start":"2024-04-01T00:00:00"}"#);
+    send_json(&node, "PATCH /v1/events/a", &text(5).to_string());
+    let mut boston = node.boston();
+    send_json(&node, "PATCH /v1/events/a", &text(6).to_string());
+    send_json(&node, "PATCH /v1/events/a", r#"{"title":"Two"}"#);
+    boston.patch("a", &json!({ "title": "Three", "description": text(7)["description"] }));
+
+    let listed = send(&node, "GET /v1/conflicts", &[], "").json()["conflicts"].take();
+    let [description, title] = [&listed[0], &listed[1]];
+    let rate = |at: usize| {
+        if description["values"][at]["name"] == "Boston" { "Rate: 7." } else { "Rate: 6." }
+    };
+    let passage =
+        json!({ "before": "Scope: clubs.", "after": "Ask HR.", "values": [rate(0), rate(1)] });
+    assert_eq!(description["passages"], json!([passage]));
+    assert_eq!((&title["path"], title.get("passages")), (&json!("title"), None));
+
+    assert_eq!(Client::open(&node, "", None).conflicts()["changed"], listed);
+    let duties = send(&node, "GET /v1/duties", &[], "").json()["duties"].take();
+    assert!(
+        duties.as_array().unwrap().iter().any(|duty| duty["conflict"] == *description),
+        "{duties}"
+    );
+}
+
+#[test]
 fn conflicts_are_told_at_the_beginning_and_whenever_they_change() {
     let node = TestNode::start();
     add(&node, "a", "One");

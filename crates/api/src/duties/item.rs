@@ -8,6 +8,7 @@ use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::conflict::Conflict;
 use crate::http::extract::path_segment;
 
 /// The prefix of a policy's UID.
@@ -75,6 +76,8 @@ pub struct Duty {
     /// The number of deliveries that a failing subscription is retrying.
     pub retrying: Option<u64>,
     /// The conflict or pending change.
+    #[serde(serialize_with = "Conflict::serialize_view")]
+    #[schemars(with = "Option<Conflict>")]
     pub conflict: Option<ConflictView>,
 }
 

@@ -2,12 +2,13 @@
 
 use axum::extract::{FromRequest, Request};
 use axum::{Extension, Json};
-use fasti_core::command::{CONFLICTS_AT_ONCE, ConflictView, ConflictsQuery, Resolve};
+use fasti_core::command::{CONFLICTS_AT_ONCE, ConflictsQuery, Resolve};
 use fasti_core::query::{ListConflicts, Page};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::conflict::Conflict;
 use crate::guard::audit::Did;
 use crate::http::body;
 use crate::http::extract::{Id, Query};
@@ -39,7 +40,7 @@ pub(crate) struct ListQuery {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ConflictPage {
     /// Grouped by kind.
-    conflicts: Vec<ConflictView>,
+    conflicts: Vec<Conflict>,
     /// The `after` value for the next page. Absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
@@ -54,8 +55,12 @@ pub(crate) async fn list(
 ) -> Result<Rendered<Json<ConflictPage>>, Problem> {
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?.unwrap_or(CONFLICTS_AT_ONCE);
     let query = ConflictsQuery { to_decide, after };
-    let Page { items: conflicts, next } = app.handle.page(ListConflicts::new(query, limit)).await?;
-    Ok(app.handle.aside(move || Rendered::new(Json(ConflictPage { conflicts, next }))).await?)
+    let Page { items, next } = app.handle.page(ListConflicts::new(query, limit)).await?;
+    let render = move || {
+        let conflicts = items.into_iter().map(Conflict::new).collect();
+        Rendered::new(Json(ConflictPage { conflicts, next }))
+    };
+    Ok(app.handle.aside(render).await?)
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -10,7 +10,7 @@ use crate::http::extract::{Id, Query};
 use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
-use crate::http::response::NoContent;
+use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
 
 const PAGE_DEFAULT: usize = 200;
@@ -42,7 +42,7 @@ pub(crate) const LIST: Doc = Doc::new("listDuties", "List the items that you mus
 pub(crate) async fn list(
     app: AppState,
     Query(query): Query<DutiesQuery>,
-) -> Result<Json<DutyList>, Problem> {
+) -> Result<Rendered<Json<DutyList>>, Problem> {
     let range = Paging::new(query.limit, query.after).range()?;
     let assignee = match (query.user, app.has_node_token()) {
         (None, true) => Assignee { viewer: app.handle.viewer.clone(), ..Assignee::office() },
@@ -55,7 +55,8 @@ pub(crate) async fn list(
     };
     let (after, limit) = (range.after.unwrap_or_default(), range.limit.unwrap_or(PAGE_DEFAULT));
     let page = app.duties.page(&app.node, &assignee, &after, limit).await?;
-    Ok(Json(DutyList { duties: page.items, next: Next::after_key(page.next) }))
+    let list = DutyList { duties: page.items, next: Next::after_key(page.next) };
+    Ok(app.handle.aside(move || Rendered::new(Json(list))).await?)
 }
 
 pub(crate) const DISMISS: Doc = Doc::new("dismissDuty", "Dismiss a duty to revise")

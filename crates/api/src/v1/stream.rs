@@ -36,6 +36,7 @@ use tokio::time::Instant;
 use crate::Client;
 use crate::access::sessions::SessionId;
 use crate::access::tokens::Token;
+use crate::conflict::Conflict;
 use crate::guard::auth::Caller;
 use crate::http::extract::Query;
 use crate::http::operation::{Doc, Input, Operation, Output, Success};
@@ -111,7 +112,7 @@ struct ConflictsMessage<'a> {
     /// The IDs of up to 200 conflicts that the caller may resolve.
     open: Vec<&'a str>,
     /// Those that are new or modified since the previous message.
-    changed: Vec<&'a ConflictView>,
+    changed: Vec<Conflict>,
 }
 
 /// A response of server-sent events.
@@ -330,8 +331,10 @@ impl Follower {
         let conflicts = self.handle.page(ListConflicts::new(asked, CONFLICTS_AT_ONCE)).await?.items;
         let open: Vec<&str> = conflicts.iter().map(|it| it.id.as_str()).collect();
         let is_new = |it: &&ConflictView| self.conflicts.get(&it.id) != Some(it);
-        let changed: Vec<&ConflictView> = conflicts.iter().filter(is_new).collect();
+        let changed: Vec<ConflictView> = conflicts.iter().filter(is_new).cloned().collect();
         if !self.conflicts_told || !changed.is_empty() || open.len() != self.conflicts.len() {
+            let compare = move || changed.into_iter().map(Conflict::new).collect();
+            let changed = self.handle.aside(compare).await?;
             let data = json!(ConflictsMessage { open, changed });
             self.messages.push_back(Event::default().event("conflicts").data(data.to_string()));
             self.conflicts = conflicts.into_iter().map(|it| (it.id.clone(), it)).collect();

@@ -5,6 +5,7 @@
 
 mod diff;
 mod hunks;
+mod passages;
 mod sequence;
 mod sets;
 mod spacing;
@@ -14,6 +15,8 @@ mod tokens;
 
 use serde_json::Value;
 
+pub use self::passages::Passage;
+pub(crate) use self::passages::passages;
 pub(crate) use self::sets::{DOCUMENTS_MAX, SKIPPED_DAYS_MAX};
 use self::tokens::Tokens;
 use super::event::{AMENDMENTS, canonical};

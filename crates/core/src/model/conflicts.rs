@@ -7,6 +7,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::bookings::Key;
 use crate::base::ids::{EntryHash, LogId, OfficeId, ResourceId};
+use crate::events::merge;
+pub use crate::events::merge::Passage;
 
 requests! {
     /// What needs a person.
@@ -132,6 +134,17 @@ pub(crate) fn conflict_id(subject: &str, what: &str) -> String {
 }
 
 impl ConflictView {
+    /// The places where the texts or lists of a field conflict differ, in order. There are at most 50, and the last one
+    /// covers any further differences.
+    ///
+    /// Empty for other conflicts, and if the values have nothing in common or are too large to compare.
+    pub fn passages(&self) -> Vec<Passage> {
+        if self.kind != ConflictKind::Field {
+            return Vec::new();
+        }
+        merge::passages(&self.path, &Vec::from_iter(self.values.iter().map(|side| &side.value)))
+    }
+
     /// Puts a page of conflicts in the order in which it is listed: by kind, then by event.
     pub fn sort(page: &mut [Self]) {
         page.sort_by(|a, b| {
