@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use fasti_tests::{Cluster, edits_approved, fasti_with_faults as fasti, says, wait_for};
+use fasti_tests::{Cluster, edits_approved, fasti_with_faults as fasti, refuses, says, wait_for};
 use serde_json::{Value, json};
 
 /// Whoever decides them.
@@ -149,4 +149,47 @@ fn each_kind_is_listed_everywhere_told_live_and_decided_at_one_office_for_all() 
     decide(&dirs, 0, &conflict, "approve");
     let event = says(core, &["event", "show", "policy-A"]);
     assert!(event.contains("in room 1") && !event.contains("cancelled"), "{event}");
+}
+
+#[test]
+fn a_long_text_shows_its_clashing_passages_and_is_resolved_by_side() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let dirs = [0, 1].map(|at| cluster.nodes[at].dir().to_owned());
+    let [core, denver] = &dirs;
+    let text = |rule: &str| {
+        format!("Purpose: safe trips.\n\nScope: clubs. {rule} Keep receipts.\n\nAsk HR.")
+    };
+    let edit = |dir: &Path, rule: &str| {
+        says(dir, &["event", "edit", "policy-A", &format!("description={}", text(rule))]);
+    };
+    says(core, &["policy", "publish", "policy_start", "--policy", "A", "--start", "2024-04-01"]);
+    edit(core, "Pay 100.");
+    cluster.wait_until_equal().unwrap();
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    edit(core, "Pay 150.\nRound up.");
+    edit(denver, "Pay 200.");
+    cluster.divide(&[&[0, 1]]).unwrap();
+    let conflict = only(&dirs, "field");
+    assert_eq!(conflict["values"][0]["value"], text("Pay 200."));
+
+    let list = says(denver, &["conflicts"]);
+    for shown in ["Scope: clubs.", "Denver: Pay 200.", "Round up.", "Keep receipts.", "--side SIDE"]
+    {
+        assert!(list.contains(shown), "{list}");
+    }
+    assert!(!list.contains("Purpose") && !list.contains("Ask HR"), "{list}");
+    let line =
+        list.lines().find(|line| line.contains("Core:") && line.ends_with("Pay 150.")).unwrap();
+    let side = line.split_whitespace().next().unwrap();
+
+    let id = conflict["id"].as_str().unwrap();
+    for options in [&[][..], &["--side", side, "--keep", "x"]] {
+        let args = [&["conflicts", "resolve", id], options].concat();
+        assert_eq!(fasti().says(denver, &args).unwrap().status, 2, "{args:?}");
+    }
+    refuses(denver, &["conflicts", "resolve", id, "--side", "2"], side);
+    says(denver, &["conflicts", "resolve", id, "--side", side]);
+    wait_for("the decision", || Ok(dirs.iter().all(|dir| conflicts(dir).is_empty()))).unwrap();
+    let event = cluster.nodes[0].api().get("/v1/events/policy-A").unwrap();
+    assert_eq!(event["description"], text("Pay 150.\nRound up."));
 }

@@ -111,6 +111,7 @@ pub enum Call {
     ///
     ///   fasti conflicts
     ///   fasti conflicts resolve 3f9a --keep "Room 2"
+    ///   fasti conflicts resolve 3f9a --side 7c01d2e4
     #[command(verbatim_doc_comment)]
     #[command(args_conflicts_with_subcommands = true)]
     Conflicts {

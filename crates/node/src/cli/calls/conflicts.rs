@@ -2,21 +2,28 @@
 
 use std::fmt::Write as _;
 
+use anyhow::{Context as _, bail};
 use fasti_api::path_segment;
 use fasti_core::command::{
-    ChoiceView, ConflictKind, ConflictValue, ConflictView, DatedPolicy, NodeSummary,
+    ChoiceView, ConflictKind, ConflictValue, ConflictView, DatedPolicy, NodeSummary, Passage,
 };
 use serde_json::{Value, json};
 
 use crate::args::ConflictsCall;
 use crate::cli::client::{Client, read, write_path};
 use crate::cli::print::{
-    BOLD, Cell, DRY_RUN, PLAIN, cell, clean, effects, plain, pretty, signer, styled, table, time,
-    warnings,
+    BOLD, Cell, DIM, DRY_RUN, PLAIN, cell, clean, clean_lines, effects, plain, pretty, signer,
+    styled, table, time, warnings,
 };
 
+/// The length up to which a text is listed in a table, and is short enough to type again.
+const SHORT_TEXT_CHARS_MAX: usize = 60;
+/// The hex digits of an entry's hash that name a side.
+const SIDE_DIGITS: usize = 8;
+
 pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::Result<String> {
-    let ConflictsCall::Resolve { id, keep, dry_run, reason } = call;
+    let ConflictsCall::Resolve { id, keep, side, dry_run, reason } = call;
+    let keep = side.map_or(Ok(keep), |side| value_of_side(client, &id, &side))?;
     let path = format!("/v1/conflicts/{}/resolve", path_segment(&id));
     let written =
         client.post(&write_path(&path, dry_run), &reason.added_to(json!({ "keep": keep })))?;
@@ -28,6 +35,36 @@ pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::
         true => effects(&written)? + DRY_RUN,
         false => format!("resolved in entry {}\n{}", plain(&written["entry"]), effects(&written)?),
     })
+}
+
+fn value_of_side(client: &Client, id: &str, side: &str) -> anyhow::Result<Value> {
+    let conflict = all(client)?.into_iter().find(|conflict| conflict.id == id);
+    let conflict = conflict
+        .with_context(|| format!("no open conflict has the ID {id:?}; see fasti conflicts"))?;
+    if !offers_its_values(&conflict) {
+        let choices = Vec::from_iter(conflict.choices.iter().map(|choice| plain(&choice.keep)));
+        bail!(
+            "--side does not apply to this conflict; use --keep with one of: {}",
+            clean(&choices.join(", "))
+        );
+    }
+    let sides = Vec::from_iter(conflict.values.iter().map(side_id));
+    let found = conflict.values.into_iter().find(|value| side_id(value) == side);
+    let found = found
+        .with_context(|| format!("unknown side {side:?}; expected one of: {}", sides.join(", ")))?;
+    Ok(found.value)
+}
+
+/// A position would name another value if a newer one arrived after the user read the list.
+fn side_id(value: &ConflictValue) -> String {
+    value.entry.to_string().chars().take(SIDE_DIGITS).collect()
+}
+
+/// Whether the conflict is resolved by keeping one of its values, and not by a word such as `both`.
+fn offers_its_values(conflict: &ConflictView) -> bool {
+    let is_value = |keep: &Value| conflict.values.iter().any(|side| side.value == *keep);
+    conflict.kind == ConflictKind::Field
+        && conflict.choices.iter().all(|choice| is_value(&choice.keep))
 }
 
 /// All of them, whoever decides.
@@ -59,12 +96,13 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         };
         let _ = writeln!(out, "{BOLD}{}{BOLD:#}{about}", clean(&conflict.title));
         let _ = writeln!(out, "{}", clean(&super::policy::conflict_problem(conflict)));
-        out.push_str(&pending_change(client, conflict).unwrap_or_else(|| values(conflict)));
-        let _ =
-            writeln!(out, "resolve: fasti conflicts resolve {} --keep VALUE", clean(&conflict.id));
-        let is_shown =
-            |choice: &ChoiceView| conflict.values.iter().any(|side| side.value == choice.keep);
-        if conflict.kind != ConflictKind::Field || !conflict.choices.iter().all(is_shown) {
+        let comparison = comparison(conflict);
+        let by_side = comparison.is_some() && offers_its_values(conflict);
+        let option = if by_side { "--side SIDE" } else { "--keep VALUE" };
+        let details = comparison.or_else(|| pending_change(client, conflict));
+        out.push_str(&details.unwrap_or_else(|| values(conflict)));
+        let _ = writeln!(out, "resolve: fasti conflicts resolve {} {option}", clean(&conflict.id));
+        if !offers_its_values(conflict) {
             let choice = |it: &ChoiceView| [cell(format!("  {}", plain(&it.keep))), cell(&it.does)];
             let rows = conflict.choices.iter().map(choice);
             out.push_str(&table(["  VALUE", "EFFECT"], rows.collect()));
@@ -98,6 +136,66 @@ fn pending_change(client: &Client, conflict: &ConflictView) -> Option<String> {
         [version, office, written]
     });
     Some(changes + &table(["VERSION", "OFFICE", "WRITTEN"], versions.collect()))
+}
+
+/// The sides of a conflict in a list or a long text, and their differing passages or else their whole values.
+fn comparison(conflict: &ConflictView) -> Option<String> {
+    let passages = conflict.passages();
+    let is_long = |side: &ConflictValue| match &side.value {
+        Value::String(text) => text.chars().count() > SHORT_TEXT_CHARS_MAX,
+        other => other.is_array(),
+    };
+    if conflict.kind != ConflictKind::Field
+        || passages.is_empty() && !conflict.values.iter().any(is_long)
+    {
+        return None;
+    }
+    let sides = conflict.values.iter().map(|value| {
+        let [_, office, written, label] = row(false, value);
+        [cell(side_id(value)), office, written, label]
+    });
+    let mut out = table(["SIDE", "OFFICE", "WRITTEN", ""], sides.collect()) + "\n";
+    if passages.is_empty() {
+        out += &by_author(conflict, conflict.values.iter().map(|side| &side.value));
+        out.push('\n');
+    }
+    let context = |text: &str| match text {
+        "" => String::new(),
+        _ => format!("  {DIM}{}{DIM:#}\n", clean(text)),
+    };
+    for Passage { before, after, values, .. } in &passages {
+        let _ =
+            writeln!(out, "{}{}{}", context(before), by_author(conflict, values), context(after));
+    }
+    Some(out)
+}
+
+/// Each side's content beside its author. Further lines are indented, so that a text cannot pose as another side's.
+fn by_author<'a>(conflict: &ConflictView, contents: impl IntoIterator<Item = &'a Value>) -> String {
+    let author = |side: &ConflictValue| {
+        format!("{} {}:", side_id(side), clean(&signer(&side.name, side.person.as_deref())))
+    };
+    let authors = Vec::from_iter(conflict.values.iter().map(author));
+    let width = authors.iter().map(|author| author.chars().count()).max().unwrap_or_default();
+    let mut out = String::new();
+    for (author, content) in authors.iter().zip(contents) {
+        let text = match content {
+            Value::Null => String::new(),
+            Value::Array(items) => Vec::from_iter(items.iter().map(Value::to_string)).join("\n"),
+            other => plain(other),
+        };
+        let text = if text.trim().is_empty() {
+            format!("{DIM}(nothing){DIM:#}")
+        } else {
+            clean_lines(&text)
+        };
+        for (number, line) in text.lines().enumerate() {
+            let label = if number == 0 { author.as_str() } else { "" };
+            let _ =
+                writeln!(out, "{}", format!("    {BOLD}{label:width$}{BOLD:#} {line}").trim_end());
+        }
+    }
+    out
 }
 
 fn values(conflict: &ConflictView) -> String {
