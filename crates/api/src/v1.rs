@@ -1,6 +1,7 @@
 //! The routes under `/v1/`, and the open ones beside them: a file for each subject.
 
 pub(crate) mod attempts;
+mod author_times;
 pub(crate) mod automerge;
 pub(crate) mod backup;
 pub(crate) mod batch;

@@ -220,6 +220,29 @@ fn a_review_has_the_reasons_of_open_work_and_a_report_has_all_as_text() {
 }
 
 #[test]
+fn a_conflicts_values_have_their_authors_times() {
+    let node = TestNode::start();
+    let office = office(&node, 4);
+    let payload = json!({ "policy_id": "B", "start_date": "2020-01-01" });
+    office.ok("POST /v1/publish", json!({ "type": "policy_start", "payload": payload }));
+    let mut boston = node.boston();
+    let time = jiff::Timestamp::now().as_millisecond() + 60_000;
+    let stated = jiff::Timestamp::from_millisecond(time).unwrap().to_string();
+    let payload = json!({ "policy_id": "B", "title": "Meals" });
+    office.ok(
+        "POST /v1/publish",
+        json!({ "type": "policy_update", "payload": payload, "time": stated }),
+    );
+    boston.patch("policy-B", &json!({ "title": "Food" }));
+    let duty = office.first()["conflict"].take();
+    for conflict in [office.get("/v1/conflicts")["conflicts"][0].take(), duty] {
+        let sides = conflict["values"].as_array().unwrap().iter();
+        let sides = Value::from_iter(sides.map(|side| json!([side["value"], side["changed"]])));
+        assert_eq!(sides, json!([["Meals", time], ["Food", null]]));
+    }
+}
+
+#[test]
 fn history_has_the_authors_time_beside_the_entrys() {
     let node = TestNode::start();
     let office = office(&node, 4);

@@ -18,6 +18,7 @@ use crate::http::paging::{LIMIT_MAX, Paging};
 use crate::http::problem::{Problem, invalid};
 use crate::http::response::Rendered;
 use crate::state::AppState;
+use crate::v1::author_times::Times;
 use crate::v1::effects::{self, Mode, WriteResult};
 
 /// Decisions that the audit log names.
@@ -40,7 +41,8 @@ pub(crate) struct ListQuery {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ConflictPage {
     /// Grouped by kind.
-    conflicts: Vec<Conflict>,
+    #[schemars(with = "Vec<Conflict>")]
+    conflicts: Vec<Value>,
     /// The `after` value for the next page. Absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
@@ -56,8 +58,9 @@ pub(crate) async fn list(
     let limit = Paging::new(limit, None).limit(LIMIT_MAX)?.unwrap_or(CONFLICTS_AT_ONCE);
     let query = ConflictsQuery { to_decide, after };
     let Page { items, next } = app.handle.page(ListConflicts::new(query, limit)).await?;
+    let times = Times::of(&app.handle, items.iter().collect()).await?;
     let render = move || {
-        let conflicts = items.into_iter().map(Conflict::new).collect();
+        let conflicts = items.into_iter().map(|view| times.describe(view)).collect();
         Rendered::new(Json(ConflictPage { conflicts, next }))
     };
     Ok(app.handle.aside(render).await?)

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use crate::duties::{Assignee, Duty, DutyKind};
 use crate::http::extract::{Id, Query};
@@ -12,6 +13,7 @@ use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
 use crate::state::AppState;
+use crate::v1::author_times::Times;
 
 const PAGE_DEFAULT: usize = 200;
 
@@ -30,7 +32,8 @@ pub(crate) struct DutiesQuery {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct DutyList {
     /// Sign-offs come first, by due date.
-    duties: Vec<Duty>,
+    #[schemars(with = "Vec<Duty>")]
+    duties: Vec<Value>,
     #[serde(flatten)]
     next: Next,
 }
@@ -55,8 +58,14 @@ pub(crate) async fn list(
     };
     let (after, limit) = (range.after.unwrap_or_default(), range.limit.unwrap_or(PAGE_DEFAULT));
     let page = app.duties.page(&app.node, &assignee, &after, limit).await?;
-    let list = DutyList { duties: page.items, next: Next::after_key(page.next) };
-    Ok(app.handle.aside(move || Rendered::new(Json(list))).await?)
+    let conflicts = Vec::from_iter(page.items.iter().filter_map(|duty| duty.conflict.as_ref()));
+    let times = Times::of(&app.handle, conflicts).await?;
+    let render = move || {
+        let mut duties = Vec::from_iter(page.items.iter().map(|duty| json!(duty)));
+        duties.iter_mut().for_each(|duty| times.add_to(&mut duty["conflict"]));
+        Rendered::new(Json(DutyList { duties, next: Next::after_key(page.next) }))
+    };
+    Ok(app.handle.aside(render).await?)
 }
 
 pub(crate) const DISMISS: Doc = Doc::new("dismissDuty", "Dismiss a duty to revise")

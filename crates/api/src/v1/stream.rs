@@ -29,7 +29,7 @@ use fasti_core::{CommandError, EntryHash};
 use futures::StreamExt as _;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::sync::broadcast::{self, error::RecvError};
 use tokio::time::Instant;
 
@@ -43,6 +43,7 @@ use crate::http::operation::{Doc, Input, Operation, Output, Success};
 use crate::http::problem::Problem;
 use crate::http::response::unstructured;
 use crate::state::AppState;
+use crate::v1::author_times::Times;
 use crate::v1::changes::Change;
 use crate::v1::me;
 
@@ -112,7 +113,8 @@ struct ConflictsMessage<'a> {
     /// The IDs of up to 200 conflicts that the caller may resolve.
     open: Vec<&'a str>,
     /// Those that are new or modified since the previous message.
-    changed: Vec<Conflict>,
+    #[schemars(with = "Vec<Conflict>")]
+    changed: Vec<Value>,
 }
 
 /// A response of server-sent events.
@@ -333,7 +335,8 @@ impl Follower {
         let is_new = |it: &&ConflictView| self.conflicts.get(&it.id) != Some(it);
         let changed: Vec<ConflictView> = conflicts.iter().filter(is_new).cloned().collect();
         if !self.conflicts_told || !changed.is_empty() || open.len() != self.conflicts.len() {
-            let compare = move || changed.into_iter().map(Conflict::new).collect();
+            let times = Times::of(&self.handle, changed.iter().collect()).await?;
+            let compare = move || changed.into_iter().map(|view| times.describe(view)).collect();
             let changed = self.handle.aside(compare).await?;
             let data = json!(ConflictsMessage { open, changed });
             self.messages.push_back(Event::default().event("conflicts").data(data.to_string()));

@@ -89,7 +89,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         return Ok(format!("no conflicts to resolve\n{more}"));
     }
     let mut out = String::new();
-    for conflict in &conflicts {
+    for (at, conflict) in conflicts.iter().enumerate() {
         let about = match &*conflict.uid {
             "" => String::new(),
             uid => format!("  (event {})", clean(uid)),
@@ -101,6 +101,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         let option = if by_side { "--side SIDE" } else { "--keep VALUE" };
         let details = comparison.or_else(|| pending_change(client, conflict));
         out.push_str(&details.unwrap_or_else(|| values(conflict)));
+        out.push_str(&author_times(conflict, &answer["conflicts"][at]));
         let _ = writeln!(out, "resolve: fasti conflicts resolve {} {option}", clean(&conflict.id));
         if !offers_its_values(conflict) {
             let choice = |it: &ChoiceView| [cell(format!("  {}", plain(&it.keep))), cell(&it.does)];
@@ -196,6 +197,19 @@ fn by_author<'a>(conflict: &ConflictView, contents: impl IntoIterator<Item = &'a
         }
     }
     out
+}
+
+/// A line for each value whose author stated a time, by which it ranks. `json` is the conflict as the node sent it.
+fn author_times(conflict: &ConflictView, json: &Value) -> String {
+    let line = |(at, side): (usize, &ConflictValue)| {
+        let changed = time(json["values"][at]["changed"].as_i64()?);
+        let author = clean(&signer(&side.name, side.person.as_deref()));
+        Some(format!(
+            "the value that {author} wrote at {} was changed at {changed}\n",
+            time(side.time)
+        ))
+    };
+    conflict.values.iter().enumerate().filter_map(line).collect()
 }
 
 fn values(conflict: &ConflictView) -> String {
