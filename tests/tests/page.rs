@@ -144,6 +144,18 @@ fn tasks_of_policy_authors() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn reasons_and_clashing_passages_are_shown() {
+    run_fast_tests("reasons", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_reasons_and_passages() {
+    tell("chromium", "reasons", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn changes_are_reviewed_and_meetings_moved() {
     run_fast_tests("review", &["Core", "Denver"]);
 }

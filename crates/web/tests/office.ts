@@ -67,7 +67,8 @@ function requireDryRuns(page: Page, complain: (text: string) => void) {
   page.on('request', (request) => {
     const { pathname, searchParams } = new URL(request.url());
     if (request.method() === 'GET' || !POLICY_WRITE.test(pathname)) return;
-    const write = `${request.method()} ${pathname} ${request.postData() ?? '{}'}`;
+    // A dialog asks for the reason after the dry run.
+    const write = `${request.method()} ${pathname} ${JSON.stringify({ ...request.postDataJSON(), reason: undefined })}`;
     if (searchParams.has('dry_run')) tried.add(write);
     else if (!tried.has(write) && !write.includes('"dry_run":true')) complain(`No dry run before ${write}`);
   });

@@ -410,7 +410,7 @@ test('conflicting texts show to their authors and the approver, and can be combi
   await denver.go('today');
   const card = denver.page.getByRole('article', { name: 'SPLIT' }).filter({ hasText: 'has conflicting texts' });
   await expect(card.getByRole('button')).toHaveText([/^Keep \w+’s version$/, /^Keep \w+’s version$/]);
-  await expect(marks(card.locator('.difference'))).toHaveCount(6);
+  await expect(card.locator('mark')).toHaveCount(2);
   await expect(card).toContainText('drops the other’s edits');
   await picture(denver, 'today-conflict');
   await card.getByRole('link', { name: 'Open the policy to edit' }).click();

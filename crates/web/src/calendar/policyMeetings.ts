@@ -12,7 +12,7 @@ export function tellMeeting({ master }: Occurrence, isPending: boolean | undefin
   notices.show({ text: isPending ? t.event.pending(master.title ?? '') : done, isFinal: true });
 }
 
-export async function moveMeeting(occurrence: Occurrence, span: Span, scope: Scope) {
+export async function moveMeeting(occurrence: Occurrence, span: Span, scope: Scope, reason?: string) {
   const { uid, master, recurrence_id } = occurrence;
   const current = await look(uid);
   if ([...TIMES, 'duration'].some((name) => !isSame(master[name], current.event[name]))) throw new SeriesChanged();
@@ -24,7 +24,7 @@ export async function moveMeeting(occurrence: Occurrence, span: Span, scope: Sco
   const rules = (recurrenceRules as JsonObject[] | undefined)?.map((rule, index) => ({ ...rule, until: master.recurrenceRules![index]!.until }));
   // The split route reports no warnings, but an override for this and future occurrences makes the same amendment.
   const patch = splits ? { recurrenceOverrides: { [recurrence_id!]: { ...times, 'fasti:range': 'thisAndFuture' } } } : times;
-  const { body } = await patchEvent(uid, { ...patch, recurrenceRules: rules }, current.etag);
+  const { body } = await patchEvent(uid, { ...patch, recurrenceRules: rules }, current.etag, reason);
   tellMeeting(occurrence, body.pending, t.event.moved(master.title ?? ''));
 }
 

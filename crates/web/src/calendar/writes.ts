@@ -42,8 +42,8 @@ export const seenOf = ({ etag, master }: Occurrence): Seen => ({ etag, event: ma
 const path = (uid: string) => `/v1/events/${segment(uid)}`;
 
 /** Every patch of an event goes through here, so that none changes a policy without its dry run. */
-export const patchEvent = (uid: string, patch: JsonObject, etag?: string) =>
-  (affectsPolicy(uid) ? writeChecked : ask)<{ pending?: boolean }>('PATCH', path(uid), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
+export const patchEvent = (uid: string, patch: JsonObject, etag?: string, reason?: string) =>
+  (affectsPolicy(uid) ? writeChecked : ask)<{ pending?: boolean }>('PATCH', withQuery(path(uid), { reason }), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
 
 export async function look(uid: string): Promise<Seen> {
   const { body, etag } = await ask<CalendarEvent>('GET', path(uid));
@@ -57,7 +57,7 @@ export async function lookEffective(uid: string, approval?: ApprovalStatus): Pro
 }
 
 /** Changes an event that looked so when its reader decided on it. Gives how it looks then, and what takes it back. */
-export async function change(uid: string, seen: Seen, patch: JsonObject) {
+export async function change(uid: string, seen: Seen, patch: JsonObject, reason?: string) {
   let now = seen;
   let written: Answer<{ pending?: boolean }>;
   for (;;) {
@@ -66,7 +66,7 @@ export async function change(uid: string, seen: Seen, patch: JsonObject) {
     const isChanged = (name: string) => !(name in patch) && !isSame(seen.event[name], now.event[name]);
     if ('recurrenceOverrides' in patch && TIMES.some(isChanged)) throw new SeriesChanged();
     try {
-      written = await patchEvent(uid, patch, now.etag);
+      written = await patchEvent(uid, patch, now.etag, reason);
       break;
     } catch (error) {
       if (!(error instanceof Problem) || !error.isStale) throw error;

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { confirmation } from './confirm.svelte';
   import Dialog from './Dialog.svelte';
+  import ReasonField from './ReasonField.svelte';
   import { t } from './texts';
 
   const cancel = () => confirmation.open?.answer(false);
@@ -11,12 +12,13 @@
 <svelte:window onpopstate={cancel} />
 
 {#if confirmation.open}
-  {@const { title, text, warnings = [], action, isDanger, answer } = confirmation.open}
+  {@const { title, text, warnings = [], action, isDanger, hasReason, answer } = confirmation.open}
   <Dialog {title} close={cancel}>
     <div {id}>
       {#if text}<p>{text}</p>{/if}
       {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
     </div>
+    {#if hasReason}<ReasonField bind:reason={confirmation.reason} />{/if}
     <div class="buttons">
       <!-- The second click of a double-click was aimed at the page underneath. -->
       <button type="button" class={isDanger ? 'destructive' : 'primary'} aria-describedby={id} onclick={({ detail }) => detail < 2 && answer(true)}>{action}</button>

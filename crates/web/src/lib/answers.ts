@@ -168,6 +168,8 @@ export interface components {
             supersedes?: string[] | null;
             /** @description Approve only these of the `pending_changes`, by name or by an amendment's day. The default is the whole working copy. */
             only?: string[] | null;
+            /** @description The reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
         };
         /** @description A policy after a decision, or before it in a dry run. */
         ApprovedPolicy: {
@@ -220,6 +222,11 @@ export interface components {
             changed_terms?: components["schemas"]["ChangedTerm"][];
             /** @description The terms in which the working copy differs from the closest open proposal. Absent if there are none. */
             changed_since_proposal?: components["schemas"]["ChangedTerm"][];
+            /**
+             * @description The reasons for the pending changes, the open proposals, the decisions in effect and the latest entry, oldest first.
+             *     Absent in a list of policies, and if there are none.
+             */
+            reasons?: components["schemas"]["Reason"][];
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -541,8 +548,10 @@ export interface components {
             data: components["schemas"]["PolicyPayload"];
             /** @description A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written. */
             base?: string | null;
-            /** @description When the sender made the change, in RFC 3339. It does not overwrite what a later publication of the same source has set. */
+            /** @description When the sender made the change, in RFC 3339. It replaces no newer value that the sender had not seen. */
             time?: string | null;
+            /** @description Why the policy changes, in up to 2,000 bytes. All offices can read it. It is not a term. */
+            reason?: string | null;
         };
         /** @description A user at any office. */
         Colleague: {
@@ -599,6 +608,11 @@ export interface components {
             without_four_eyes?: components["schemas"]["UncheckedApproval"][];
             /** @description All withdrawals and rejections by approvers, oldest first. Absent in an overview, and if there are none. */
             refusals?: components["schemas"]["PolicyRefusal"][];
+            /**
+             * @description The reasons in the latest 1,000 edits and decisions other than rejections, oldest first. Absent in an overview, and if
+             *     there are none.
+             */
+            reasons?: components["schemas"]["Reason"][];
         };
         /** @description A conflict, which stays open at every office until one of them resolves it. */
         Conflict: {
@@ -620,6 +634,11 @@ export interface components {
             values: components["schemas"]["ConflictValue"][];
             /** @description The possible resolutions. A field conflict also accepts any other value. */
             choices: components["schemas"]["Choice"][];
+            /**
+             * @description The places where a field's texts or lists differ, in order. There are at most 50, and the last one covers any further
+             *     differences. Omitted for other values, and if the values have nothing in common or are too large to compare.
+             */
+            passages?: components["schemas"]["Passage"][];
         };
         /**
          * @description The cause of a conflict.
@@ -671,6 +690,11 @@ export interface components {
              * @description Never present.
              */
             impossible?: boolean;
+            /**
+             * Format: int64
+             * @description When its author made the edit, if that differs from `time` (Unix milliseconds). Concurrent values rank by it.
+             */
+            changed?: number;
         };
         /** @description The data of a `conflicts` message in `/v1/stream`. */
         ConflictsMessage: {
@@ -1879,6 +1903,13 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
+            /**
+             * Format: int64
+             * @description When its author made the change, if the entry states that (Unix milliseconds). `time` is when it was recorded.
+             */
+            changed?: number;
+            /** @description The author's reason, if there is one. Of the entries that one request wrote, only one has it. */
+            reason?: string;
         };
         /** @description Evidence that an office held a version of a policy. */
         Holder: {
@@ -2882,6 +2913,18 @@ export interface components {
             /** @description Whether it is a member. If not, requests wait until an admin takes the resource over. */
             member: boolean;
         };
+        /** @description A place where the values of a conflict differ. */
+        Passage: {
+            /** @description The end of the preceding sentence or item, which all values share. Empty at the start. */
+            before: string;
+            /** @description The start of the following sentence or item, which all values share. Empty at the end. */
+            after: string;
+            /**
+             * @description Each value's content at this place, in the order of the conflict's values: a string of whole sentences, or an array
+             *     of items. It is empty if that value has nothing here.
+             */
+            values: (string | unknown[])[];
+        };
         /** @description An app password, without its secret. */
         Password: {
             id: string;
@@ -3154,6 +3197,11 @@ export interface components {
             changed_terms?: components["schemas"]["ChangedTerm"][];
             /** @description The terms in which the working copy differs from the closest open proposal. Absent if there are none. */
             changed_since_proposal?: components["schemas"]["ChangedTerm"][];
+            /**
+             * @description The reasons for the pending changes, the open proposals, the decisions in effect and the latest entry, oldest first.
+             *     Absent in a list of policies, and if there are none.
+             */
+            reasons?: components["schemas"]["Reason"][];
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {
@@ -3273,7 +3321,7 @@ export interface components {
             by: components["schemas"]["Signature"];
             /** @description The digest of the rejected version. Null for a withdrawal. */
             version: string | null;
-            /** @description The reason for a rejection. Empty for a withdrawal. */
+            /** @description The reason for a rejection. Empty for a withdrawal, whose reason is in `reasons`. */
             reason: string;
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
@@ -3472,8 +3520,10 @@ export interface components {
             payload: components["schemas"]["PolicyPayload"];
             /** @description A delivery's `base`, which may also be `fasti:base` in the payload. Only fields that differ from that delivery are written. */
             base?: string | null;
-            /** @description When the sender made the change, in RFC 3339. It does not overwrite what a later publication of the same source has set. */
+            /** @description When the sender made the change, in RFC 3339. It replaces no newer value that the sender had not seen. */
             time?: string | null;
+            /** @description Why the policy changes, in up to 2,000 bytes. All offices can read it. It is not a term. */
+            reason?: string | null;
         };
         /** @description The offices and external systems that have the current version of a policy. */
         Reach: {
@@ -3504,6 +3554,15 @@ export interface components {
             awaits_approval: boolean;
             /** @description The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay. */
             dead: components["schemas"]["DeadSystem"][];
+        };
+        /** @description The reason for a change or a decision. */
+        Reason: {
+            /** @description The entry, its author and its time. */
+            by: components["schemas"]["Signature"];
+            /** @description The decision. Absent for an edit. */
+            decision?: components["schemas"]["Decision"];
+            /** @description The author's text. */
+            reason: string;
         };
         /** @description An office's record that it has implemented a policy version. */
         RecordedSignOff: {
@@ -3650,6 +3709,8 @@ export interface components {
         ResolveConflictBody: {
             /** @description The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field. */
             keep: unknown;
+            /** @description For a policy: the reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
         };
         ResolveHeldChangesBody: {
             keep: components["schemas"]["Side"];
@@ -3704,6 +3765,8 @@ export interface components {
              *     `recurrenceOverrides/2024-04-08T09:00:00`. The default is all fields.
              */
             fields?: string[];
+            /** @description For a policy: the reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
         };
         /** @description The effect of changing a retention period or a legal hold. */
         RetentionPreview: {
@@ -4377,6 +4440,8 @@ export interface components {
              * @default false
              */
             preview: boolean;
+            /** @description For policies: the reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
         };
         /** @description A bounded list of effects. */
         UndoResult: {
@@ -4800,6 +4865,7 @@ export type OverviewOffice = components['schemas']['OverviewOffice'];
 export type OverviewPolicy = components['schemas']['OverviewPolicy'];
 export type OwedSignOff = components['schemas']['OwedSignOff'];
 export type Owner = components['schemas']['Owner'];
+export type Passage = components['schemas']['Passage'];
 export type Password = components['schemas']['Password'];
 export type PasswordList = components['schemas']['PasswordList'];
 export type PendingChange = components['schemas']['PendingChange'];
@@ -4840,6 +4906,7 @@ export type PrivateVisibility = components['schemas']['PrivateVisibility'];
 export type Problem = components['schemas']['Problem'];
 export type Publication = components['schemas']['Publication'];
 export type Reach = components['schemas']['Reach'];
+export type Reason = components['schemas']['Reason'];
 export type RecordedSignOff = components['schemas']['RecordedSignOff'];
 export type RejectPolicyBody = components['schemas']['RejectPolicyBody'];
 export type Rejection = components['schemas']['Rejection'];

@@ -10,21 +10,26 @@ export interface Question {
   /** The label of the confirming button. */
   action: string;
   isDanger?: boolean | undefined;
+  /** Whether the dialog has a field for a reason, which `confirm` returns. */
+  hasReason?: boolean | undefined;
 }
 
 class Confirmation {
   open = $state.raw<(Question & { answer: (isConfirmed: boolean) => void }) | null>(null);
+  reason = $state('');
 }
 
 export const confirmation = new Confirmation();
 
-/** Resolves after the dialog has closed and returned the focus. */
-export function confirm(question: Question): Promise<boolean> {
+/** Resolves after the dialog has closed and returned the focus. Null if the user declined. */
+export function confirm(question: Question): Promise<{ reason: string | undefined } | null> {
   confirmation.open?.answer(false);
+  confirmation.reason = '';
   return new Promise((resolve) => {
     const answer = (isConfirmed: boolean) => {
       confirmation.open = null;
-      void tick().then(() => resolve(isConfirmed));
+      const reason = confirmation.reason.trim() || undefined;
+      void tick().then(() => resolve(isConfirmed ? { reason } : null));
     };
     confirmation.open = { ...question, answer };
   });

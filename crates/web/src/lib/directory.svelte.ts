@@ -38,6 +38,8 @@ class Directory {
   hasLevel2 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 2);
   /** Amendments and sign-off requests need feature level 3. */
   hasLevel3 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 3);
+  /** Reasons, and the node's own carrying of removals, need feature level 4. */
+  hasLevel4 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 4);
 
   /** Those that events can be in. */
   calendars = $derived.by(() => {

@@ -27,7 +27,7 @@ const readable = (warnings: string[]): string[] =>
 
 /** The warnings that a write would have. */
 export async function surprisesOf(...[method, path, body = {}, headers, expected]: Request): Promise<string[]> {
-  const { warnings = [] } = (await ask<{ warnings?: string[] }>(method, `${path}?dry_run=true`, body, headers)).body;
+  const { warnings = [] } = (await ask<{ warnings?: string[] }>(method, `${path}${path.includes('?') ? '&' : '?'}dry_run=true`, body, headers)).body;
   return readable(warnings.filter((text) => !expected?.test(text)));
 }
 

@@ -3,7 +3,7 @@
   import { untrack } from 'svelte';
   import { isPolicy } from '../calendar/effective';
   import { change } from '../calendar/writes';
-  import { get, inTurn } from '../lib/api';
+  import { get, inTurn, withQuery } from '../lib/api';
   import { confirm, type Question } from '../lib/confirm.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -19,8 +19,9 @@
   import { signer } from '../views/said';
   import { adoptedOf } from './amendments';
   import { conflictsOf } from './conflicts';
-  import { proposalsOf, type Proposal } from './pending';
+  import { isOpenWork, proposalsOf, type Proposal } from './pending';
   import PolicyState from './PolicyState.svelte';
+  import Reasons from './Reasons.svelte';
   import RejectDialog from './RejectDialog.svelte';
   import { attempt, ifMatch, isStale, pathOf, send } from './requests';
   import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
@@ -58,9 +59,9 @@
   }
 
   /** Asks with the node's warnings. If the dry run fails, so would the decision. */
-  async function isConfirmed(question: Question, ...request: [path: string, body?: object, headers?: Record<string, string>]) {
+  async function ask(question: Question, ...request: [path: string, body?: object, headers?: Record<string, string>]) {
     const warnings = await surprisesOf('POST', ...request).catch((error: unknown) => notices.fail(isStale(error) ? t.policies.stale : error));
-    return Array.isArray(warnings) && confirm({ ...question, warnings: [...(question.warnings ?? []), ...warnings] });
+    return Array.isArray(warnings) ? confirm({ ...question, hasReason: true, warnings: [...(question.warnings ?? []), ...warnings] }) : null;
   }
 
   const propose = (seen: Policy) => decide(() => writeChecked('POST', `${path}/propose`, {}, ifMatch(seen)), t.policies.proposed(seen.title));
@@ -68,7 +69,7 @@
   /** Without `only`, it approves the whole working copy. */
   export async function approve(only?: Proposal) {
     const { title } = policy;
-    const request = [`${path}/approve`, { only: only?.names }, ifMatch(policy)] as const;
+    const [body, headers] = [{ only: only?.names }, ifMatch(policy)];
     const text = only ? `${only.title}. ${t.review.othersStay} ${t.authoring.approves}` : t.authoring.approves;
     const conflicts = mayConflict ? await conflictsOf(policy.uid).catch(notices.fail) : [];
     if (!Array.isArray(conflicts)) return;
@@ -76,17 +77,19 @@
       const [current, ...others] = conflict.values.map(signer);
       return `${needOf(conflict).text} ${conflict.kind === 'field' && current ? t.needs.notIncluded(current, others.join(', ')) : ''}`;
     });
-    if (await isConfirmed({ title, text, warnings: [...new Set(warnings)], action: t.policies.sign }, ...request)) await decide(() => send(...request), t.policies.signed(title));
+    const answer = await ask({ title, text, warnings: [...new Set(warnings)], action: t.policies.sign }, `${path}/approve`, body, headers);
+    if (answer) await decide(() => send(`${path}/approve`, { ...body, ...answer }, headers), t.policies.signed(title));
   }
 
   async function withdraw(kind: Withdrawal, { title }: Policy) {
     const { button, done } = t.withdrawal[kind];
     const text = kind === 'policy' ? t.policies.sure(title) : kind === 'request' ? t.authoring.retracts : t.rejection.cancels;
-    if (!(await isConfirmed({ title, text, action: button, isDanger: true }, `${path}/${verbOf(kind)}`))) return;
+    const answer = await ask({ title, text, action: button, isDanger: true }, `${path}/${verbOf(kind)}`);
+    if (!answer) return;
     await decide(async () => {
       // The proposal may have been approved meanwhile.
       if (!withdrawalsOf(await get<Policy>(path)).includes(kind)) throw new Error(t.policies.stale);
-      await send(`${path}/${verbOf(kind)}`);
+      await send(withQuery(`${path}/${verbOf(kind)}`, answer));
     }, done(title));
   }
 
@@ -103,9 +106,10 @@
 
   async function dropChange({ uid, etag, content, title }: Policy) {
     const patch = replacing(content, approved!.content) as JsonObject;
-    if (!(await confirm({ title, text: t.authoring.drops, action: t.policies.drop, isDanger: true }))) return;
+    const answer = await confirm({ title, text: t.authoring.drops, action: t.policies.drop, isDanger: true, hasReason: true });
+    if (!answer) return;
     heading?.focus();
-    inTurn(async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch)).undo)).catch(notices.fail);
+    inTurn(async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch, answer.reason)).undo)).catch(notices.fail);
   }
 </script>
 
@@ -117,8 +121,9 @@
     {#each policy.approved.flatMap((it) => it.by) as by, index (index)}<li>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</li>{/each}
     {#each asked.flatMap((it) => it.by) as by, index (index)}<li>{t.policies.proposedBy(signer(by), atMoment(by.time))}</li>{/each}
   </ul>
+  <Reasons reasons={policy.reasons?.filter((reason) => !isOpenWork(reason, policy))} />
   {#if policy.outdated_amendment}
-    <p class="note warn">{t.needs.outdated(policy.title, atWall(policy.outdated_amendment, true))} {t.policies.resolveFirst}</p>
+    <p class="note warn">{t.needs.blocked(atWall(policy.outdated_amendment, true))} {t.policies.resolveFirst}</p>
   {:else if policy.may?.includes('approve') && !isSettled && !isReadOnly && (policy.state !== 'approved' || policy.changed)}
     <p class="quiet">{count > 1 ? t.review.approvesAll(count) : policy.changed ? t.authoring.approvesChange : t.policies.signs}</p>
     <button type="button" class:primary={count < 2} disabled={isBusy || !isRead} onclick={() => approve()}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>

@@ -28,10 +28,11 @@
     edit({ seen: { event }, form: { ...formOf(event), text } });
   }
 
-  async function decide({ label, act, preview }: Choice) {
+  async function decide({ label, act, hasReason, preview }: Choice) {
     // If the dry run fails, the decision reports the same error.
     const warnings = await preview?.().catch(() => []);
-    if (act && (await confirm({ title: policy.title, text: t.today.deciding(label), warnings, action: t.frame.confirm }))) await attempt(act, t.today.decided);
+    const answer = act && (await confirm({ title: policy.title, text: t.today.deciding(label), warnings, action: t.frame.confirm, hasReason }));
+    if (act && answer) await attempt(() => act(answer.reason), t.today.decided);
   }
 </script>
 
@@ -42,7 +43,8 @@
   <section class="review update screen" aria-label={need.text}>
     <header><h2>{need.text}</h2></header>
     {#if conflict.kind === 'field' && current && other}<p>{t.needs.notIncluded(signer(current), [other, ...more].map(signer).join(', '))}</p>{/if}
-    {#if need.texts}<TextConflict values={need.texts} />{/if}
+    {#if need.texts}<TextConflict conflict={need.texts} />{/if}
+    {#if need.times}<p class="quiet">{need.times}</p>{/if}
     {#if conflict.choices.some(({ may }) => may)}
       <div class="buttons">
         {#if forms.loaded && conflict.path === 'description' && base !== undefined && typeof other?.value === 'string' && more.length === 0}

@@ -4,6 +4,7 @@
   import { explain, inTurn } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
+  import ReasonField from '../lib/ReasonField.svelte';
   import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { isDay } from '../lib/time';
@@ -60,6 +61,7 @@
     {#if hasOtherTerms && !isBusy}<p class="note">{t.authoring.otherTerms}</p>{/if}
   {/if}
   <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
+  <ReasonField bind:reason={draft.reason} />
   {#if !isBusy && (problem || clashes.length > 0)}<p class="problem" role="alert" tabindex="-1" {@attach (alert) => alert.focus()}>{problem ?? t.authoring.clash}</p>{/if}
   {#each clashes as clash, index (clash.key)}
     <fieldset class="clash">

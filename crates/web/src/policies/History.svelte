@@ -10,7 +10,7 @@
   import { atMoment } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { uniqueBy } from '../lib/unique';
-  import { signer } from '../views/said';
+  import { signer, timesOf } from '../views/said';
   import Changes from './Changes.svelte';
   import { effectName } from './differences';
   import { isRevert } from './pending';
@@ -53,7 +53,8 @@
   {@const number = versions.find(({ by }) => by.entry === entry.entry)?.number}
   <strong>{signer(entry)}</strong> {actOf(entry)}
   {#if number}<span class="badge">{t.reading.version(number)}</span>{/if}
-  <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{atMoment(entry.time)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span>
+  <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{timesOf(entry)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span>
+  {#if entry.reason}<span class="why">{entry.reason}</span>{/if}
 {/snippet}
 
 <p class="quiet">{policy.policy}</p>

@@ -7,10 +7,11 @@
   import { moveMeeting, tellMeeting } from '../calendar/policyMeetings';
   import RoomChoice from '../calendar/RoomChoice.svelte';
   import { changeRoom } from '../calendar/writes';
-  import { explain, get, inTurn, segment } from '../lib/api';
+  import { explain, get, inTurn, segment, withQuery } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
+  import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { Declined, writeChecked } from '../lib/surprises';
@@ -31,6 +32,7 @@
   // The room that the policy names is not this office's to release.
   const booked = entry.bookings.find(({ office, resource }) => office === login.now?.office && resource !== occurrence.master['fasti:partOf']?.room)?.resource ?? '';
   let [day, time, room] = $state([shown.startDay, shown.startTime, booked]);
+  let reason = $state<string>();
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
 
@@ -44,7 +46,7 @@
   async function move() {
     const moved = isDay(day) && withStart(shown, day, time);
     if (!moved || !hasTimes(moved)) throw new Error(t.event.wrong.times);
-    await moveMeeting(occurrence, spanOf(moved), 'one');
+    await moveMeeting(occurrence, spanOf(moved), 'one', reason);
   }
 
   /** A skipped day belongs to the meeting of the period that has it. */
@@ -56,8 +58,8 @@
     const meeting = { ...stored, except: [...new Set([...(stored.except ?? []), regular])].sort() };
     const from = amendmentsOf(policy.content).filter(([first, fields]) => first <= regular && fields['fasti:meeting']).at(-1)?.[0];
     const request: [string, string, object] = from
-      ? ['POST', '/v1/publish', { type: 'policy_update', payload: { policy_id: policy.policy, 'fasti:amendments': { [from]: { 'fasti:meeting': { ...meeting, room: roomOf(meeting)?.id } } } } }]
-      : ['PATCH', `/v1/events/${segment(policy.uid)}`, { 'fasti:policy': { meetings: [meeting] } }];
+      ? ['POST', '/v1/publish', { type: 'policy_update', reason, payload: { policy_id: policy.policy, 'fasti:amendments': { [from]: { 'fasti:meeting': { ...meeting, room: roomOf(meeting)?.id } } } } }]
+      : ['PATCH', withQuery(`/v1/events/${segment(policy.uid)}`, { reason }), { 'fasti:policy': { meetings: [meeting] } }];
     const { body } = await writeChecked<Written>(...request, ifMatch(policy), /overrides this change to "Meeting"/);
     tellMeeting(occurrence, body.pending, t.review.skipped(shown.title, atDay(entry.start)));
   }
@@ -76,6 +78,7 @@
       <h3 id="{id}-move">{t.review.forAllOffices}</h3>
       <input type="date" aria-label={t.event.begins} required bind:value={day} />
       <input type="time" aria-label={t.event.beginsAt} required bind:value={time} />
+      <ReasonField bind:reason />
       <button disabled={isBusy || (day === shown.startDay && time === shown.startTime)}>{t.meeting.move}</button>
       <button type="button" class="danger" disabled={isBusy} onclick={(event) => act(event, skip)}>{t.review.skip}</button>
     </form>

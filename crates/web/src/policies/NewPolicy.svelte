@@ -9,6 +9,7 @@
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
+  import ReasonField from '../lib/ReasonField.svelte';
   import { route } from '../lib/route.svelte';
   import { Declined, writeChecked } from '../lib/surprises';
   import { t } from '../lib/texts';
@@ -28,7 +29,7 @@
     const last = formOf(contentOn((adoptedOf(predecessor) ?? predecessor).content, '9999-12-31'));
     return { ...last, first: '', last: '', due: '', deadlines: [], replaces: predecessor.policy };
   }
-  const empty = { number: '', form: initial() };
+  const empty: { number: string; form: Form; reason?: string | undefined } = { number: '', form: initial() };
   const draft = typed(untrack(() => (predecessor ? `policy/${(adoptedOf(predecessor) ?? predecessor).version}` : 'policy')), empty);
   draft.now.form = completed(draft.now.form);
   /** The copied amendments that would apply earlier than they do in the predecessor. */
@@ -43,7 +44,7 @@
     if (action === 'publish' && !(await confirm({ title: form.title, text: t.authoring.publishes, action: t.authoring.publishNow }))) return;
     // A submitted policy is a draft too, so that it reaches no calendar or system before its approval.
     const payload = { ...payloadOf(number, form), 'fasti:review': action === 'publish' ? undefined : 'draft' };
-    const { uid } = await publish({ type: 'policy_start', payload }, { 'if-none-match': '*' });
+    const { uid } = await publish({ type: 'policy_start', payload, reason: draft.now.reason }, { 'if-none-match': '*' });
     // The policy exists now, so submitting the form again would not help.
     try {
       if (Object.keys(form.documents).length > 0) await patchEvent(uid, { links: form.documents });
@@ -77,6 +78,7 @@
     <!-- svelte-ignore a11y_autofocus -->
     <input id="number" bind:value={draft.now.number} required pattern=".*\S.*" autofocus autocomplete="off" placeholder="YSP-{new Date().getFullYear() + 1}" />
     <PolicyFields bind:form={draft.now.form} />
+    <ReasonField bind:reason={draft.now.reason} />
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     <div class="buttons">
       {#if directory.hasLevel3}

@@ -17,6 +17,7 @@
   import PolicyState from './PolicyState.svelte';
   import { requestsOf } from './progress';
   import Prose from './Prose.svelte';
+  import Reasons from './Reasons.svelte';
   import Rejections from './Rejections.svelte';
   import StandingBadge from './StandingBadge.svelte';
   import { daysOf, detailsOf, textOf } from './text';
@@ -125,6 +126,7 @@
           {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
         {/if}
       </dl>
+      <Reasons reasons={it.compliance?.reasons} />
       <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} isChange={!['draft', 'cancelled'].includes(it.compliance?.standing ?? 'draft')}>
         {#snippet details({ by })}
           {@const effects = it.compliance?.refusals?.find((refusal) => refusal.by.entry === by.entry)?.effects}

@@ -14,7 +14,8 @@
   import Changes from './Changes.svelte';
   import { differencesOfTerms, requestName } from './differences';
   import Differences from './Differences.svelte';
-  import { lastReview, proposalsOf, type Proposal } from './pending';
+  import { isOpenWork, lastReview, proposalsOf, type Proposal } from './pending';
+  import Reasons from './Reasons.svelte';
   import { pathOf } from './requests';
   import { listOf } from './schedule';
 
@@ -61,6 +62,7 @@
       <h2 {id}>{!adopted ? t.reading.onApproval : policy.approved.length > 0 ? t.policies.differences : t.policies.changed}</h2>
       {#if adopted}<a href={href('policies', policy.policy, 'proposed')}>{t.reading.readProposed}</a>{/if}
     </header>
+    <Reasons reasons={policy.reasons?.filter((reason) => isOpenWork(reason, policy))} />
     {#if adopted && proposals.length > 1}
       {#each proposals as proposal, index (proposal.names.join())}
         <div class="proposal" role="group" aria-labelledby="{id}-{index}">

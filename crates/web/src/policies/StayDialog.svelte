@@ -4,6 +4,7 @@
   import { explain } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
+  import ReasonField from '../lib/ReasonField.svelte';
   import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
@@ -19,6 +20,7 @@
   const current = stayOn(today);
   let from = $state(today);
   let offices = $state(Array.isArray(current) ? current.filter(isOffice) : null);
+  let reason = $state<string>();
   let problem = $state<string | null>(null);
 
   async function submit(event: SubmitEvent) {
@@ -26,7 +28,7 @@
     const { title } = policy;
     try {
       if (!suspends && !stayOn(from)) throw new Error(t.authoring.notSuspended);
-      await update(policy, { 'fasti:from': from, 'fasti:suspended': suspends && (offices ?? true), 'fasti:review': 'proposal' });
+      await update(policy, { 'fasti:from': from, 'fasti:suspended': suspends && (offices ?? true), 'fasti:review': 'proposal' }, 'policy_update', reason);
       notices.tell(t.policies.proposed(title));
       close();
     } catch (error) {
@@ -40,6 +42,7 @@
     <p>{suspends ? t.authoring.suspends : t.authoring.resumes} {policy.changed ? t.authoring.joins : ''}</p>
     <label>{t.authoring.from} <input type="date" required bind:value={from} /></label>
     {#if suspends}<AudienceFields bind:offices legend={t.timeline.suspendedAt} />{/if}
+    <ReasonField bind:reason />
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     <div class="buttons">
       <button class="primary">{t.policies.send}</button>

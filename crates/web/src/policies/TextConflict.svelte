@@ -1,18 +1,41 @@
-<!-- The paragraphs in which concurrent texts differ from the one that applies, under their authors' names. -->
+<!-- The passages in which a conflict's texts or lists differ, side by side under their authors' names. -->
 <script lang="ts">
-  import type { ConflictValue } from '../lib/answers';
   import { t } from '../lib/texts';
-  import { signer } from '../views/said';
+  import type { Conflict } from '../lib/types';
+  import { said, signer } from '../views/said';
   import { changedParagraphs } from './differences';
   import Differences from './Differences.svelte';
 
-  let { values }: { values: ConflictValue[] } = $props();
-  const textOf = ({ value }: ConflictValue) => (typeof value === 'string' ? value : '');
+  let { conflict }: { conflict: Conflict } = $props();
+
+  const { values, passages = [], choices } = $derived(conflict);
+  const offers = (choice: string) => choices.some(({ keep }) => keep === choice);
+  const isOfAmendment = $derived(offers('as-written'));
+  /** The value without a withdrawn change has no author. */
+  const names = $derived(values.map((value, place) => (!isOfAmendment ? signer(value) : place === 0 ? `${t.needs.amendment} · ${signer(value)}` : offers('earlier') ? t.needs.withoutWithdrawn : signer(value))));
+  const itemOf = (item: unknown) => (item instanceof Object && 'name' in item ? String(item.name) : said(item));
+  const textOf = (value: unknown) => (Array.isArray(value) ? value.map(itemOf).join('\n') : typeof value === 'string' ? value : '');
 </script>
 
-{#each values.slice(1) as other, place (place)}
-  {@const current = values[0]!}
-  <p class="authors"><del>{signer(current)}</del> → <ins>{signer(other)}</ins></p>
-  <Differences changes={[{ key: 'text', name: t.policies.text, passages: changedParagraphs(textOf(current), textOf(other)) }]} />
+{#snippet sides(texts: unknown[], before = '', after = '', isWhole = false)}
+  <dl class="passage" class:whole={isWhole}>
+    {#each texts as value, place (place)}
+      {@const text = textOf(value).trim()}
+      <div>
+        <dt>{names[place]}</dt>
+        <dd>{#if isWhole}{text}{:else}<span class="context">{before.trim()}</span> <mark>{#if text}{text}{:else}<i>{t.needs.noPassage}</i>{/if}</mark> <span class="context">{after.trim()}</span>{/if}</dd>
+      </div>
+    {/each}
+  </dl>
+{/snippet}
+
+{#each passages as passage, place (place)}
+  {@render sides(passage.values, passage.before, passage.after)}
+{:else}
+  {#each values.slice(1) as other, place (place)}
+    <p class="authors"><del>{names[0]}</del> → <ins>{names[place + 1]}</ins></p>
+    <Differences changes={[{ key: 'text', name: t.policies.text, passages: changedParagraphs(textOf(values[0]!.value), textOf(other.value)) }]} />
+  {/each}
 {/each}
-<p class="quiet">{t.needs.dropsOther}</p>
+{#if passages.length > 0}<details><summary>{t.needs.showWhole}</summary>{@render sides(values.map(({ value }) => value), '', '', true)}</details>{/if}
+{#if !isOfAmendment}<p class="quiet">{t.needs.dropsOther}</p>{/if}

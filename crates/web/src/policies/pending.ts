@@ -1,7 +1,8 @@
 // Arranges a policy's pending changes and its history for a review.
 
-import type { HistoryEntry, PendingChange, Signature } from '../lib/answers';
+import type { HistoryEntry, PendingChange, Reason, Signature } from '../lib/answers';
 import { isDay } from '../lib/time';
+import type { Policy } from '../lib/types';
 import { uniqueBy } from '../lib/unique';
 import { signer } from '../views/said';
 import { requestName } from './differences';
@@ -39,6 +40,10 @@ export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
   });
   return proposals.sort((a, b) => a.day.localeCompare(b.day));
 }
+
+/** Whether a reason is for an edit or a proposal, and not for a decision. A publisher's edit shares the time of its approval. */
+export const isOpenWork = ({ decision, by: { time } }: Reason, { approved }: Policy): boolean =>
+  decision ? decision === 'proposed' : !approved.some(({ by }) => by.some((approval) => approval.time === time));
 
 /** The rejection that the open proposal answers, preferably the user's own, and the entry with the version that it refused. */
 export function lastReview(history: HistoryEntry[], isOwn: (by: Signature) => boolean): { rejection: HistoryEntry; entry: string } | undefined {

@@ -1,7 +1,7 @@
 // Saves the policy form as a draft, or as a change that awaits approval.
 
 import { change } from '../calendar/writes';
-import { get, segment } from '../lib/api';
+import { get, segment, withQuery } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
 import { isSame } from '../lib/patch';
 import { writeChecked } from '../lib/surprises';
@@ -24,6 +24,7 @@ export interface Draft {
   isAmendment?: boolean;
   /** The day of the amendment that is being edited. Choosing another day moves it. */
   amendment?: string;
+  reason?: string | undefined;
 }
 
 /** Starts from the working copy's terms on that day, or today. */
@@ -56,6 +57,8 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
 
   const moved = draft.amendment && draft.amendment !== from ? move(latest.content, draft.amendment, from) : undefined;
   const fields = changedFields(form, theirs);
+  // A save can take several requests, and only one of them has the reason.
+  let reason = draft.reason?.trim() || undefined;
   let [etag, patch] = [latest.etag, changes(form, theirs)];
   if (Object.keys({ ...fields, ...patch, ...moved }).length === 0 && (!latest.changed || latest.proposed.length > 0) && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
   if (canAmend(latest)) {
@@ -67,20 +70,22 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
       // The carry reports on the text and the documents.
       const carried = /overrides this change to "(Text|Documents)"/;
-      const { body } = await writeChecked<Written>('PATCH', `/v1/events/${segment(latest.uid)}`, { ...patch, 'fasti:policy': terms }, ifMatch(latest), carried);
+      const { body } = await writeChecked<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), carried);
       await updateAndCarry({ ...latest, etag: body.etag }, from, form, review);
       return [];
     }
     if (moved || Object.keys(fields).length > 0) {
       const day = draft.amendment ?? (from || latest.terms!.on);
-      ({ etag } = await updateAndCarry(latest, day > theirs.first ? day : theirs.first, form, { ...fields, ...review, 'fasti:from': from || undefined }, moved));
+      ({ etag } = await updateAndCarry(latest, day > theirs.first ? day : theirs.first, form, { ...fields, ...review, 'fasti:from': from || undefined }, moved, reason));
       if (!patch.links) return [];
+      reason = undefined;
     }
     // A payload has no inline documents.
     patch = patch.links ? { links: patch.links, 'fasti:policy': review } : {};
   }
-  if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch)).seen);
-  if (submits) await writeChecked('POST', `${pathOf(latest)}/propose`, {}, ifMatch({ etag }));
+  if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch, submits ? undefined : reason)).seen);
+  else if (reason && !submits) throw new Error(t.authoring.unchanged);
+  if (submits) await writeChecked('POST', withQuery(`${pathOf(latest)}/propose`, { reason }), {}, ifMatch({ etag }));
   return [];
 }
 

@@ -36,8 +36,8 @@ export async function publish(request: object, headers: Record<string, string>) 
 }
 
 /** Fails if the policy has changed since this version. */
-export const update = (policy: Policy, fields: JsonObject, type = 'policy_update') =>
-  publish({ type, payload: { ...fields, policy_id: policy.policy } }, ifMatch(policy));
+export const update = (policy: Policy, fields: JsonObject, type = 'policy_update', reason?: string) =>
+  publish({ type, reason, payload: { ...fields, policy_id: policy.policy } }, ifMatch(policy));
 
 /** Returns whether the action succeeded. */
 export async function attempt(action: () => Promise<unknown>, done: string): Promise<boolean> {

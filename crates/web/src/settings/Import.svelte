@@ -4,6 +4,7 @@
   import { ask, explain, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
+  import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from './texts';
@@ -20,6 +21,7 @@
   const options = $state({ subject: 'events' as 'events' | 'policies', calendar: '', owner: '', dateOrder: '', overwrites: false });
   const noChoices = () => ({ columns: {} as Record<string, string>, sheets: {} as Record<string, boolean>, includesHidden: false, moves: false, cancels: false, changedIds: '', amends: false, idPrefix: '', headerRow: null as number | null, statuses: {} as Record<string, string>, isSameList: false });
   let choices = $state(noChoices());
+  let importReason = $state<string>();
   let listName = $state('');
   /** Outlives a preview, so that a control keeps the focus while the next one loads. */
   let sheets = $state.raw<ImportResult['sheets']>([]);
@@ -56,6 +58,8 @@
       amend: String(choices.amends),
       same_list: String(choices.isSameList),
       ...(subject === 'events' && { calendar, owner, move: String(choices.moves) }),
+      // A preview that read the reason would start again with every key.
+      reason: subject === 'policies' && !isPreview ? importReason : undefined,
     };
     if (source.size > BYTES_MAX) throw new Error(t.importing.tooLarge);
     return (await ask<ImportResult>('POST', withQuery(`/v1/import/${subject}`, query), source, {}, signal)).body;
@@ -88,7 +92,7 @@
     [isImporting, problem] = [true, null];
     try {
       imported = await upload(file!, false, AbortSignal.timeout(IMPORT_MS));
-      [file, preview] = [null, null];
+      [file, preview, importReason] = [null, null, ''];
     } catch (error) {
       problem = explain(error);
     }
@@ -221,6 +225,7 @@
       {#if imported}
         <p><a href={href(options.subject === 'events' ? 'calendar' : 'policies')}>{options.subject === 'events' ? t.start.go : t.policies.all}</a></p>
       {:else}
+        {#if options.subject === 'policies'}<ReasonField bind:reason={importReason} />{/if}
         <p class="quiet">{t.importing.shared}</p>
         <button type="button" class="primary" disabled={isImporting || !hasEffect(result)} onclick={confirm}>{isImporting ? t.importing.running : t.importing.confirm}</button>
       {/if}

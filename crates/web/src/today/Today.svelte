@@ -51,7 +51,8 @@
   <article class="need" class:urgent={need.isUrgent} class:linked={isLinked} {@attach (card) => void (isLinked && card.scrollIntoView({ block: 'center' }))} aria-label={need.title}>
     <p>{need.text} {#if need.href}<a href={need.href}>{t.frame.show}</a>{/if}</p>
     {#if need.quote}<blockquote>{need.quote}</blockquote>{/if}
-    {#if need.texts}{#await loadForms() then { TextConflict }}<TextConflict values={need.texts} />{:catch}<p class="problem">{t.frame.loadFailed}</p>{/await}{/if}
+    {#if need.texts}{#await loadForms() then { TextConflict }}<TextConflict conflict={need.texts} />{:catch}<p class="problem">{t.frame.loadFailed}</p>{/await}{/if}
+    {#if need.times}<p class="quiet">{need.times}</p>{/if}
     {#if mayDecide}
       <div class="buttons">
         {#each need.choices as choice, place (place)}

@@ -9,12 +9,14 @@ import { affectsPolicy, surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atDay, atHour, atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
-import { said, signer } from '../views/said';
+import { said, signer, timesOf } from '../views/said';
 
 export interface Choice {
   label: string;
   /** A decision, which is sent after a confirmation. */
-  act?: () => Promise<unknown>;
+  act?: (reason?: string) => Promise<unknown>;
+  /** Whether the confirmation asks for a reason. */
+  hasReason?: boolean;
   /** The warnings that the decision would have. */
   preview?: () => Promise<string[]>;
   href?: string;
@@ -28,8 +30,10 @@ export interface Need {
   title: string;
   choices: Choice[];
   quote?: string | null;
-  /** Conflicting texts, which are too long for the choices' labels. */
-  texts?: Conflict['values'];
+  /** A conflict between texts or lists, which are too long for the choices' labels. */
+  texts?: Conflict | undefined;
+  /** The authors' times, if they decided which value is shown. */
+  times?: string | undefined;
   isUrgent?: boolean;
   /** Where the event is. */
   href?: string | undefined;
@@ -55,30 +59,34 @@ export function needOf(conflict: Conflict): Need {
   const { id, title, path = '', resource = '', uid = '' } = conflict;
   const resolve = `/v1/conflicts/${segment(id)}/resolve`;
   const preview = (keep: unknown) => async () => (affectsPolicy(uid) ? surprisesOf('POST', resolve, { keep }) : []);
-  const keep = (label: string, value: unknown): Choice => ({ label, act: () => post(resolve, { keep: value }), preview: preview(value) });
+  const keep = (label: string, value: unknown): Choice => ({ label, act: (reason) => post(resolve, { keep: value, reason }), hasReason: uid.startsWith('policy-'), preview: preview(value) });
   /** The choice of this name, if it may be taken. */
   const named = (value: string, label: string) => conflict.choices.filter((it) => it.may && it.keep === value).map(() => keep(label, value));
   const where = uid.startsWith('policy-') ? href('policies', uid) : eventHref(uid, {});
-  const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices, href: choices.some((it) => it.href) ? undefined : where });
+  const times = conflict.values.some(({ changed }) => changed !== undefined) ? conflict.values.map((side) => `${signer(side)}: ${timesOf(side)}`).join(' · ') : undefined;
+  const texts = conflict.passages?.length ? conflict : undefined;
+  const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices, times, texts, href: choices.some((it) => it.href) ? undefined : where });
   switch (conflict.kind) {
     case 'field': {
       if (path.startsWith('fasti:policy/amendments/') && conflict.choices.some((it) => it.keep === 'as-written')) {
-        return need(t.needs.outdated(title, atWall(path.split('/')[2]!, true)), [...named('both', t.needs.bothChanges), ...named('as-written', t.needs.asWritten)]);
+        const offers = (choice: string) => conflict.choices.some((it) => it.keep === choice);
+        const text = (offers('earlier') ? t.needs.clashes : t.needs.outdated)(title, atWall(path.split('/')[2]!, true));
+        return need(offers('both') ? `${text} ${t.needs.keepsOwn}` : text, [...named('both', t.needs.bothChanges), ...named('as-written', t.needs.asWritten), ...named('earlier', t.needs.takeEarlier)]);
       }
       const isPolicy = uid.startsWith('policy-');
       if (/(^|\/)description$/.test(path) && (isPolicy || conflict.values.some(({ value }) => String(value).length > LABEL_LENGTH_MAX))) {
         const versions = conflict.values.map((side) => keep(t.needs.as(signer(side)), side.value));
         const text = t.needs.field(title, isPolicy ? t.needs.fields.text : t.needs.fields.description);
-        return { ...need(text, isPolicy ? [{ label: t.needs.openToEdit, href: where }, ...versions] : versions), texts: conflict.values };
+        return { ...need(text, isPolicy ? [{ label: t.needs.openToEdit, href: where }, ...versions] : versions), texts: conflict };
       }
       const what = FIELDS[path] ?? (path.startsWith('locations') ? t.needs.fields.place : t.needs.fields.other);
-      const isRaw = path.startsWith('fasti:') || conflict.values.some((it) => typeof it.value === 'object' && it.value !== null);
+      const isRaw = texts || path.startsWith('fasti:') || conflict.values.some((it) => typeof it.value === 'object' && it.value !== null);
       const choices = conflict.values.map((it) => keep(isRaw ? t.needs.as(signer(it)) : `${said(it.value)} (${signer(it)})`, it.value));
       return need(t.needs.field(title, what), choices.slice(0, SHOWN));
     }
     case 'time': {
-      const times = conflict.values.map((it) => it.value as { start: string; end: string });
-      const hasSameTimes = new Set(times.map(({ start, end }) => start + end)).size < times.length;
+      const spans = conflict.values.map((it) => it.value as { start: string; end: string });
+      const hasSameTimes = new Set(spans.map(({ start, end }) => start + end)).size < spans.length;
       const choices = conflict.choices.map(({ keep: value }, at) => {
         const meant = conflict.values[at];
         if (!meant) return keep(t.needs.bothChanges, value);

@@ -65,14 +65,15 @@ export class Waiting {
   );
 
   /** Calls `leave` before the item's card disappears. */
-  async decide({ id, title }: Need, { label, act, preview, run }: Choice, leave: () => void) {
+  async decide({ id, title }: Need, { label, act, hasReason, preview, run }: Choice, leave: () => void) {
     // If the dry run fails, the decision reports the same error.
     const warnings = await preview?.().catch(() => []);
-    if (act && !(await confirm({ title, text: t.today.deciding(label), warnings, action: t.frame.confirm }))) return;
+    const answer = act && (await confirm({ title, text: t.today.deciding(label), warnings, action: t.frame.confirm, hasReason }));
+    if (answer === null) return;
     leave();
     if (!act) return run?.();
     this.#decided.add(id);
-    await undoably(act, t.today.decided);
+    await undoably(() => act(answer?.reason), t.today.decided);
     await Promise.all([this.#duties.fresh(), this.#others.fresh()]);
     this.#decided.delete(id);
   }

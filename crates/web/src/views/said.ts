@@ -18,6 +18,10 @@ export function asTime(value: unknown): string | null {
 export const signer = ({ name, person }: { name: string; person?: string }): string =>
   person === undefined ? name : `${name} (${person})`;
 
+/** When an entry was recorded, after its author's own time if it states one. */
+export const timesOf = ({ time, changed }: { time: number; changed?: number }): string =>
+  changed === undefined ? atMoment(time) : t.reasons.changed(atMoment(changed), atMoment(time));
+
 /** One value in one line. */
 export function said(value: unknown): string {
   if (value === null) return t.event.nothing;
