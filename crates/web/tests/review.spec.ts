@@ -386,7 +386,7 @@ test('text from Word keeps its headings, lists and tables', async () => {
   await expect(page.getByLabel('Text')).toHaveValue('- b. Meals\n    - iv. Lunch\n    - v. [struck out: Wine]\n- C. Fares\n\n');
 });
 
-test('conflicting texts show to their authors and the approver, and can be combined', async ({ browser }) => {
+test('conflicting texts show to their authors and the approver, and either version keeps the other edits', async ({ browser }) => {
   const denver = await Office.open(browser, nodes()[1]!);
   const textAt = async (office: Office) => (await office.api.get('/v1/policies/SPLIT').then((response) => response.json())).content?.description;
   await publish('SPLIT', { description: rules(50, 190) });
@@ -414,10 +414,8 @@ test('conflicting texts show to their authors and the approver, and can be combi
   await expect(card).toContainText('drops the other’s edits');
   await picture(denver, 'today-conflict');
   await card.getByRole('link', { name: 'Open the policy to edit' }).click();
-  await denver.button('Combine in the editor').click();
-  await denver.page.locator('form button.primary').click();
-  await denver.page.getByRole('radio', { name: /\$70/ }).check();
-  await denver.page.locator('form button.primary').click();
+  await denver.page.getByRole('region', { name: /has conflicting texts/ }).getByRole('button', { name: 'Keep Denver’s version' }).click();
+  await denver.choose('Confirm');
   await expect.poll(() => textAt(core)).toBe(rules(70, 200).replace('cheapest', 'fastest'));
   await expect(conflict).toBeHidden();
   await Promise.all([noor.close(), denver.close()]);

@@ -1,6 +1,7 @@
 <!-- A policy's open conflicts, with the ways to resolve them. -->
 <script lang="ts">
   import { confirm } from '../lib/confirm.svelte';
+  import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { t } from '../lib/texts';
   import type { Conflict, Policy } from '../lib/types';
@@ -19,8 +20,8 @@
   const load = async (_: string, signal: AbortSignal) => JSON.stringify(await conflictsOf(policy.uid, signal));
   const read = reading(() => `${pathOf(policy)}#conflicts`, (all: Conflict[]) => all, undefined, undefined, load);
 
-  /** The adopted text is the base of the merge. With an amended text, the editor could correct another period. */
-  const base = $derived(policy.changed && !amendmentsOf(policy.content).some(([, fields]) => 'description' in fields) ? adoptedOf(policy)?.content.description : undefined);
+  /** The adopted text is the base of the merge. With an amended text, the editor could correct another period. From level 4, the node has merged the texts. */
+  const base = $derived(!directory.hasLevel4 && policy.changed && !amendmentsOf(policy.content).some(([, fields]) => 'description' in fields) ? adoptedOf(policy)?.content.description : undefined);
 
   /** Reopens the other author's edit. Saving merges it into the current text, and asks about paragraphs that both changed. */
   function combine(text: string, description: string) {
