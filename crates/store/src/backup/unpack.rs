@@ -54,8 +54,9 @@ pub(super) struct Block {
 
 impl<R: Read> Unpacker<R> {
     pub(super) fn open(source: R) -> Result<Self, BackupError> {
-        let formats = [FORMAT, 8, OLDEST_FORMAT];
-        let (mut blocks, found) = BlockReader::open_any(source, &formats.map(opening))?;
+        let formats = Vec::from_iter(OLDEST_FORMAT..=FORMAT);
+        let openings = Vec::from_iter(formats.iter().copied().map(opening));
+        let (mut blocks, found) = BlockReader::open_any(source, &openings)?;
         let head = blocks.next()?.ok_or_else(|| unsound("it has no header"))?;
         let head = postcard::from_bytes(&head).map_err(|_| unsound("its header is unreadable"))?;
         Ok(Self { blocks, head, format: formats[found], key: None, hashes: Hashes::default() })
