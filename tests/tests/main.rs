@@ -37,6 +37,7 @@ mod invitations;
 mod keys;
 mod large_events;
 mod layers;
+mod level_four;
 mod level_three;
 mod level_two;
 mod levels;
