@@ -14,20 +14,25 @@ use crate::policy::{carry, display, marks, paths};
 use crate::replication::log::graph::Index;
 use crate::replication::statement::annotation::{Annotation, Cause, FieldNote, FieldNotes};
 use crate::state::calendars::conflicts::Mark;
-use crate::state::rules::adoption::Basis;
+use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::conflicts::outdated::{self, Kind, Outdated};
 use crate::state::rules::history;
 use crate::write::interpret::{Change, Edit, Effect, Interpretation};
 use crate::write::transaction::Transaction;
 
-/// Commits an edit, and then one that carries it into later amendments, if it withdraws a change. The effect covers both.
+/// Commits an edit, and then one that carries it into later amendments, if it withdraws a change or settles a clash with a
+/// withdrawn one. The effect covers both.
 pub(super) fn commit(
     tx: &mut Transaction<'_>,
     edit: Edit,
 ) -> Result<(EntryHash, Effect), CommandError> {
     let uid = edit.uid().to_owned();
+    let mut clashes = outdated::open(Scope::now(tx.log(), tx.calendars()), &uid);
+    clashes.retain(|clash| clash.kind() == Kind::Withdrawn);
+    let clashes = Vec::from_iter(clashes.iter().map(Outdated::path));
     let (entry, mut effect) = tx.commit(edit)?;
     let Carried { edits, notes, mut warnings } =
-        Carried::after(tx, &uid, &effect).unwrap_or_default();
+        Carried::after(tx, &uid, &effect, clashes).unwrap_or_default();
     // The first edit cannot be taken back, so an error must not end the command.
     match write(tx, &uid, edits, notes) {
         Ok(Some(carried)) => (effect.after, effect.etag) = (carried.after, carried.etag),
@@ -75,10 +80,17 @@ struct Withdrawal<'a, 't> {
     /// Empty if nothing is adopted.
     adopted: Flat,
     cause: Cause,
+    /// The paths that clashed with a withdrawn change before the edit. Later amendments may have inherited such a value.
+    clashes: Vec<String>,
 }
 
 impl Carried {
-    fn after(tx: &Transaction<'_>, uid: &str, effect: &Effect) -> Option<Self> {
+    fn after(
+        tx: &Transaction<'_>,
+        uid: &str,
+        effect: &Effect,
+        clashes: Vec<String>,
+    ) -> Option<Self> {
         let (before, after) = (effect.before.as_ref()?.object(), effect.after.object());
         if !tx.is_level_4() || amendments::all(after).is_empty() || is(Mutation::KeepRejected) {
             return None;
@@ -86,7 +98,7 @@ impl Carried {
         let (before, after) = (event::flatten(before).ok()?, event::flatten(after).ok()?);
         let removes =
             marks::under(&before, event::AMENDMENTS).any(|path| !after.contains_key(path));
-        if effect.cause != Cause::Restored && !removes {
+        if effect.cause != Cause::Restored && !removes && clashes.is_empty() {
             return None;
         }
         let record = tx.policy(uid);
@@ -94,7 +106,8 @@ impl Carried {
             true => event::flatten(record.content()).ok()?,
             false => Flat::new(),
         };
-        let withdrawal = Withdrawal { tx, uid, before, after, adopted, cause: effect.cause };
+        let withdrawal =
+            Withdrawal { tx, uid, before, after, adopted, cause: effect.cause, clashes };
         let mut carried = Self::default();
         for (name, shape) in carry::with_parts(&withdrawal.before) {
             withdrawal.carry(&name, shape, &mut carried);
@@ -117,7 +130,11 @@ impl Withdrawal<'_, '_> {
         let label = display::label(&paths::name(name)).to_string();
         for (&day, &leaf) in &new {
             let is_withdrawn = |(day, leaf): &(&Date, &&Leaf)| match new.get(day) {
-                Some(new) => self.cause == Cause::Restored && new != *leaf,
+                Some(new) => {
+                    new != *leaf
+                        && (self.cause == Cause::Restored
+                            || self.clashes.contains(&path_in(**day, name)))
+                }
                 None => true,
             };
             withdrawn =
