@@ -32,6 +32,7 @@ const METADATA: [&str; 6] = ["uid", "version", "state", "event", "approval", "fa
 
 const SUCCESSOR: &str = "this day was set by a successor, which still applies. The new value changes the policy's own last day, for all offices";
 const PARTLY_OUTDATED: &str = "the passages that clash with a newer change in Fasti were not applied; the other edits of this value were merged";
+const UNDOES_EARLIER: &str = "from its day on, this amendment replaces a change to the earlier terms that this record lacked";
 const UNSEEN: &str =
     "removed the amendment with changes that this record lacked; the policy's history has them";
 
@@ -164,6 +165,18 @@ pub(crate) fn merge(
             merges.push(MergedValue { name: paths::split(&path).1.to_owned(), result, own, rival });
         }
     }
+    let mut undoing = Vec::new();
+    if let Some((history, from)) = history.zip(from) {
+        let amendment = values::NewAmendment { salt, held, from, working_copy, history };
+        for (path, leaf) in changes.iter_mut().filter(|(path, _)| paths::split(path).0.is_none()) {
+            let Some((result, clashes)) = amendment.merge(path, leaf) else { continue };
+            undoing.extend(clashes.then(|| path.clone()));
+            if result != *leaf {
+                let own = std::mem::replace(leaf, result.clone());
+                merges.push(MergedValue { name: path.clone(), result, own, rival: None });
+            }
+        }
+    }
     let changes_status = (kind == PolicyKind::Cancel) != Status::has_cancellation(working_copy);
     let collides = |path: &str| collisions.contains_key(path) || path == STATUS && changes_status;
     let is_outdated = |path: &str| collides(path) && sender.is_outdated(&aliases(path));
@@ -174,6 +187,10 @@ pub(crate) fn merge(
         sender.record(&aliases(path));
         if partial.iter().any(|other| other == path) {
             outcomes.push(NotApplied.of(path, Some(PARTLY_OUTDATED)));
+            continue;
+        }
+        if undoing.iter().any(|other| other == path) {
+            outcomes.push(Conflict.of(path, Some(UNDOES_EARLIER)));
             continue;
         }
         let is_conflict = collisions.contains_key(path);

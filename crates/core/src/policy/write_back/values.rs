@@ -3,12 +3,12 @@
 use jiff::civil::Date;
 use serde_json::Value;
 
-use super::base::Base;
+use super::base::{Base, record_of};
 use super::fingerprint::Salt;
 use crate::base::error::Object;
 use crate::events::event::Leaf;
-use crate::events::merge::merge;
-use crate::policy::{carry, paths};
+use crate::events::merge::{Shape, merge};
+use crate::policy::{amendments, carry, paths};
 
 /// What a write-back needs from the log to merge a value by its parts.
 pub(crate) trait History {
@@ -20,6 +20,15 @@ pub(crate) trait History {
     fn find(&self, name: &str, test: &dyn Fn(&Value) -> bool) -> Option<Value>;
 }
 
+/// A value for an amendment that does not have the field yet.
+pub(super) struct NewAmendment<'a> {
+    pub(super) salt: Salt,
+    pub(super) held: &'a Base,
+    pub(super) from: Date,
+    pub(super) working_copy: &'a Object,
+    pub(super) history: &'a dyn History,
+}
+
 /// The records have the periods that the write-back corrects, and all amendments.
 pub(super) struct Sides<'a> {
     pub(super) salt: Salt,
@@ -29,6 +38,47 @@ pub(super) struct Sides<'a> {
     /// That of [`History::protected`].
     pub(super) adopted: Option<&'a Value>,
     pub(super) history: &'a dyn History,
+}
+
+impl NewAmendment<'_> {
+    /// The system's value with the changes that its record lacks in the preceding period, and whether it clashes with
+    /// them. Its own passages win. `None` if the record lacks no change, or if the value has no parts.
+    pub(super) fn merge(&self, name: &str, own: &Leaf) -> Option<(Leaf, bool)> {
+        let Self { salt, held, from, working_copy, history } = *self;
+        let (shape, target) = (carry::shape(name)?, paths::target(name, Some(from)));
+        // The record does not show the terms before the period that supplied its value.
+        let is_earlier =
+            held.periods_of(salt, name).last().is_some_and(|day| *day > from.to_string());
+        let is_amended = amendments::all(working_copy)
+            .get(&from)
+            .is_some_and(|fields| amendments::sets(fields, name));
+        if is_earlier
+            || is_amended
+            || !held.knows(salt, &target, None)
+            || matches!(shape, Shape::Stay | Shape::Meeting)
+        {
+            return None;
+        }
+        let version = history.protected().unwrap_or(working_copy);
+        let preceding =
+            record_of(&amendments::on(version, from), version).get(name).map(Leaf::to_json);
+        let mut amended = held.amendments().map(|(day, _)| paths::in_amendment(day, name));
+        if held.knows(salt, name, preceding.as_ref())
+            || preceding.is_some()
+                && amended.any(|path| held.knows(salt, &path, preceding.as_ref()))
+        {
+            return None;
+        }
+        let (preceding, sent) = (preceding.unwrap_or_default(), history.stored_form(name, own)?);
+        if !shape.has_parts(&sent) && !shape.has_parts(&preceding) {
+            return None;
+        }
+        let base = history.find(name, &|value| held.knows(salt, name, Some(value)));
+        match base.and_then(|base| carry::variants(shape, &base, &preceding, &sent)) {
+            Some([result, other]) => Some((Leaf::of(&result)?, result != other)),
+            None => Some((own.clone(), sent != preceding)),
+        }
+    }
 }
 
 impl Sides<'_> {
