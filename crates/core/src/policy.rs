@@ -56,6 +56,7 @@ pub(crate) use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;
 use crate::base::error::{CommandError, Condition, Object, invalid};
 use crate::base::level::{Feature, Level};
+use crate::base::mutation::{Mutation, is};
 use crate::events::event::Flat;
 use crate::events::place::NAME;
 use crate::events::policy_terms::Policy;
@@ -194,6 +195,9 @@ impl PolicyEvent {
             Some(_) => return Err(invalid(BASE, "expected the string that was delivered")),
         }
         let misses = fields::near_misses(&payload);
+        if is(Mutation::DropTitleWithWarning) && !misses.is_empty() {
+            payload.shift_remove(fields::TITLE.name);
+        }
         let mut parsed = Self::parse(kind, payload);
         for (found, expected) in misses {
             match &mut parsed {

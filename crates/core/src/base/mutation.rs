@@ -43,6 +43,18 @@ pub enum Mutation {
     IgnoreNewer,
     /// A rejected passage stays in later amendments.
     KeepRejected,
+    /// A merge keeps only the newest side, and reports no clash.
+    MergeNewestOnly,
+    /// A merged list has the items of every side, including those that they share.
+    ConcatenateLists,
+    /// A misspelled field, which gets a warning, makes a publication lose its title.
+    DropTitleWithWarning,
+    /// An edit of a calendar's copy is ignored if the copy has a note about an earlier edit.
+    IgnoreEditAfterNote,
+    /// A delivery states its entry's time as the author's.
+    DeliverEntryTime,
+    /// An entry lacks the reason that its writer gave.
+    DropReason,
 }
 
 #[cfg(any(test, feature = "mutations"))]

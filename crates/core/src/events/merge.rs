@@ -20,6 +20,7 @@ pub(crate) use self::passages::passages;
 pub(crate) use self::sets::{DOCUMENTS_MAX, SKIPPED_DAYS_MAX};
 use self::tokens::Tokens;
 use super::event::{AMENDMENTS, canonical};
+use crate::base::mutation::{Mutation, is};
 
 /// The limit on concurrent values that are merged.
 pub(crate) const SIDES_MAX: usize = 8;
@@ -128,6 +129,10 @@ pub(crate) fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<
     }
     let for_all = |merged: Value| vec![merged; changed.len()];
     let variants = match shape {
+        _ if is(Mutation::MergeNewestOnly) => for_all(changed[0].clone()),
+        _ if is(Mutation::ConcatenateLists) && base.is_array() => {
+            for_all(changed.iter().filter_map(|side| side.as_array()).flatten().cloned().collect())
+        }
         Shape::Custom if base.is_array() => merge_lists(base, &changed)?,
         Shape::Text | Shape::Custom => merge_texts(base, &changed)?,
         Shape::Audience => for_all(sets::audience(base, &changed)?),

@@ -11,6 +11,7 @@ use super::row::Standing;
 use super::transitions::{self, Transition, is_canceled, kind_of};
 use crate::base::error::Object;
 use crate::base::ids::{OfficeId, OfficeIdentity, ResourceId};
+use crate::base::mutation::{Mutation, is};
 use crate::events::parsed::Event;
 use crate::model::PolicyView;
 use crate::model::systems::subscription::Facts;
@@ -262,7 +263,11 @@ impl<'a> Current<'a> {
             .private()
             .get(&self.uid)
             .map(|details| details.updated().saturating_mul(1000));
-        last.into_iter().map(|at| rules.authorship(at).time).chain(private).max()
+        let time = |at| match is(Mutation::DeliverEntryTime) {
+            true => graph.node(at).time.saturating_mul(1000),
+            false => rules.authorship(at).time,
+        };
+        last.into_iter().map(time).chain(private).max()
     }
 
     /// The cursor that selects the event's entries from this time on, by their authors' clocks.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::mutation::{Mutation, is};
 use crate::model::command::ReasonOutcome;
 use crate::replication::replica::Replica;
 use crate::replication::statement::annotation::Annotation;
@@ -32,7 +33,8 @@ impl PendingReason {
         if !is_public_policy {
             self.outcome = self.outcome.max(ReasonOutcome::NotPolicy);
         }
-        let is_first = is_public_policy && !self.recorded.contains(uid);
+        let is_first =
+            is_public_policy && !self.recorded.contains(uid) && !is(Mutation::DropReason);
         if is_first { self.text.clone() } else { String::new() }
     }
 

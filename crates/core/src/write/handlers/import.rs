@@ -16,6 +16,7 @@ use self::table::{Home, Kind, Verdict, verdict};
 use super::{attachments, claims, events, meeting_edits};
 use crate::base::error::{CommandError, Condition, Object};
 use crate::base::ids::{EntryHash, Incarnation, ResourceId};
+use crate::base::mutation::{Mutation, is};
 use crate::events::edit_note::EditNote;
 use crate::events::origin::{
     EXTERNAL, INVITE, ORGANIZER_CONNECTED, is_external_meeting, is_invited_elsewhere,
@@ -29,7 +30,7 @@ use crate::events::{overrides, timing};
 use crate::model::{CopyOutcome, CopyOwner, ImportEdit, Observation, Provenance};
 use crate::policy::{parts, readable};
 use crate::replication::log::graph::Index;
-use crate::state::calendars::copies::RecordedHome;
+use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::invitations::Invited;
 use crate::state::rules::{bookings, effective, history, policies};
@@ -82,6 +83,12 @@ pub(crate) fn import(
     let (edit, uid) = (&edit, &edit.uid);
     if is_held(tx, edit, home, cx) {
         return Ok(Imported { heads: Vec::new(), outcome: CopyOutcome::Held });
+    }
+    if is(Mutation::IgnoreEditAfterNote)
+        && copies::note(tx.calendars().people().pages(), tx.editor(), uid).is_some()
+    {
+        tx.resend(uid);
+        return Ok(history::heads(tx.log(), tx.calendars(), uid).into());
     }
     if let Some(outcome) = change_meeting(tx, edit, home, cx)? {
         return Ok(Imported { heads: Vec::new(), outcome });
