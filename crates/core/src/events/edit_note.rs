@@ -11,6 +11,10 @@ use crate::base::error::Object;
 
 const OPENING: &str = "[Fasti] An edit in this calendar ";
 
+/// The note on a pending edit that replaces another.
+pub(crate) const SUBMITTED_IN_PLACE: &str =
+    "was submitted for approval in place of an earlier change, and takes effect if it is approved";
+
 /// A line for the description of a copy that does not show an edit as it was saved.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

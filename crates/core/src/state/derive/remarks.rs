@@ -23,8 +23,11 @@ pub(super) fn drop_decided_notes(
         let is_decided = policies.contains(&policy) && {
             // The stored working copy lacks this step's edits.
             let record = PolicyRecord::at(Scope::now(log, calendars), &policy, calendars.today());
-            !record.is_proposal()
-                && has_same_meetings(&record.shown(), record.working().event.object())
+            let is_adopted = || match note.uid == policy {
+                true => !record.view().changed,
+                false => has_same_meetings(&record.shown(), record.working().event.object()),
+            };
+            !record.is_proposal() && is_adopted()
         };
         if is_decided {
             copies::set_note(calendars.people_mut().pages_mut(), editor, &note.uid, None);

@@ -3,18 +3,25 @@
 use super::{carry, claims, publisher, submission};
 use crate::base::error::{CommandError, Condition, Object, Written, invalid};
 use crate::events::address;
+use crate::events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
 use crate::events::meeting::Meeting;
 use crate::events::place::{CALENDAR_UIDS, Place};
 use crate::events::privacy::Privacy;
 use crate::model::command::{Respond, Save};
 use crate::policy::fields::{FROM, SUSPENDED};
-use crate::policy::{PolicyEvent, advice, dating, name_in_payload};
+use crate::policy::write_back::record_of;
+use crate::policy::{
+    OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes, paths,
+};
 use crate::replication::log::graph::Index;
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{history, holds, meeting_rooms, meetings, policies};
+use crate::state::rules::{effective, history, holds, meeting_rooms, meetings, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
 use crate::write::transaction::Transaction;
+
+const STILL_PENDING: &str = "a change to this field still awaits approval";
+const REPLACED_PENDING: &str = "took effect in place of a change that awaited approval";
 
 /// Interprets a change and applies it.
 pub(crate) fn write(
@@ -77,11 +84,28 @@ pub(super) fn publish_as(
         let overridden = advice::on_dated(publication, after.event.object()).into_iter();
         warnings.extend(overridden.filter(|warning| !written.warnings.contains(warning)));
     }
+    // Beside a pending change, the response has a warning already.
+    if !written.pending && !written.warnings.is_empty() {
+        warnings.extend(repeats_pending(tx, publication));
+    }
     if dating::is_proposal(publication) {
         submission::submit(tx, &uid, true)?;
     }
     warnings.extend(meeting_rooms::clashes(tx.log(), tx.calendars(), &uid, tx.time()));
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
+}
+
+/// The warning for fields that did not take effect with the others, because they only repeat a pending change.
+fn repeats_pending(tx: &Transaction<'_>, publication: &PolicyEvent) -> Option<String> {
+    let (record, fields) =
+        (tx.policy(&publication.uid()), paths::flatten(publication.fields()).ok()?);
+    let day = paths::from_day(&fields).unwrap_or(record.today);
+    let [adopted, working] = [record.protected()?, record.working().event.object()]
+        .map(|version| record_of(&amendments::on(version, day), version));
+    let pending = fields.keys().filter(|path| adopted.get(*path) != working.get(*path));
+    let pending =
+        Vec::from_iter(pending.map(|path| OutcomeKind::Pending.of(path, Some(STILL_PENDING))));
+    outcomes::warnings(&pending).pop()
 }
 
 /// Writes a calendar app's copy, and books the resources that it invites.
@@ -120,7 +144,35 @@ pub(super) fn upload(
         // An invited resource may have been added since the last save.
         claims::follow_edit(tx, &uid, before, after)?;
     }
-    Ok(Written { created, ..apply(tx, &uid, interpretation)? })
+    let replaces_pending = match &interpretation {
+        Interpretation::Edit(edit) if is_approved => {
+            Some(edit.effect().outcomes.iter().any(|field| field.outcome == OutcomeKind::Conflict))
+        }
+        _ => None,
+    };
+    let written = apply(tx, &uid, interpretation)?;
+    if let Some(replaces_pending) = replaces_pending {
+        note_replacement(tx, &written, replaces_pending);
+    }
+    Ok(Written { created, ..written })
+}
+
+/// An app shows no outcomes, so its copy gets a note if the user's last edit replaced a pending change.
+fn note_replacement(tx: &mut Transaction<'_>, written: &Written, replaces_pending: bool) {
+    let (uid, text) =
+        (&written.uid, if written.pending { SUBMITTED_IN_PLACE } else { REPLACED_PENDING });
+    let shown =
+        replaces_pending.then(|| effective::scheduled(tx.log(), tx.calendars(), uid)).flatten();
+    let note = shown.map(|event| {
+        let mut note = EditNote::new(uid, event.object(), text.into(), tx.time());
+        (note.is_undone, note.is_pending) = (false, written.pending);
+        note
+    });
+    tx.set_note(uid, note.as_ref());
+    // A note is read with the user's personal data, which may have no row yet.
+    if let Some(user) = meetings::user(tx.log(), tx.actor()).filter(|_| note.is_some()) {
+        tx.set_personal(uid, &tx.calendars().people().personal(uid, &user));
+    }
 }
 
 /// Records an attendee's response. A user responds for themselves, and the node's token for anyone.

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::events;
 use crate::base::error::{CommandError, Condition, Object, Written};
-use crate::events::edit_note::EditNote;
+use crate::events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
 use crate::events::participant::PARTICIPANTS;
 use crate::events::personal::use_defaults;
 use crate::events::privacy::Privacy;
@@ -261,9 +261,7 @@ impl Outcome {
 
     fn note(&self, tx: &Transaction<'_>) -> Option<EditNote> {
         let applied = match (&self.written, &self.edit.amendment) {
-            (Some(_), _) if self.edit.replaces_pending => Some(
-                "was submitted for approval in place of an earlier change, and takes effect if it is approved".to_owned(),
-            ),
+            (Some(_), _) if self.edit.replaces_pending => Some(SUBMITTED_IN_PLACE.to_owned()),
             (Some(written), _) if written.pending => {
                 Some("was submitted for approval, and takes effect if it is approved".to_owned())
             }

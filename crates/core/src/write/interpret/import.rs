@@ -31,10 +31,12 @@ use crate::model::{CopyOwner, ImportEdit, Observation, Scheduling};
 use crate::replication::log::graph::Index;
 use crate::replication::replica::erasures::is_erased;
 use crate::replication::replica::{Branch, Replica};
+use crate::replication::statement::annotation::ANNOTATIONS;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::rows::Effective;
 use crate::state::rules::privacy::has_private_part;
+use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{effective, history};
 
 pub(super) fn compare(
@@ -163,6 +165,16 @@ fn resolve(
     }
     let base = (!is_sequential && !is_private)
         .then(|| history::fields_at(log, calendars, uid, was_seen).unwrap_or_default());
+    // The copy shows the adopted text, even if the system was sent it after a pending change.
+    let mut marks = FieldEdits::new();
+    if let Some((copy, _)) = import.before.as_ref().filter(|_| effective.is_some() && !is_private) {
+        let record = PolicyRecord::now(log, calendars, uid);
+        let known = base.as_ref().unwrap_or(target.fields());
+        let merges = log.levels().active() >= ANNOTATIONS.level && !record.applies_edits_at_once();
+        if record.protected().is_some() {
+            marks = seen::merge_copy(copy, current.event.object(), known, merges, &mut wanted);
+        }
+    }
     let combined = base.as_ref().and_then(|base| {
         series_edit::combine(base, target.fields(), &event::carried_over(base, &wanted))
     });
@@ -177,6 +189,7 @@ fn resolve(
             follow_series(target.fields(), &mut edits);
             reset(target.fields(), &mut edits, None, false);
         }
+        edits.extend(marks);
         return Ok(Resolved::Current(edits));
     };
     let mut edits = event::carried_over(&base, &wanted);
@@ -212,6 +225,7 @@ fn resolve(
             edits.entry(path.clone()).or_insert_with(|| Some(leaf.clone()));
         }
     }
+    edits.extend(marks);
     Ok(Resolved::Concurrent {
         edits,
         branch: branch(log, calendars, uid, &seen, branch_log),

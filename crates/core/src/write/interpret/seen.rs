@@ -11,6 +11,7 @@ use super::target::Target;
 use crate::base::error::{CommandError, Object};
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::merge::{Shape, merge};
+use crate::events::overwrite;
 use crate::events::policy_terms::Policy;
 use crate::events::schedule::Schedule;
 use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
@@ -61,6 +62,34 @@ pub(super) fn merge_with_pending(working_copy: &Flat, base: &mut Flat, edits: &m
         }
     }
     edits.retain(|path, leaf| leaf.is_none() || working_copy.get(path) != leaf.as_ref());
+}
+
+/// Like [`merge_with_pending`], for the text in a synced calendar's `copy`. `known` has the working copy's fields as of that
+/// copy. A calendar gets no outcomes, so this returns the mark that lists a replaced change as a conflict.
+pub(super) fn merge_copy(
+    copy: &Object,
+    working_copy: &Object,
+    known: &Flat,
+    merges: bool,
+    edits: &mut FieldEdits,
+) -> FieldEdits {
+    let is_text =
+        |path: &&String| amendments::locate(path).is_some_and(|(_, name)| name == text::FIELD);
+    let Some(path) = edits.keys().find(is_text).cloned() else { return FieldEdits::new() };
+    let shown = own_text(text::FIELD, copy, copy, working_copy);
+    let pending = carry::value_at(known, &path);
+    if shown.split_whitespace().eq(pending.as_str().unwrap_or_default().split_whitespace()) {
+        return FieldEdits::new();
+    }
+    let mut base = Flat::from_iter((!shown.is_empty()).then(|| (path.clone(), Leaf::Text(shown))));
+    let mut own = FieldEdits::from_iter(edits.remove_entry(&path));
+    if merges {
+        merge_with_pending(known, &mut base, &mut own);
+    }
+    let replaces = base.get(&path) != known.get(&path)
+        && own.get(&path).is_some_and(|leaf| leaf.as_ref() != known.get(&path));
+    edits.extend(own);
+    FieldEdits::from_iter(replaces.then(|| (overwrite::mark(&path), None)))
 }
 
 /// Whether Fasti writes a policy's field only because of the other edits.
