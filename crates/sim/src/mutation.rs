@@ -83,6 +83,9 @@ pub enum Mutation {
     /// A system that accepted any version of a policy confirms the newest one (invariant 11).
     #[cfg(feature = "mutations")]
     ConfirmUnsent,
+    /// Concurrent values of level 4 rank by their entries' times (invariant 12).
+    #[cfg(feature = "mutations")]
+    RankByArrival,
 }
 
 impl Mutation {
@@ -100,6 +103,7 @@ impl Mutation {
             Self::ConfirmOld => Mistake::ConfirmOld,
             Self::LastTypeOnly => Mistake::LastTypeOnly,
             Self::ConfirmUnsent => Mistake::ConfirmUnsent,
+            Self::RankByArrival => Mistake::RankByArrival,
             Self::Overtake => Mistake::Overtake,
             Self::NoTenure => Mistake::NoTenure,
             Self::FirstComes => Mistake::FirstComes,

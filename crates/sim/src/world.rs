@@ -199,7 +199,7 @@ pub struct Stats {
     pub replacements_lost: u64,
     /// Successful requests to activate a feature level.
     pub activations: u64,
-    /// Checked fields whose concurrent values were written below level 3, at mixed levels, and at level 3.
+    /// Checked fields whose concurrent values were written below level 3, at mixed levels, and from level 3 on.
     pub winners_checked: [u64; 3],
     /// Successful requests to change an office's role or name.
     pub member_edits: u64,

@@ -186,3 +186,9 @@ fn a_confirmation_of_a_version_that_was_not_sent_is_found() {
     let found = found("replicas.toml", Mutation::ConfirmUnsent, 5);
     assert_eq!(found, Some(Invariant::EvidenceIsTrueAndLasts));
 }
+
+#[test]
+fn ranking_by_arrival_breaks_newer_edit_wins() {
+    let found = found("authors.toml", Mutation::RankByArrival, 5);
+    assert_eq!(found, Some(Invariant::NewerEditWins));
+}

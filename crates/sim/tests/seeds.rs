@@ -75,6 +75,7 @@ macro_rules! scenarios {
 
 scenarios! {
     all_faults: 40,
+    authors: 20,
     bookings: 25,
     calm: 10,
     clocks: 20,

@@ -13,6 +13,17 @@ use crate::world::disk::Kept;
 const FIELDS: [&str; 5] =
     ["title", "status", "priority", "locations/1/name", "fasti:policy/payload/note/level"];
 const DAYS: [&str; 2] = ["fasti:policy/start", "fasti:policy/end"];
+/// How far a replaced value's time can be ahead of the writer's clock and still count, in milliseconds.
+const LEAD_MAX: i64 = 5 * 60 * 1000;
+
+/// An edit of one field.
+struct Write<'a> {
+    row: &'a Kept,
+    level: Level,
+    author_time: i64,
+    /// `None` for a removal.
+    value: Option<Value>,
+}
 
 pub(super) fn check(
     world: &mut World,
@@ -26,24 +37,29 @@ pub(super) fn check(
     }
     let rows = || world.offices[at].disk.rows.iter().take(status.entries as usize);
     let knows = |new: &Kept, old: &Kept| world.shelf.under(new.number).has(old.number);
-    let activations: Vec<_> = rows()
-        .filter(|row| matches!(&*row.said, Some(Statement::Activate(new)) if new.level >= Level(3)))
-        .collect();
-    let time =
-        |row: &Kept| activations.iter().any(|old| knows(row, old)).then_some(row.entry.link.time);
+    let activations = Vec::from_iter(rows().filter_map(|row| match &*row.said {
+        Some(Statement::Activate(new)) => Some((row, new.level)),
+        _ => None,
+    }));
+    let level = |row: &Kept| {
+        let known = activations.iter().filter(|(old, _)| knows(row, old));
+        known.map(|(_, level)| *level).max().unwrap_or_default()
+    };
     for EventView { uid, event, .. } in events {
         let live = |path: &str| {
-            let mut live: Vec<(&Kept, Value)> = Vec::new();
+            let mut writes: Vec<Write<'_>> = Vec::new();
             for row in rows() {
                 if let Some(Statement::Edit(edit)) = &*row.said
                     && edit.uid == *uid
                     && let Some((_, leaf)) = edit.fields.iter().find(|(other, _)| other == path)
                 {
-                    live.retain(|(old, _)| !knows(row, old));
-                    live.extend(leaf.as_ref().map(|leaf| (&**row, leaf.to_json())));
+                    let known = writes.iter().filter(|old| knows(row, old.row));
+                    let author_time = author_time(row, level(row), &unreplaced(known, &knows));
+                    let value = leaf.as_ref().map(|leaf| leaf.to_json());
+                    writes.push(Write { row, level: level(row), author_time, value });
                 }
             }
-            Vec::from_iter(live.into_iter().map(|(row, value)| (time(row), value)))
+            ranked(&unreplaced(writes.iter(), &knows))
         };
         let event = json!(event);
         let shown = |path: &str| event.pointer(&format!("/{path}")).cloned().unwrap_or_default();
@@ -69,4 +85,36 @@ pub(super) fn check(
         }
     }
     Ok(())
+}
+
+/// From level 4, a value's time is never earlier than that of a value that it replaces.
+fn author_time(row: &Kept, level: Level, replaced: &[&Write<'_>]) -> i64 {
+    let own = row.entry.link.time;
+    let times = replaced.iter().map(|old| old.author_time);
+    times.filter(|time| level >= Level(4) && *time <= own + LEAD_MAX).fold(own, i64::max)
+}
+
+/// The values that none of the other writes replaces. Ancestors come first in `writes`.
+fn unreplaced<'a, 'b>(
+    writes: impl DoubleEndedIterator<Item = &'a Write<'b>>,
+    knows: &impl Fn(&Kept, &Kept) -> bool,
+) -> Vec<&'a Write<'b>> {
+    let mut latest: Vec<&Write<'_>> = Vec::new();
+    for write in writes.rev() {
+        if !latest.iter().any(|new| knows(new.row, write.row)) {
+            latest.push(write);
+        }
+    }
+    latest.retain(|write| write.value.is_some());
+    latest
+}
+
+/// Each value with the time by which it ranks: its author's if all are of level 4, and none below level 3.
+fn ranked(live: &[&Write<'_>]) -> Vec<(Option<i64>, Value)> {
+    let is_by_author = live.iter().all(|write| write.level >= Level(4));
+    let rank = |write: &&Write<'_>| {
+        let time = if is_by_author { write.author_time } else { write.row.entry.link.time };
+        ((write.level >= Level(3)).then_some(time), json!(write.value))
+    };
+    live.iter().map(rank).collect()
 }
