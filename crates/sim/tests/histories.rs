@@ -11,10 +11,14 @@ mod calendar_server;
 mod generator;
 mod icalendar;
 mod known;
+mod mutations;
 mod network;
 mod node;
 mod oracles;
+mod passages;
+mod regressions;
 mod run;
+mod sample;
 mod shrink;
 mod step;
 mod systems;
@@ -26,7 +30,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::sync::Mutex;
 
-use self::generator::EXTENDED_SEEDS;
+use self::generator::CURRENT_SEEDS;
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
 use self::run::run;
@@ -34,13 +38,13 @@ use self::step::{FIRST_DAY, Step};
 
 const STEPS: usize = 24;
 /// From this seed on, histories are ten times as long.
-const LONG_SEEDS: u64 = 1_000_000;
+const LONG_SEEDS: u64 = 1_000_000_000_000_000;
 /// Shrinking repeats a history many times, so further faults get only their evidence.
 const SHRUNK_MAX: usize = 3;
 
 #[test]
 fn every_rule_holds_except_for_the_known_failures() {
-    let sweep = Sweep::run(EXTENDED_SEEDS..EXTENDED_SEEDS + 24, 1);
+    let sweep = Sweep::run(CURRENT_SEEDS..CURRENT_SEEDS + 24, 1);
     sweep.assert_nothing_new();
     if setting("FASTI_SEEDS").is_none() {
         // A request that the product always refuses would leave its oracle idle.
@@ -72,7 +76,7 @@ fn every_known_failure_still_occurs() {
 
 #[test]
 fn a_seed_always_gives_the_same_result() {
-    let [first, second] = [(); 2].map(|()| run(&history(1), None));
+    let [first, second] = [(); 2].map(|()| run(&history(CURRENT_SEEDS), None));
     assert_eq!(first.responses, second.responses);
     assert_eq!(first.findings, second.findings);
 }
@@ -80,19 +84,13 @@ fn a_seed_always_gives_the_same_result() {
 #[test]
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_thousands_of_seeds() {
-    Sweep::run(1000..3000, 2).assert_nothing_new();
-}
-
-#[test]
-#[ignore = "needs an optimized build; run .ci/full histories"]
-fn sweep_extended_seeds() {
-    Sweep::run(EXTENDED_SEEDS..EXTENDED_SEEDS + 1000, 2).assert_nothing_new();
+    Sweep::run(new_seeds(CURRENT_SEEDS, 3000), 2).assert_nothing_new();
 }
 
 #[test]
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_ten_times_as_long() {
-    Sweep::run(LONG_SEEDS..LONG_SEEDS + 10, 2).assert_nothing_new();
+    Sweep::run(new_seeds(LONG_SEEDS, 10), 2).assert_nothing_new();
 }
 
 /// The results of many histories.
@@ -114,6 +112,7 @@ impl Sweep {
             first.parse().unwrap()..end.parse().unwrap()
         };
         let seeds = setting("FASTI_SEEDS").map_or(seeds, range);
+        println!("Seeds {seeds:?}");
         let sweep = Mutex::new(Self { seeds: seeds.clone(), ..Self::default() });
         let seeds = Mutex::new(seeds);
         let next = || seeds.lock().unwrap().next();
@@ -158,13 +157,14 @@ impl Sweep {
                 } else {
                     finding.evidence.clone()
                 };
-                println!("  Seed {seed}:\n{text}");
+                let again = format!(
+                    "FASTI_SEEDS={seed}..{} .ci/test --test histories every_rule",
+                    seed + 1
+                );
+                println!("  Seed {seed}:\n{text}\n  Repeat it with: {again}\n");
             }
         }
-        assert_eq!(
-            failures, 0,
-            "the histories above break a rule; run one again with FASTI_SEEDS=N..N+1"
-        );
+        assert_eq!(failures, 0, "the histories above break a rule");
         let passes = |(fault, seed): &(Fault, u64)| {
             self.seeds.contains(seed)
                 && self.found.get(fault).is_none_or(|seeds| !seeds.contains_key(seed))
@@ -172,6 +172,12 @@ impl Sweep {
         let fixed = Vec::from_iter(known::rare().filter(passes));
         assert!(fixed.is_empty(), "these pass now, so remove them from known.rs: {fixed:#?}");
     }
+}
+
+/// A range after `first` that no run in another second has used.
+fn new_seeds(first: u64, count: u64) -> Range<u64> {
+    let start = first + jiff::Timestamp::now().as_second().unsigned_abs() * count;
+    start..start + count
 }
 
 fn history(seed: u64) -> Vec<Step> {

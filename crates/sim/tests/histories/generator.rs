@@ -1,5 +1,7 @@
 //! Turns a seed into a history. It never looks at the product, so a seed means the same in every version.
 
+mod level_4;
+
 use std::collections::BTreeMap;
 
 use fasti_sim::Rng;
@@ -48,7 +50,7 @@ const ACTIVITIES: [(u64, Activity); 19] = [
     (2, Generator::restore_calendar),
 ];
 
-/// Activities that only extended histories have.
+/// Activities that basic histories lack.
 const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[
     (3, Generator::decide_separately),
     (5, Generator::send_with_time),
@@ -57,14 +59,26 @@ const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[
     (3, Generator::end_work),
 ];
 
-/// Seeds whose last six digits are below this number keep their histories when inputs are added, so that the seeds in
-/// `known.rs` still reproduce their faults. The other seeds give extended histories, which have every input.
-pub(crate) const EXTENDED_SEEDS: u64 = 10_000;
+/// The inputs that a history can have. Earlier sets keep the meaning of the seeds that once found faults.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Inputs {
+    Basic,
+    Extended,
+    All,
+}
+
+/// Seeds from this one on have every input. Earlier ones stay at level 3.
+pub(crate) const CURRENT_SEEDS: u64 = 100_000;
 
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
+    let inputs = match seed {
+        0..10_000 => Inputs::Basic,
+        10_000..CURRENT_SEEDS => Inputs::Extended,
+        _ => Inputs::All,
+    };
     let mut generator = Generator {
         rng: Rng::new(seed),
-        extended: seed % 1_000_000 >= EXTENDED_SEEDS,
+        inputs,
         steps: Vec::new(),
         today: FIRST_DAY,
         texts: 0,
@@ -76,19 +90,23 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     };
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
-    let added = if generator.extended { EXTENDED_ACTIVITIES } else { &[] };
-    for &(weight, activity) in ACTIVITIES.iter().chain(added) {
+    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, level_4::ACTIVITIES];
+    for &(weight, activity) in sets[..=inputs as usize].iter().copied().flatten() {
         if generator.rng.chance(0.6) {
             enabled.extend((0..weight).map(|_| activity));
         }
     }
-    let end = generator.steps.len() + length;
+    let first = generator.steps.len();
     generator.start_policy();
-    while generator.steps.len() < end {
+    while generator.steps.len() < first + length {
         generator.pick(&enabled)(&mut generator);
     }
-    if generator.extended && generator.rng.chance(0.25) {
+    if inputs >= Inputs::Extended && generator.rng.chance(0.25) {
         generator.retract_own_work();
+    }
+    if inputs == Inputs::All {
+        generator.add_reasons();
+        generator.activate_level(first);
     }
     generator.steps
 }
@@ -96,8 +114,8 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
 /// Remembers only what it asked for, in order to ask for things that are likely to exist.
 struct Generator {
     rng: Rng,
-    /// Test this before drawing a random number for a new input: see [`EXTENDED_SEEDS`].
-    extended: bool,
+    /// Test this before drawing a random number for a new input.
+    inputs: Inputs,
     steps: Vec<Step>,
     today: Date,
     texts: u32,
@@ -114,12 +132,15 @@ impl Generator {
         let (four_eyes, requires_approval) = (self.rng.chance(0.3), self.rng.chance(0.3));
         self.steps.extend((!four_eyes).then_some(Step::FourEyes(false)));
         self.steps.extend(requires_approval.then_some(Step::RequireApproval(true)));
-        self.steps.extend(self.extended.then_some(Step::AddStaff));
+        self.steps.extend((self.inputs >= Inputs::Extended).then_some(Step::AddStaff));
         for version in [Version::Working, Version::Effective, Version::Approved] {
             for format in [Format::Plain, Format::CloudEvents] {
                 let office = self.office();
                 self.steps.push(Step::Webhook(office, version, format));
             }
+        }
+        if self.inputs == Inputs::All {
+            self.add_filters();
         }
         let without = self.office();
         self.synced = Office::ALL.into_iter().filter(|office| *office != without).collect();
@@ -142,6 +163,9 @@ impl Generator {
             if self.rng.chance(chance) {
                 fields.extend(self.fields(&[name]));
             }
+        }
+        if self.inputs == Inputs::All {
+            fields.extend(self.values_with_parts());
         }
         if self.rng.chance(0.2) {
             fields.insert("fasti:review".into(), json!(self.pick(&["draft", "proposal"])));
@@ -297,12 +321,17 @@ impl Generator {
         self.steps.push(Step::Decide { by, policy, action, body: json!({}) });
     }
 
-    fn write_back(&mut self) {
+    /// An office with a system that can write back.
+    fn system(&mut self) -> Office {
         let plain = self.steps.iter().filter_map(|step| match step {
             Step::Webhook(office, _, Format::Plain) => Some(*office),
             _ => None,
         });
-        let office = self.pick(&Vec::from_iter(plain));
+        self.pick(&Vec::from_iter(plain))
+    }
+
+    fn write_back(&mut self) {
+        let office = self.system();
         let (policy, age) = (self.policy(), self.pick(&[0, 0, 0, 1, 2]));
         let mut fields = self.changes(&["title", "description", "limit", "start_date", "end_date"]);
         if self.rng.chance(0.2) {
@@ -313,7 +342,8 @@ impl Generator {
 
     /// A write-back with a time, or two publications of one sender that a queue may have swapped.
     fn send_with_time(&mut self) {
-        const AGES: [i64; 5] = [-86_400, 0, 5, 3600, 365 * 86_400];
+        const AGES: [i64; 7] = [-86_400, 0, 5, 3600, 365 * 86_400, -2, -290];
+        let ages = if self.inputs == Inputs::All { &AGES[..] } else { &AGES[..5] };
         let mut steps = Vec::new();
         if self.rng.chance(0.4) {
             self.write_back();
@@ -330,7 +360,7 @@ impl Generator {
             }
         }
         for step in steps {
-            let age = self.pick(&AGES);
+            let age = self.pick(ages);
             self.steps.push(Step::Timed(age, Box::new(step)));
         }
     }

@@ -7,6 +7,7 @@ use jiff::civil::{Date, DateTime, date};
 use jiff::tz::TimeZone;
 use jiff::{Span, ToSpan as _};
 
+use super::passages::{self, TEXT};
 use super::step::{Edit, ZONE};
 
 /// The oracles compare calendars on these days, which include all that a history names.
@@ -65,6 +66,17 @@ impl Calendar {
         self.events[0].value("DESCRIPTION").unwrap_or_default()
     }
 
+    /// The lines that Fasti has added to the description.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let lines = self.description().split("\\n");
+        lines.filter(|line| line.starts_with("[Fasti]")).map(String::from).collect()
+    }
+
+    /// The description without its notes.
+    pub(crate) fn sentences(&self) -> Vec<String> {
+        passages::split(&self.description().replace("\\n", "\n").into())
+    }
+
     pub(crate) fn is_series(&self) -> bool {
         self.events[0].value("RRULE").is_some()
     }
@@ -104,6 +116,12 @@ impl Calendar {
             Edit::Create(..) => return None,
             Edit::Delete => return Some(Vec::new()),
             Edit::Rename(title) => edited.events[0].set("SUMMARY", &format!(":{title}")),
+            Edit::Revise(revisions) => {
+                let text = passages::join(TEXT, &passages::revise(self.sentences(), revisions));
+                let mut lines = self.notes();
+                lines.extend(text.as_str()?.lines().map(String::from));
+                edited.events[0].set("DESCRIPTION", &format!(":{}", lines.join("\\n")));
+            }
             Edit::Reschedule(_) if series.is_all_day() => {
                 edited.events[0].schedule(series.start() + 1.day(), series.length());
             }

@@ -4,12 +4,17 @@
 pub(crate) mod agreement;
 pub(crate) mod effects;
 pub(crate) mod erasure;
+pub(crate) mod filters;
+pub(crate) mod merges;
 pub(crate) mod outcomes;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
+pub(crate) mod reasons;
+pub(crate) mod rejections;
 pub(crate) mod roles;
 pub(crate) mod subscribers;
 pub(crate) mod surprises;
+pub(crate) mod times;
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
@@ -18,7 +23,11 @@ use std::fmt::{self, Debug};
 pub(crate) enum Rule {
     OutputsAgree,
     HistoryDoesNotMatter,
+    FiltersSelect,
     WritesReadBack,
+    NewestWins,
+    MergesKeepPassages,
+    RejectedTextStaysOut,
     SurprisesAreReported,
     EffectsAreTrue,
     ErasureKeepsTerms,
@@ -93,6 +102,10 @@ impl fmt::Display for Fault {
             Rule::OutputsAgree => "All outputs agree",
             Rule::HistoryDoesNotMatter => "An old subscriber holds the same records as a new one",
             Rule::WritesReadBack => "A write reads back, or the writer is told why not",
+            Rule::FiltersSelect => "A filter selects the matching changes",
+            Rule::NewestWins => "The newest timed change wins in every order of arrival",
+            Rule::MergesKeepPassages => "A merge invents, doubles and loses no passage",
+            Rule::RejectedTextStaysOut => "A rejected or removed passage stays out of force",
             Rule::SurprisesAreReported => "A write with a surprising effect says so",
             Rule::EffectsAreTrue => "A write lists its effects, and a dry run predicts them",
             Rule::ErasureKeepsTerms => "Erasure puts no terms in force",

@@ -1,7 +1,9 @@
 //! Performs a history, and has the oracles look at each step.
 
 mod calendars;
+mod passages;
 mod policies;
+mod races;
 mod roles;
 
 use std::collections::BTreeMap;
@@ -16,9 +18,16 @@ use super::calendar_server::CalendarServer;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
+use super::oracles::filters::{self, Matches};
+use super::oracles::merges::{Partition, Written};
 use super::oracles::outcomes::{self, SentTimes};
-use super::oracles::{Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers};
-use super::step::{Actor, Edit, Fields, GUEST, Office, POLICIES, Row, Step, User, policy_uid};
+use super::oracles::rejections::Rejected;
+use super::oracles::{
+    Fault, Findings, Rule, agreement, effects, quiet, read_back, subscribers, times,
+};
+use super::step::{
+    Actor, Edit, Fields, Filter, GUEST, Office, POLICIES, Row, Step, User, policy_uid,
+};
 use super::views::Snapshot;
 use super::world::{Response, World, items, text};
 
@@ -41,6 +50,11 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         undoable: None,
         texts: Texts::default(),
         time: None,
+        reason: None,
+        written: Written::default(),
+        partition: None,
+        rejected: Rejected::default(),
+        matches: Matches::default(),
         sent_times: SentTimes::default(),
         registers: BTreeMap::new(),
         node_backups: BTreeMap::new(),
@@ -55,6 +69,10 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
             Rule::OutputsAgree,
             Rule::HiddenTextStaysHidden,
             Rule::HistoryDoesNotMatter,
+            Rule::FiltersSelect,
+            Rule::NewestWins,
+            Rule::MergesKeepPassages,
+            Rule::RejectedTextStaysOut,
             Rule::RolesHold,
             Rule::TrafficStops,
         ];
@@ -64,8 +82,8 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
                 return;
             }
         }
-        if wants(&[Rule::HistoryDoesNotMatter]) {
-            subscribers::check(&mut run.world, &mut run.findings);
+        if wants(&[Rule::HistoryDoesNotMatter, Rule::FiltersSelect]) {
+            subscribers::check(&mut run.world, &run.matches, &mut run.findings);
         }
         if wants(&[Rule::TrafficStops]) {
             quiet::check(&mut run.world, &mut run.findings);
@@ -89,7 +107,14 @@ struct Run {
     texts: Texts,
     /// The sender's time for the current step.
     time: Option<Timestamp>,
+    /// The writer's reason for the current step.
+    reason: Option<String>,
     sent_times: SentTimes,
+    written: Written,
+    /// Absent if an erasure has changed the working copies during it.
+    partition: Option<Partition>,
+    rejected: Rejected,
+    matches: Matches,
     /// The edition of its register that each office imported last.
     registers: BTreeMap<Office, Vec<Row>>,
     node_backups: BTreeMap<Office, Storage>,
@@ -103,7 +128,7 @@ impl Run {
         self.findings.steps += 1;
         self.responses.push(None);
         self.starts.push(self.world.now());
-        self.time = None;
+        (self.time, self.reason) = (None, None);
         self.perform(step);
     }
 
@@ -115,8 +140,22 @@ impl Run {
                 return self.perform(step);
             }
             Step::Webhook(office, version, format) => {
-                return self.world.add_webhook(*office, *version, *format);
+                return self.world.add_webhook(*office, *version, *format, Filter::default());
             }
+            Step::FilteredWebhook(office, version, format, filter) => {
+                return self.world.add_webhook(*office, *version, *format, filter.clone());
+            }
+            Step::ActivateLevel4 => {
+                self.world.expect(admin, "PUT /v1/level", &json!({ "level": 4, "force": true }));
+            }
+            Step::WithReason(reason, step) => {
+                self.reason = Some(reason.clone());
+                return self.perform(step);
+            }
+            Step::Revise { by, policy, field, from, revisions } => {
+                self.revise(*by, (policy, field), *from, revisions);
+            }
+            Step::Race(race) => return self.race(race),
             Step::SyncCalendar(office) => return self.world.add_calendar_server(*office),
             Step::RequireApproval(is_on) => {
                 self.world.expect(
@@ -130,7 +169,9 @@ impl Run {
             }
             Step::Publish { by, policy, kind, fields } => self.publish(*by, policy, kind, fields),
             Step::WriteBack { office, policy, age, fields } => {
-                self.write_back(*office, policy, *age, fields);
+                if let Some(record) = self.received(*office, policy, *age) {
+                    self.write_back(record, policy, fields);
+                }
             }
             Step::ImportEdition { by, row, status, source, amends } => {
                 self.import_edition(*by, row, status, &format!("source={source}&amend={amends}"));
@@ -162,10 +203,9 @@ impl Run {
                 self.end_work(*users, policy, title, *discards);
             }
             Step::Wait { days } => self.world.skip_days(*days),
-            Step::Cut(one, other) => self.world.network.cut(*one, *other),
-            Step::Isolate(office) => {
-                Office::ALL.into_iter().for_each(|peer| self.world.network.cut(*office, peer));
-            }
+            Step::Cut(one, other) => self.cut(*one, &[*other]),
+            Step::Isolate(office) => self.cut(*office, &Office::ALL),
+            Step::Reconnect => return self.reconnect(),
             Step::Outage(office) => drop(self.world.systems.borrow_mut().down.insert(*office)),
             Step::Restart(office) => {
                 let storage = Arc::clone(&self.world.network.nodes[office].storage);
@@ -196,11 +236,14 @@ impl Run {
     }
 
     fn check(&mut self) {
-        self.world.recover();
+        self.recover();
         Office::ALL.into_iter().for_each(|office| self.reject_held_changes(office));
         self.world.wait(RECEIPT_SECONDS);
         self.settle();
         agreement::check(&mut self.world, &mut self.findings);
+        filters::check(&mut self.world, &self.matches, &mut self.findings);
+        times::check_deliveries(&self.world, &mut self.findings);
+        self.check_passages();
         self.texts.check(&mut self.world, &mut self.findings);
         super::oracles::roles::check(&mut self.world, &mut self.findings);
     }
@@ -256,15 +299,16 @@ impl Run {
             self.texts.send_privately(by.0, &body.to_string());
         }
         let response = self.write(by, &format!("{method} /v1/events/{uid}"), body);
-        if response.is_silent() {
-            read_back::event(&mut self.world, by, uid, changes, &mut self.findings);
+        if response.is_success() {
+            let changes = read_back::unexcused(changes, &response);
+            read_back::event(&mut self.world, by, uid, &changes, &mut self.findings);
         }
         response
     }
 
     fn cancel_event(&mut self, by: Actor, uid: &str) {
         let response = self.write(by, &format!("DELETE /v1/events/{uid}"), &Value::Null);
-        if !response.is_silent() || response.is_pending() {
+        if !response.is_success() || response.is_pending() {
             return;
         }
         let after = Snapshot::take(&mut self.world, by.0);
@@ -283,7 +327,10 @@ impl Run {
         let Some(chosen) = choices.iter().cycle().nth(choice) else { return };
         let line = format!("POST /v1/conflicts/{}/resolve", text(&conflict["id"]));
         let response = self.write(by, &line, &json!({ "keep": chosen["keep"] }));
-        if response.is_silent()
+        if response.is_success() && chosen["keep"] != "earlier" {
+            self.rejected.release(&conflict["values"].to_string());
+        }
+        if response.is_success()
             && items(&list(&mut self.world)).iter().any(|open| open["id"] == conflict["id"])
         {
             self.findings.add(
@@ -311,6 +358,8 @@ impl Run {
         if !response.is_success() {
             return;
         }
+        self.partition = None;
+        self.matches.note_erasure();
         if !only_history {
             Office::ALL.into_iter().for_each(|office| self.sent_times.forget(office));
         }
@@ -332,6 +381,8 @@ impl Run {
         let plan = Plan::read(&mut self.world, "/v1/erasures/people", &body);
         let response = self.write(Office::Core.operator(), "POST /v1/erasures/people", &body);
         plan.check(&mut self.world, &mut self.findings);
+        self.partition = None;
+        self.matches.note_erasure();
         let is_complete = response.json["plan"]["kept"].as_object().is_some_and(Fields::is_empty);
         // Other offices report their private events separately.
         let has_private = self.texts.has_private();
@@ -351,8 +402,7 @@ impl Run {
     fn restore_node(&mut self, office: Office) {
         let Some(backup) = self.node_backups.remove(&office) else { return };
         self.sent_times.forget(office);
-        self.world.reconnect();
-        self.settle();
+        self.reconnect();
         self.world.restart(office, Arc::new(backup));
     }
 }

@@ -5,8 +5,10 @@ use super::step::Step;
 /// Removes runs of steps, then single steps, then single fields, for as long as the history still fails.
 pub(crate) fn shrink(mut history: Vec<Step>, mut fails: impl FnMut(&[Step]) -> bool) -> Vec<Step> {
     // Subscriptions make every run slower, and few failures need them.
-    let kinds: [fn(&Step) -> bool; 2] =
-        [|step| matches!(step, Step::Webhook(..)), |step| matches!(step, Step::SyncCalendar(_))];
+    let kinds: [fn(&Step) -> bool; 2] = [
+        |step| matches!(step, Step::Webhook(..) | Step::FilteredWebhook(..)),
+        |step| matches!(step, Step::SyncCalendar(_)),
+    ];
     for is_removed in kinds {
         let shorter = Vec::from_iter(history.iter().filter(|step| !is_removed(step)).cloned());
         if fails(&shorter) {

@@ -48,10 +48,22 @@ pub(crate) enum Format {
     CloudEvents,
 }
 
+/// An empty list selects everything.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Filter {
+    pub(crate) types: Vec<&'static str>,
+    pub(crate) offices: Vec<Office>,
+    pub(crate) calendars: Vec<&'static str>,
+}
+
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
     Webhook(Office, Version, Format),
+    /// A second webhook with the settings of an earlier one, and a filter.
+    FilteredWebhook(Office, Version, Format, Filter),
     SyncCalendar(Office),
+    /// Networks start at level 3.
+    ActivateLevel4,
     RequireApproval(bool),
     FourEyes(bool),
     AddStaff,
@@ -71,6 +83,17 @@ pub(crate) enum Step {
     },
     /// A publication or write-back that says that it was made this many seconds ago.
     Timed(i64, Box<Step>),
+    /// A publication or a decision with a reason.
+    WithReason(String, Box<Step>),
+    /// A user or system reads a text or a list, changes parts of it, and sends it whole. With `from`, it is an amendment.
+    Revise {
+        by: Writer,
+        policy: &'static str,
+        field: &'static str,
+        from: Option<Date>,
+        revisions: Vec<Revision>,
+    },
+    Race(Race),
     /// The office's clerk imports the current edition of one register.
     Import {
         by: Actor,
@@ -149,6 +172,8 @@ pub(crate) enum Step {
     },
     Cut(Office, Office),
     Isolate(Office),
+    /// Repairs all links.
+    Reconnect,
     /// The office's systems refuse all requests until the next check.
     Outage(Office),
     Restart(Office),
@@ -158,6 +183,47 @@ pub(crate) enum Step {
     RestoreCalendar(Office),
     /// Repairs all links and systems, and compares all outputs. Every history ends with one.
     Check,
+}
+
+/// The author of a revision, and the request that sends it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Writer {
+    Publication(Actor),
+    Proposal(Actor),
+    /// Based on the record that the office's system received this many deliveries ago.
+    WriteBack(Office, usize),
+}
+
+/// A change to one sentence or item. Positions wrap around.
+#[derive(Clone, Debug)]
+pub(crate) enum Revision {
+    Insert(usize, String),
+    Replace(usize, String),
+    Delete(usize),
+    Move(usize, usize),
+    /// Adds an office to an audience, or removes it.
+    Toggle(Office),
+}
+
+/// Timed changes of one field that do not see each other, in their order of arrival.
+#[derive(Clone, Debug)]
+pub(crate) struct Race {
+    pub(crate) policy: &'static str,
+    pub(crate) field: &'static str,
+    pub(crate) writes: Vec<TimedWrite>,
+    pub(crate) offline: Vec<Office>,
+    /// The number of writes that arrive before the offices reconnect.
+    pub(crate) offline_writes: usize,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct TimedWrite {
+    pub(crate) by: Actor,
+    /// Whether the office's system sends it, with the base that it had before the race.
+    pub(crate) is_write_back: bool,
+    /// Its time, in seconds after the start of the race.
+    pub(crate) offset: i64,
+    pub(crate) value: Value,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -190,6 +256,8 @@ pub(crate) enum Edit {
     /// Adds an appointment with this title.
     Create(String, Date),
     Rename(String),
+    /// Changes sentences of the description.
+    Revise(Vec<Revision>),
     /// Moves the whole item to this hour, or an all-day item by a day.
     Reschedule(i8),
     MoveOne(usize),
@@ -239,7 +307,7 @@ impl Step {
     pub(crate) fn fields_mut(&mut self) -> Option<&mut Fields> {
         match self {
             Self::Publish { fields, .. } | Self::WriteBack { fields, .. } => Some(fields),
-            Self::Timed(_, step) => step.fields_mut(),
+            Self::Timed(_, step) | Self::WithReason(_, step) => step.fields_mut(),
             _ => None,
         }
     }
@@ -261,6 +329,33 @@ impl fmt::Display for Actor {
     }
 }
 
+impl fmt::Display for Writer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Publication(by) => write!(f, "{by} publishes a revision"),
+            Self::Proposal(by) => write!(f, "{by} proposes a revision"),
+            Self::WriteBack(office, age) => {
+                write!(f, "{office}'s system, as of {age} deliveries ago, writes back a revision")
+            }
+        }
+    }
+}
+
+impl fmt::Display for Race {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { policy, field, writes, offline, offline_writes } = self;
+        write!(
+            f,
+            "With {offline:?} offline for {offline_writes} writes, {field} of {policy} gets"
+        )?;
+        for TimedWrite { by, is_write_back, offset, value } in writes {
+            let sender = if *is_write_back { format!("{}'s system", by.0) } else { by.to_string() };
+            write!(f, "\n       {value} from {sender}, with the time {offset:+} s")?;
+        }
+        Ok(())
+    }
+}
+
 impl fmt::Display for Item {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -278,6 +373,17 @@ impl fmt::Display for Step {
             Self::Webhook(office, version, format) => {
                 write!(f, "{office} adds a webhook: {version:?}, {format:?}")
             }
+            Self::FilteredWebhook(office, version, format, filter) => {
+                write!(f, "{office} adds a webhook: {version:?}, {format:?}, {filter:?}")
+            }
+            Self::ActivateLevel4 => write!(f, "Core activates level 4"),
+            Self::WithReason(reason, step) => write!(f, "With the reason {reason:?}, {step}"),
+            Self::Revise { by, policy, field, from, revisions } => {
+                let from = from.map(|day| format!(" from {day}")).unwrap_or_default();
+                write!(f, "{by} of {field} for {policy}{from}: {revisions:?}")
+            }
+            Self::Race(race) => write!(f, "{race}"),
+            Self::Reconnect => write!(f, "All links recover"),
             Self::SyncCalendar(office) => write!(f, "{office} syncs its calendar server"),
             Self::RequireApproval(is_on) => write!(f, "Core turns required approval {}", on(is_on)),
             Self::FourEyes(is_on) => write!(f, "Core turns four eyes {}", on(is_on)),

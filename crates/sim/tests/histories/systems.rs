@@ -6,7 +6,7 @@ use axum::http::{Request, Response};
 use serde_json::Value;
 
 use super::calendar_server::{CalendarServer, status};
-use super::step::{Fields, Format, Office, Version};
+use super::step::{Fields, Filter, Format, Office, Version};
 
 #[derive(Default)]
 pub(crate) struct Systems {
@@ -22,6 +22,7 @@ pub(crate) struct Webhook {
     pub(crate) office: Office,
     pub(crate) version: Version,
     pub(crate) format: Format,
+    pub(crate) filter: Filter,
     /// The accepted deliveries by UID, oldest first.
     pub(crate) records: BTreeMap<String, Vec<Record>>,
 }
@@ -59,6 +60,14 @@ impl Webhook {
         newest.filter(|(_, record)| record.is_live())
     }
 
+    pub(crate) fn newest(&self, uid: &str) -> Option<&Record> {
+        self.records.get(uid)?.last()
+    }
+
+    pub(crate) fn is_filtered(&self) -> bool {
+        self.filter != Filter::default()
+    }
+
     fn receive(&mut self, body: Value) {
         let record = Record { body, edits: None };
         let all = self.records.entry(record.data()["uid"].as_str().unwrap().into()).or_default();
@@ -70,7 +79,8 @@ impl Webhook {
 
 impl std::fmt::Display for Webhook {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}'s webhook ({:?}, {:?})", self.office, self.version, self.format)
+        write!(f, "{}'s webhook ({:?}, {:?})", self.office, self.version, self.format)?;
+        if self.is_filtered() { write!(f, " with {:?}", self.filter) } else { Ok(()) }
     }
 }
 
@@ -81,6 +91,15 @@ impl Record {
 
     pub(crate) fn payload(&self) -> &Value {
         self.body.get("payload").unwrap_or(&self.data()["fasti:payload"])
+    }
+
+    /// A field as the system has it now.
+    pub(crate) fn held(&self, name: &str) -> Value {
+        self.edits
+            .as_ref()
+            .and_then(|edits| edits.get(name))
+            .unwrap_or(&self.payload()[name])
+            .clone()
     }
 
     pub(crate) fn event(&self) -> &Value {

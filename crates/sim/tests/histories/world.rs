@@ -16,8 +16,8 @@ use tokio::runtime::{Builder, Runtime};
 use super::calendar_server::COLLECTION;
 use super::icalendar::zone;
 use super::network::Network;
-use super::node::Storage;
-use super::step::{Actor, FIRST_DAY, Format, Office, User, Version, ZONE};
+use super::node::{Storage, office_id};
+use super::step::{Actor, FIRST_DAY, Filter, Format, Office, User, Version, ZONE};
 use super::systems::{Systems, Webhook};
 
 pub(crate) const CALENDARS: [&str; 2] = ["default", "policies"];
@@ -99,15 +99,23 @@ impl World {
         self.credentials.contains_key(&(office, user))
     }
 
-    pub(crate) fn add_webhook(&mut self, office: Office, version: Version, format: Format) {
+    pub(crate) fn add_webhook(
+        &mut self,
+        office: Office,
+        version: Version,
+        format: Format,
+        filter: Filter,
+    ) {
         let number = self.systems.borrow().webhooks.len();
-        let webhook = Webhook { office, version, format, records: BTreeMap::new() };
-        self.systems.borrow_mut().webhooks.push(webhook);
+        let offices = Vec::from_iter(filter.offices.iter().copied().map(office_id));
         let settings = json!({
             "name": format!("webhook-{number}"), "callback_url": format!("http://webhook-{number}.invalid/"),
             "kind": "webhook", "format": format!("{format:?}").to_lowercase(), "start": "beginning",
             "approved": version == Version::Approved, "options": { "effective": version == Version::Effective },
+            "types": filter.types, "offices": offices, "calendars": filter.calendars,
         });
+        let webhook = Webhook { office, version, format, filter, records: BTreeMap::new() };
+        self.systems.borrow_mut().webhooks.push(webhook);
         self.expect(office.operator(), "POST /v1/subscriptions", &settings);
     }
 
@@ -145,6 +153,10 @@ impl World {
         }
     }
 
+    pub(crate) fn is_level_4(&mut self, office: Office) -> bool {
+        self.get(office.operator(), "/v1/status")["level"]["active"].as_u64().unwrap() >= 4
+    }
+
     pub(crate) fn now(&self) -> Timestamp {
         Timestamp::from_millisecond(self.network.now.wall).unwrap()
     }
@@ -154,7 +166,11 @@ impl World {
     }
 
     pub(crate) fn skip_days(&mut self, days: i32) {
-        self.runtime.block_on(self.network.skip(days as u64 * 86_400));
+        self.skip(days as u64 * 86_400);
+    }
+
+    pub(crate) fn skip(&mut self, seconds: u64) {
+        self.runtime.block_on(self.network.skip(seconds));
     }
 
     pub(crate) fn wait(&mut self, seconds: u32) {
@@ -265,7 +281,21 @@ impl Response {
 
     /// Whether the writer got a plain success: no error, no warning and no list of problems.
     pub(crate) fn is_silent(&self) -> bool {
-        self.is_success() && !self.headers.contains_key("fasti-warning") && !has_warning(&self.json)
+        self.is_success() && self.warnings().is_empty()
+    }
+
+    /// The text of all warnings and problems.
+    pub(crate) fn warnings(&self) -> String {
+        let headers = self.headers.get_all("fasti-warning").iter();
+        let headers = headers.map(|value| String::from_utf8_lossy(value.as_bytes()).into());
+        Vec::from_iter(headers.chain(warnings(&self.json))).join("\n")
+    }
+
+    /// The stated outcome of a field, or the empty string.
+    pub(crate) fn outcome(&self, field: &str) -> &str {
+        let outcome =
+            items(&self.json["outcomes"]).iter().find(|outcome| outcome["field"] == field);
+        outcome.map_or("", |outcome| text(&outcome["outcome"]))
     }
 
     pub(crate) fn is_pending(&self) -> bool {
@@ -273,10 +303,13 @@ impl Response {
     }
 }
 
-fn has_warning(value: &Value) -> bool {
-    let warns = |name: &str| !items(&value[name]).is_empty() || value[name].is_string();
-    ["warnings", "problems", "problem", "kept"].into_iter().any(warns)
-        || items(&value["events"]).iter().any(has_warning)
+fn warnings(value: &Value) -> Vec<String> {
+    let mut all = Vec::from_iter(items(&value["events"]).iter().flat_map(warnings));
+    for member in ["warnings", "problems", "problem", "kept"].map(|name| &value[name]) {
+        let listed = items(member).iter().chain(member.is_string().then_some(member));
+        all.extend(listed.map(|item| item.as_str().map_or_else(|| item.to_string(), String::from)));
+    }
+    all
 }
 
 /// An array's items, or none.

@@ -73,7 +73,10 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
                 subject.check_deadlines(snapshot, findings);
             }
             let systems = world.systems.borrow();
-            let webhooks = systems.webhooks.iter().filter(|webhook| webhook.office == office);
+            let webhooks = systems
+                .webhooks
+                .iter()
+                .filter(|webhook| webhook.office == office && !webhook.is_filtered());
             webhooks.for_each(|webhook| subject.check_webhook(webhook, findings));
         }
     }
@@ -124,6 +127,7 @@ fn events_in_systems(world: &mut World, office: Office, findings: &mut Findings)
     let takes_events = |webhook: &&Webhook| {
         (webhook.office, webhook.format) == (office, Format::CloudEvents)
             && webhook.version != Version::Approved
+            && !webhook.is_filtered()
     };
     for webhook in systems.webhooks.iter().filter(takes_events) {
         let held =

@@ -29,7 +29,7 @@ pub(crate) fn dry_run(
     } else if line.ends_with("/undo") {
         body["preview"] = json!(true);
     } else {
-        line += "?dry_run=true";
+        line += if line.contains('?') { "&dry_run=true" } else { "?dry_run=true" };
     }
     let before = world.writes();
     let response = world.send(by, &line, &body);

@@ -17,6 +17,8 @@ pub(crate) struct Sent<'a> {
     pub(crate) fields: &'a Fields,
     pub(crate) time: Option<Timestamp>,
     pub(crate) has_base: bool,
+    /// From level 4, the time of the latest entry in the policy's history before it.
+    pub(crate) last_entry: Option<Timestamp>,
 }
 
 /// The times that each user has sent, by policy.
@@ -45,22 +47,24 @@ impl SentTimes {
         terms: &Value,
         findings: &mut Findings,
     ) {
-        let Sent { by: Actor(office, user), policy, fields, time, has_base } = *sent;
+        let Sent { by: Actor(office, user), policy, fields, time, has_base, last_entry } = *sent;
         if !response.is_success() || time.is_none() && !has_base {
             return;
         }
-        let (outcomes, fault) = (items(&response.json["outcomes"]), read_back::fault("an outcome"));
+        let fault = read_back::fault("an outcome");
+        // From level 4, a newer change from any source holds a publication back.
+        let sent_times = self.0.iter().filter(|((.., id), _)| id == policy && last_entry.is_some());
+        let newest = sent_times.filter_map(|(_, times)| times.latest).chain(last_entry).max();
         let times = self.0.entry((office, user, policy.into())).or_default();
         let is_plain = !has_base && !fields.contains_key("fasti:from");
-        let is_late = time.is_some() && time < times.latest;
+        let is_late = time.is_some() && time < times.latest.max(newest);
         let is_ancient =
             time.is_some_and(|time| time.to_string() < FIRST_DAY.first_of_year().to_string());
         let is_comparable = |(name, value): &(&String, &Value)| {
             !value.is_object() && !["fasti:from", "fasti:review"].contains(&name.as_str())
         };
         for (name, value) in fields.iter().filter(is_comparable) {
-            let outcome = outcomes.iter().find(|outcome| outcome["field"] == *name);
-            let outcome = outcome.map_or("", |outcome| text(&outcome["outcome"]));
+            let outcome = response.outcome(name);
             let is_superseded = is_plain && times.fields.get(name).copied() > time;
             let is_right = match outcome {
                 "not_applied" => !response.is_silent() && (has_base || is_late),
@@ -75,9 +79,8 @@ impl SentTimes {
             if !is_right {
                 findings.add(fault, format!("{name} is {outcome:?}: {}", response.json));
             }
-            let is_term =
-                response.is_silent() || !has_base && response.is_pending() && name == "limit";
-            if outcome == "applied" && name != "fasti:status" && is_term {
+            // The write's read-back covers the outcomes of a response that is not pending.
+            if outcome == "applied" && !has_base && response.is_pending() && name == "limit" {
                 let field = Fields::from_iter([(name.clone(), value.clone())]);
                 read_back::terms("an outcome", &field, terms, findings);
             }

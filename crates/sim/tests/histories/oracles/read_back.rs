@@ -2,17 +2,44 @@
 
 use std::collections::BTreeSet;
 
-use jiff::civil::Date;
+use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule};
 use crate::histories::icalendar::{Calendar, Occurrence};
-use crate::histories::step::{Actor, Fields, Office, POLICIES, policy_uid};
+use crate::histories::step::{Actor, Edit, Fields, Office, POLICIES, policy_uid};
 use crate::histories::views::{self, Snapshot, plain, without_label};
 use crate::histories::world::{Response, World, day, items, text};
 
 pub(crate) const fn fault(input: &'static str) -> Fault {
     Fault(Rule::WritesReadBack, input)
+}
+
+/// The words other than its quoted name by which a warning can name a field.
+const LABELS: [(&str, &str); 11] = [
+    ("title", "\"Title\""),
+    ("description", "\"Text\""),
+    ("start_date", "\"First day\""),
+    ("end_date", "\"Last day\""),
+    ("fasti:offices", "\"Offices\""),
+    ("fasti:meeting", "\"Meeting\""),
+    ("fasti:implement_by", "\"Sign-off due\""),
+    ("fasti:implement_by", "repeated due date"),
+    ("fasti:suspended", "\"Suspended for\""),
+    ("fasti:suspended", "fasti:suspended repeats"),
+    ("fasti:moved_meetings", "so moving it has no effect"),
+];
+
+/// The fields that must read back. A warning excuses only those that it names.
+pub(crate) fn unexcused(fields: &Fields, response: &Response) -> Fields {
+    let (warnings, mut fields) = (response.warnings(), fields.clone());
+    fields.retain(|name, _| {
+        let is_label = |(field, label): &(&str, &str)| field == name && warnings.contains(label);
+        !warnings.contains(&format!("\"{name}\""))
+            && !warnings.contains(&format!("\"{name}/"))
+            && !LABELS.iter().any(is_label)
+    });
+    fields
 }
 
 /// The fields that were sent are terms on their day.
@@ -171,8 +198,11 @@ pub(crate) struct CalendarEdit<'a> {
     pub(crate) original: Option<&'a Calendar>,
     pub(crate) saved: &'a [Calendar],
     pub(crate) before: &'a BTreeSet<Occurrence>,
-    /// Whether the item's previous edit was of the same kind, so that it gets the same note.
+    pub(crate) edit: &'a Edit,
+    /// Whether the item's previous edit was of the same kind.
     pub(crate) is_repeat: bool,
+    /// The working copy of the item's policy after the edit, or null.
+    pub(crate) working_copy: &'a Value,
     /// Whether it moves a policy, which then shows the title that applies on its new first day.
     pub(crate) moves_policy: bool,
 }
@@ -196,9 +226,11 @@ impl CalendarEdit<'_> {
         let (added, removed) = (&saved - &original, &(&original - &saved) - &others);
         let has_note = self.original.is_some_and(|original| {
             let mut current = after.iter().filter(|object| object.uid() == original.uid());
+            let old = original.notes();
             current.any(|object| {
-                object.description().contains("[Fasti]")
-                    && (self.is_repeat || is_news(object, original))
+                let explains =
+                    |note: &String| !old.contains(note) || self.is_described_by(note, &added);
+                object.notes().iter().any(explains)
             })
         });
         if !has_note {
@@ -211,11 +243,29 @@ impl CalendarEdit<'_> {
             );
         }
     }
-}
 
-/// A note about an earlier change that awaits approval covers this one too.
-fn is_news(current: &Calendar, original: &Calendar) -> bool {
-    current.description() != original.description() || current.description().contains("approval")
+    /// Whether a note that the item already had is provably true of this edit too.
+    fn is_described_by(&self, note: &str, added: &BTreeSet<(DateTime, String)>) -> bool {
+        let is_meeting =
+            !self.working_copy.is_null() && self.original.is_some_and(Calendar::is_series);
+        let has = |text: String| self.working_copy.to_string().contains(&text);
+        let first = added.first().map(|(start, _)| *start).unwrap_or_default();
+        let is_submitted = match self.edit {
+            // Calendars can change only a meeting's time and rule.
+            Edit::Rename(_) | Edit::Delete | Edit::DeleteOne(_) if is_meeting => {
+                return self.is_repeat && note.contains("was undone");
+            }
+            Edit::Reschedule(hour) | Edit::Split(_, hour, _) if is_meeting => {
+                has(format!("\"{hour:02}:00"))
+            }
+            Edit::MoveOne(_) => has(first.strftime("%FT%R").to_string()),
+            Edit::Reschedule(_) => day(&self.working_copy["start"]) == Some(first.date()),
+            Edit::Rename(title) => has(title.clone()),
+            Edit::Delete => self.working_copy["status"] == "cancelled",
+            _ => false,
+        };
+        is_submitted && note.contains("approval")
+    }
 }
 
 /// Objects merge with earlier values, and Fasti may add members to them.

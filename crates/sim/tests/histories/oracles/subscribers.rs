@@ -4,20 +4,25 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::filters::Matches;
 use super::{Fault, Findings, Rule};
 use crate::histories::systems::{Record, Webhook};
 use crate::histories::views::plain;
 use crate::histories::world::World;
 
-pub(crate) fn check(world: &mut World, findings: &mut Findings) {
+pub(crate) fn check(world: &mut World, matches: &Matches, findings: &mut Findings) {
     let count = world.systems.borrow().webhooks.len();
     for number in 0..count {
         let Webhook { office, version, format, .. } = world.systems.borrow().webhooks[number];
-        world.add_webhook(office, version, format);
+        let filter = world.systems.borrow().webhooks[number].filter.clone();
+        world.add_webhook(office, version, format, filter);
     }
     world.settle();
+    matches.check_new(world, count, findings);
     let systems = world.systems.borrow();
-    for (old, new) in systems.webhooks.iter().zip(&systems.webhooks[count..]) {
+    let pairs = systems.webhooks.iter().zip(&systems.webhooks[count..]);
+    // A filter keeps later changes from an old subscriber, and a new one starts with them.
+    for (old, new) in pairs.filter(|(old, _)| !old.is_filtered()) {
         let subject = format!("Compared with a new subscriber, {old}");
         let [terms, notes] = ["a webhook's records", "the notes in a webhook's events"]
             .map(|part| Fault(Rule::HistoryDoesNotMatter, part));

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Run;
 use crate::histories::calendar_server::COLLECTION;
 use crate::histories::icalendar::Calendar;
+use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::read_back::{self, CalendarEdit};
 use crate::histories::oracles::surprises;
-use crate::histories::step::{Edit, Item, Office, Place, policy_uid};
+use crate::histories::passages::{self, TEXT, WorkingCopies};
+use crate::histories::step::{Edit, Fields, Item, Office, Place, policy_uid};
 use crate::histories::views::{self, Periods, Snapshot};
 use crate::histories::world::{SYNCED, items};
 
@@ -43,6 +45,15 @@ impl Run {
         };
         let original = found.map(|(_, object)| object);
         let conflicts = self.conflicts(place.office());
+        let revised = match (item, edit) {
+            (Item::Policy(policy), Edit::Revise(_)) => {
+                let text = passages::join(TEXT, &saved[0].sentences());
+                self.rejected.release(&text.to_string());
+                self.written.add(&Fields::from_iter([(TEXT.to_owned(), text)]));
+                Some((policy, WorkingCopies::read(&mut self.world, place.office())))
+            }
+            _ => None,
+        };
         if !self.save(place, found.map(|(path, _)| path.as_str()), &saved) {
             return;
         }
@@ -50,7 +61,13 @@ impl Run {
         let is_repeat = self.last_edits.insert(format!("{place:?} {item:?}"), kind) == Some(kind);
         self.settle();
         let is_down = matches!(place, Place::Synced(office) if self.world.systems.borrow().down.contains(&office));
-        if is_down || self.conflicts(place.office()) > conflicts || self.lists_a_problem(place) {
+        if is_down || self.lists_a_problem(place) {
+            return;
+        }
+        if let Some((policy, before)) = revised {
+            return self.check_revision(place, policy, [original.unwrap(), &saved[0]], &before);
+        }
+        if self.conflicts(place.office()) > conflicts {
             return;
         }
         let moves_policy = matches!((item, edit), (Item::Policy(_), Edit::Reschedule(_)));
@@ -68,12 +85,65 @@ impl Run {
             (Place::Synced(_), Item::Event(_)) => "an event in a synced calendar",
         };
         let (before, after) = (views::occurrences(objects.values()), self.calendar(place).unwrap());
-        CalendarEdit { input, original, saved: &saved, before: &before, is_repeat, moves_policy }
-            .check(&Vec::from_iter(after.values()), &mut self.findings);
+        let working_copy = &match item {
+            Item::Policy(policy) | Item::MeetingOf(policy) => self
+                .world
+                .find(place.office().operator(), &format!("/v1/events/{}", policy_uid(policy))),
+            Item::Event(_) => Value::Null,
+        };
+        CalendarEdit {
+            input,
+            original,
+            saved: &saved,
+            before: &before,
+            edit,
+            is_repeat,
+            working_copy,
+            moves_policy,
+        }
+        .check(&Vec::from_iter(after.values()), &mut self.findings);
+    }
+
+    /// A calendar states an outcome with a new note, a warning or a conflict.
+    fn check_revision(
+        &mut self,
+        place: Place,
+        policy: &str,
+        [original, saved]: [&Calendar; 2],
+        before: &WorkingCopies,
+    ) {
+        let after = WorkingCopies::read(&mut self.world, place.office());
+        self.written.check(&after, &mut self.findings);
+        let [before, after] = [before, &after].map(|side| side.field(policy, TEXT));
+        let objects = self.calendar(place).unwrap();
+        let copies = objects.values().filter(|object| object.uid() == original.uid());
+        let (old, notes) = (original.notes(), Vec::from_iter(copies.flat_map(Calendar::notes)));
+        let is_undone = notes.iter().any(|note| note.contains("undone") && !old.contains(note));
+        // That note excuses only the loss of a pending passage, and never that of the edit.
+        let replaces = notes.iter().any(|note| note.contains("in place of"));
+
+        let outcome = if is_undone {
+            "not_applied"
+        } else if replaces || after.conflicts.len() > before.conflicts.len() {
+            "conflict"
+        } else {
+            ""
+        };
+        let (base, sent) = (original.sentences(), saved.sentences());
+        let state = self.world.find(place.office().operator(), &format!("/v1/policies/{policy}"));
+        let merges = self.world.is_level_4(place.office()) && state["state"] == "approved";
+        let input = if matches!(place, Place::App(_)) {
+            "a save in an app"
+        } else {
+            "an edit in a synced calendar"
+        };
+        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges }
+            .check([before, after], &mut self.findings);
     }
 
     pub(super) fn restore_calendar(&mut self, office: Office) {
         let Some(backup) = self.calendar_backups.remove(&office) else { return };
+        self.rejected.release_all();
         // No erasure reaches a backup.
         for text in backup.items.values() {
             self.texts.send(Calendar::parse(text).uid(), text);

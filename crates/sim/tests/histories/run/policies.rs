@@ -2,13 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
+use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::Run;
 use crate::histories::icalendar::zone;
+use crate::histories::oracles::filters::{self, Publication};
+use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::outcomes::Sent;
+use crate::histories::oracles::reasons::Reasoned;
+use crate::histories::oracles::times::LEAD_MAX;
 use crate::histories::oracles::{effects, quiet, read_back, surprises};
+use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
+use crate::histories::systems::{Record, Webhook};
 use crate::histories::views::{self, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
 
@@ -25,59 +33,141 @@ struct Change<'a> {
     sets_status: bool,
 }
 
+/// A change that took effect.
+struct Applied {
+    before: Snapshot,
+    after: Snapshot,
+    response: Response,
+}
+
+/// A record in a system: the number of its webhook, and its position among the policy's deliveries.
+#[derive(Clone, Copy)]
+pub(super) struct Received(usize, usize);
+
 impl Run {
     pub(super) fn publish(&mut self, by: Actor, policy: &str, kind: &str, fields: &Fields) {
-        let mut body = json!({ "type": kind, "payload": fields });
+        let (uid, mut body) = (policy_uid(policy), json!({ "type": kind, "payload": fields }));
         body["payload"]["policy_id"] = json!(policy);
-        self.texts.send(&policy_uid(policy), &body.to_string());
+        self.note_sent(policy, fields);
         body["time"] = json!(self.time.map(|time| time.to_string()));
         let sets_status = ["policy_start", "policy_cancel"].contains(&kind);
         let change = Change { by, policy, input: "a publication", fields, base: None, sets_status };
-        let Some((before, after)) =
-            self.change(&change, |run| run.write(by, "POST /v1/publish", &body))
-        else {
-            return;
-        };
-        if kind == "policy_cancel" {
+        let held = filters::newest_terms(&self.world, &uid);
+        let send = |run: &mut Self| run.write_policy(by, policy, "POST /v1/publish", &body);
+        let removed =
+            fields.get("fasti:amendments").and_then(|days| days.as_object()?.keys().next());
+        let applied = self.change(&change, |run| match removed {
+            Some(day) => run.withdraw((by.0, policy), day.parse().ok(), send),
+            None => send(run),
+        });
+        let Some(Applied { before, after, response }) = applied else { return };
+        if kind == "policy_cancel" && !response.warnings().contains("\"fasti:status\"") {
             read_back::cancellation("a cancellation", policy, &after, &mut self.findings);
         }
-        if before.is_adopted(policy) {
+        if before.is_adopted(policy) && response.is_silent() {
             self.undoable = Some((self.starts.len(), by, before));
+        }
+        let has_filter = self.world.systems.borrow().webhooks.iter().any(Webhook::is_filtered);
+        // A late publication can lose its type.
+        if has_filter && self.is_undisturbed() && (self.time.is_none() || response.is_silent()) {
+            self.settle();
+            let sent = Publication { office: by.0, kind, uid: &uid, before: &held };
+            self.matches.add(&self.world, &sent, &mut self.findings);
         }
     }
 
-    pub(super) fn write_back(&mut self, office: Office, policy: &str, age: usize, fields: &Fields) {
-        let (uid, systems) = (policy_uid(policy), self.world.systems.clone());
-        let mut systems = systems.borrow_mut();
-        let webhooks = systems
-            .webhooks
-            .iter_mut()
-            .filter(|webhook| (webhook.office, webhook.format) == (office, Format::Plain));
-        let Some(record) = webhooks
-            .filter_map(|webhook| webhook.records.get_mut(&uid)?.iter_mut().nth_back(age))
-            .last()
-        else {
-            return;
-        };
-        let earlier = record.edits.replace(fields.clone()).unwrap_or_default();
-        let delivery = record.body.clone();
-        drop(systems);
+    /// The record that one of the office's systems received `age` deliveries ago.
+    pub(super) fn received(&self, office: Office, policy: &str, age: usize) -> Option<Received> {
+        let systems = self.world.systems.borrow();
+        systems.webhooks.iter().enumerate().rev().find_map(|(number, webhook)| {
+            let position = webhook.records.get(&policy_uid(policy))?.len().checked_sub(age + 1)?;
+            let is_plain = (webhook.office, webhook.format) == (office, Format::Plain);
+            is_plain.then_some(Received(number, position))
+        })
+    }
+
+    pub(super) fn record_of(&self, Received(number, position): Received, policy: &str) -> Record {
+        self.world.systems.borrow().webhooks[number].records[&policy_uid(policy)][position].clone()
+    }
+
+    pub(super) fn write_back(&mut self, received: Received, policy: &str, fields: &Fields) {
+        let (Received(number, position), record) = (received, self.record_of(received, policy));
+        let (delivery, earlier) = (&record.body, record.edits.clone().unwrap_or_default());
+        let by = self.world.systems.borrow().webhooks[number].office.operator();
         let mut body = json!({ "type": delivery["type"], "payload": delivery["payload"], "base": delivery["base"] });
         body["payload"].as_object_mut().unwrap().extend(fields.clone());
         body["time"] = json!(self.time.map(|time| time.to_string()));
-        self.texts.send(&uid, &json!(fields).to_string());
+        self.note_sent(policy, fields);
+        // The fields of an earlier write-back return to their delivered values.
+        earlier
+            .keys()
+            .for_each(|name| self.rejected.release(&delivery["payload"][name].to_string()));
         // A field that is returned as it was delivered is no edit.
         let mut changed = fields.clone();
         changed.retain(|name, value| delivery["payload"][name] != *value);
+
+        let revised = Vec::from_iter(FIELDS.into_iter().filter(|name| changed.contains_key(*name)));
+        let before = (!revised.is_empty()).then(|| WorkingCopies::read(&mut self.world, by.0));
+        let is_level_4 = self.world.is_level_4(by.0);
+        let has_pending = self.world.find(by, &format!("/v1/policies/{policy}"))["changed"] == true;
+        // A value that also changed in Fasti reads back as a merge, which `Save` checks.
+        for name in revised.iter().filter(|_| is_level_4) {
+            let base = passages::split(&record.held(name));
+            let mut periods = before.as_ref().unwrap().field(policy, name).periods.values();
+            if periods.any(|current| *current != base) {
+                changed.shift_remove(*name);
+            }
+        }
+        let base = Some((delivery, &earlier));
         let change = Change {
-            by: office.operator(),
+            by,
             policy,
             input: "a write-back",
             fields: &changed,
-            base: Some((&delivery, &earlier)),
+            base,
             sets_status: false,
         };
-        self.change(&change, |run| run.write(change.by, "POST /v1/publish", &body));
+        self.change(&change, |run| {
+            let response = run.write_policy(by, policy, "POST /v1/publish", &body);
+            if !response.is_success() {
+                return response;
+            }
+            let mut systems = run.world.systems.borrow_mut();
+            let records = systems.webhooks[number].records.get_mut(&policy_uid(policy)).unwrap();
+            records[position].edits = Some(fields.clone());
+            drop(systems);
+            let Some(before) = &before else { return response };
+            let after = WorkingCopies::read(&mut run.world, by.0);
+            run.written.check(&after, &mut run.findings);
+            // Below level 4, a write-back's amendment is stored as it was sent.
+            for name in
+                revised.into_iter().filter(|_| is_level_4 || !fields.contains_key("fasti:from"))
+            {
+                let [base, sent] = [&record.held(name), &fields[name]].map(passages::split);
+                // An earlier write-back can supersede this one, and an amendment may have supplied the base.
+                let merges = is_level_4
+                    && (response.is_pending() || !has_pending)
+                    && earlier.is_empty()
+                    && delivery["amendments"].is_null();
+                let save = Save {
+                    input: if fields.contains_key("fasti:from") {
+                        "a dated write-back"
+                    } else {
+                        change.input
+                    },
+                    name,
+                    base: &base,
+                    sent: &sent,
+                    outcome: response.outcome(name),
+                    merges,
+                };
+                save.check(
+                    [before, &after].map(|side| side.field(policy, name)),
+                    &mut run.findings,
+                );
+            }
+            response
+        });
     }
 
     pub(super) fn import(&mut self, by: Actor, rows: &[Row]) {
@@ -149,14 +239,14 @@ impl Run {
     ) {
         let uid = policy_uid(policy);
         self.texts.send(&uid, &body.to_string());
+        self.written.add(patch);
         let start = patch
             .get("start")
             .and_then(day)
             .map(|day| ("start_date".to_owned(), json!(day.to_string())));
         let mut fields = Fields::from_iter(start);
         // The event keeps its length, so a new start moves the last day too.
-        let old =
-            plain(&views::terms(&mut self.world, by.0, policy, jiff::civil::Date::ZERO)["payload"]);
+        let old = plain(&views::terms(&mut self.world, by.0, policy, ORIGINAL)["payload"]);
         if let (Some(new), Some(first), Some(last)) = (
             patch.get("start").and_then(day),
             old.get("start_date").and_then(day),
@@ -172,30 +262,30 @@ impl Run {
             base: None,
             sets_status: false,
         };
-        let mut is_silent = false;
+        let mut unexcused = Fields::new();
         self.change(&change, |run| {
             let response = run.write(by, &format!("{method} /v1/events/{uid}"), body);
             run.check_save(by, &uid, patch, &response);
-            is_silent = response.is_silent();
+            if response.is_success() {
+                unexcused = read_back::unexcused(patch, &response);
+            }
             response
         });
-        if is_silent {
-            read_back::working_copy(
-                &mut self.world,
-                by,
-                policy,
-                change.input,
-                patch,
-                &mut self.findings,
-            );
-        }
+        read_back::working_copy(
+            &mut self.world,
+            by,
+            policy,
+            change.input,
+            &unexcused,
+            &mut self.findings,
+        );
     }
 
     pub(super) fn decide(&mut self, by: Actor, policy: &str, action: &str, body: &Value) {
         let before = Snapshot::take(&mut self.world, by.0);
         let compared =
             self.world.send(by, &format!("GET /v1/policies/{policy}/compare"), &Value::Null);
-        let response = self.write(by, &format!("POST /v1/policies/{policy}/{action}"), body);
+        let response = self.send_decision(by, (policy, action), body, None);
         if !response.is_success() {
             return read_back::refusal(body, &response, &mut self.findings);
         }
@@ -204,11 +294,8 @@ impl Run {
         if action == "approve" {
             effects::comparison(policy, &compared.json, &response.json, &mut self.findings);
         }
-        if !response.is_silent() {
-            return;
-        }
         read_back::decision(&mut self.world, by, policy, action, &after, &mut self.findings);
-        if action == "approve" {
+        if action == "approve" && response.is_silent() {
             surprises::marks(policy, &before, &after, &mut self.findings);
         }
     }
@@ -225,7 +312,8 @@ impl Run {
             false => ("reject", json!({ "only": [name], "reason": "No funds" })),
         };
         let before = Snapshot::take(&mut self.world, by.0);
-        let response = self.write(by, &format!("POST /v1/policies/{policy}/{action}"), &body);
+        let period = day(&json!(name)).unwrap_or(ORIGINAL);
+        let response = self.send_decision(by, (policy, action), &body, Some(period));
         if !response.is_success() {
             return read_back::refusal(&body, &response, &mut self.findings);
         }
@@ -243,6 +331,7 @@ impl Run {
         let first = self.starts.len().saturating_sub(steps + 1);
         let body = json!({ "since": self.starts[first].to_string(), "until": self.world.now().to_string() });
         let before = Snapshot::take(&mut self.world, by.0);
+        self.rejected.release_all();
         let response = self.write(by, "POST /v1/undo", &body);
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&response.json, [&before, &after], &mut self.findings);
@@ -259,12 +348,62 @@ impl Run {
         }
     }
 
-    /// Checks a change. Returns the snapshots around it if it took effect with a plain success.
+    /// `period` is that of the only change that the decision names.
+    fn send_decision(
+        &mut self,
+        by: Actor,
+        (policy, action): (&str, &str),
+        body: &Value,
+        period: Option<Date>,
+    ) -> Response {
+        let line = format!("POST /v1/policies/{policy}/{action}");
+        let send = |run: &mut Self| run.write_policy(by, policy, &line, body);
+        if action == "reject" {
+            return self.withdraw((by.0, policy), period, send);
+        }
+        let response = send(self);
+        self.rejected.check(&mut self.world, by.0, &mut self.findings);
+        response
+    }
+
+    /// Sends a request with the step's reason, if it has one.
+    fn write_policy(&mut self, by: Actor, policy: &str, line: &str, body: &Value) -> Response {
+        let Some(reason) = self.reason.take() else { return self.write(by, line, body) };
+        let before = Reasoned::read(&mut self.world, by, policy, (line, body), &reason);
+        let (mut line, mut body) = (line.to_owned(), body.clone());
+        // The other decisions have no body.
+        match ["publish", "approve", "reject"].iter().any(|route| line.ends_with(route)) {
+            true => body["reason"] = json!(reason),
+            false => line += &format!("?reason={}", reason.replace(' ', "%20")),
+        }
+        self.texts.send(&policy_uid(policy), &reason);
+        let response = self.write(by, &line, &body);
+        before.check(&mut self.world, &response, &mut self.findings);
+        response
+    }
+
+    /// Tells the oracles about the text that a user is going to send.
+    fn note_sent(&mut self, policy: &str, fields: &Fields) {
+        let text = json!(fields).to_string();
+        self.texts.send(&policy_uid(policy), &text);
+        self.rejected.release(&text);
+        self.written.add(fields);
+    }
+
+    /// From level 4, the time of the latest entry in a policy's history.
+    fn last_entry(&mut self, by: Actor, policy: &str) -> Option<Timestamp> {
+        let history = self.world.find(by, &format!("/v1/events/{}/history", policy_uid(policy)));
+        let time =
+            items(&history["edits"]).iter().filter_map(|edit| edit["time"].as_i64()).max()?;
+        self.world.is_level_4(by.0).then(|| Timestamp::from_millisecond(time).unwrap())
+    }
+
+    /// Checks a change, and returns it if it took effect.
     fn change(
         &mut self,
         change: &Change<'_>,
         send: impl FnOnce(&mut Self) -> Response,
-    ) -> Option<(Snapshot, Snapshot)> {
+    ) -> Option<Applied> {
         let Change { by: Actor(office, _), policy, input, fields, base, .. } = *change;
         let before = Snapshot::take(&mut self.world, office);
         // A write-back corrects the terms that it was delivered.
@@ -281,39 +420,51 @@ impl Run {
             })
         };
         let old = read(self);
+        let last_entry = self.time.and_then(|_| self.last_entry(change.by, policy));
         let (now, response) = (self.world.now(), send(self));
+        if !response.is_success() {
+            let after = Snapshot::take(&mut self.world, office);
+            effects::check(&response.json, [&before, &after], &mut self.findings);
+            return None;
+        }
+        let is_far_ahead = self.time > Some(now + LEAD_MAX);
+        if is_far_ahead != response.warnings().contains("ahead of") {
+            self.findings.add(read_back::fault("a time that is ahead"), response.text());
+        }
         if self.time.is_some() || base.is_some() {
             let mut fields = fields.clone();
             fields.extend(change.sets_status.then(|| ("fasti:status".into(), Value::Null)));
-            let (time, has_base) = (self.time.map(|time| time.min(now)), base.is_some());
-            let sent = Sent { by: change.by, policy, fields: &fields, time, has_base };
+            let (time, has_base) =
+                (if is_far_ahead { Some(now) } else { self.time }, base.is_some());
+            let sent = Sent { by: change.by, policy, fields: &fields, time, has_base, last_entry };
             let terms = views::terms(&mut self.world, office, policy, day);
             self.sent_times.check(&sent, &response, &terms, &mut self.findings);
         }
         let after = Snapshot::take(&mut self.world, office);
         effects::check(&response.json, [&before, &after], &mut self.findings);
+        // A problem with a row of an import is about all of its fields.
+        let is_skipped = response.warnings().contains(&format!("\"item\":\"{policy}\""));
+        let unexcused =
+            if is_skipped { Fields::new() } else { read_back::unexcused(fields, &response) };
         // An import says so in its list of changes.
         let mut changes = items(&response.json["changes"]).iter();
         if response.is_pending() || changes.any(|item| text(&item["reason"]).contains("approv")) {
-            // The first warning of a pending change only says that it is pending.
-            if items(&response.json["warnings"]).len() <= 1 {
-                read_back::working_copy(
-                    &mut self.world,
-                    change.by,
-                    policy,
-                    input,
-                    fields,
-                    &mut self.findings,
-                );
-            }
+            read_back::working_copy(
+                &mut self.world,
+                change.by,
+                policy,
+                input,
+                &unexcused,
+                &mut self.findings,
+            );
             read_back::nothing_in_force(&before, &after, &mut self.findings);
             return None;
         }
-        if !response.is_silent() {
-            return None;
-        }
         let new = read(self);
-        read_back::terms(input, fields, &new[2], &mut self.findings);
+        read_back::terms(input, &unexcused, &new[2], &mut self.findings);
+        if !response.is_silent() {
+            return Some(Applied { before, after, response });
+        }
         let old_terms = &plain(&old[2]["payload"]);
         // A second write-back of a delivery also names the fields that return to their delivered values.
         let mut named = fields.clone();
@@ -327,6 +478,6 @@ impl Run {
         if is_dated && before.is_adopted(policy) {
             surprises::amendment(fields, base.is_some(), [old, new], &mut self.findings);
         }
-        Some((before, after))
+        Some(Applied { before, after, response })
     }
 }

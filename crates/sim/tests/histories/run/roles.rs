@@ -75,6 +75,7 @@ impl Run {
             let evidence = format!("{author} has only {duties}");
             return self.findings.add(roles::fault("ended work gives no duty"), evidence);
         }
+        self.rejected.release_all();
         let in_force = Snapshot::take(&mut self.world, author.0);
         let response = self.write(author, &format!("POST {path}/reinstate"), &json!({}));
         let fault = read_back::fault("reinstated work");

@@ -1,0 +1,264 @@
+//! A merge invents and doubles no passage, loses none without a conflict or an outcome, and keeps the edits that do not clash.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use serde_json::Value;
+
+use super::{Fault, Findings, Rule};
+use crate::histories::passages::{self, AUDIENCE, Field, LIST, ORIGINAL, TEXT, WorkingCopies};
+use crate::histories::step::{Fields, Office};
+use crate::histories::world::{World, text};
+
+pub(crate) const INVENTED: Fault =
+    Fault(Rule::MergesKeepPassages, "an invented or doubled passage");
+pub(crate) const LOST_IN_PARTITION: Fault =
+    Fault(Rule::MergesKeepPassages, "a passage is lost after a partition");
+pub(crate) const UNMERGED: Fault = Fault(Rule::MergesKeepPassages, "an edit without a clash");
+
+/// The fault of a write that loses or revives a passage.
+pub(crate) const fn fault(input: &'static str) -> Fault {
+    Fault(Rule::MergesKeepPassages, input)
+}
+
+/// The sentences and items that users have sent.
+#[derive(Default)]
+pub(crate) struct Written(BTreeSet<String>);
+
+impl Written {
+    pub(crate) fn add(&mut self, fields: &Fields) {
+        let values = [TEXT, LIST].into_iter().filter_map(|name| fields.get(name));
+        self.0.extend(values.flat_map(passages::split));
+    }
+
+    pub(crate) fn check(&self, copies: &WorkingCopies, findings: &mut Findings) {
+        for ((policy, name), field) in copies.fields() {
+            for value in field.periods.values().cloned().chain(field.rivals()) {
+                // Erasing the guest rewrites the sentences that begin with "Ask".
+                let is_known = |passage: &String| {
+                    name == AUDIENCE
+                        || self.0.contains(passage)
+                        || passage.starts_with("Ask ") && passage.ends_with("qz")
+                };
+                if !value.iter().all(is_known) || BTreeSet::from_iter(&value).len() < value.len() {
+                    findings.add(INVENTED, format!("{name} of {policy} has {value:?}"));
+                }
+            }
+        }
+    }
+}
+
+/// The offices' working copies whenever a link broke.
+pub(crate) struct Partition {
+    starts: Vec<[WorkingCopies; 3]>,
+    /// Whether every edit in it is of level 4.
+    is_level_4: bool,
+}
+
+impl Partition {
+    /// Call it before a link breaks.
+    pub(crate) fn extend(partition: &mut Option<Self>, world: &mut World) {
+        if world.network.is_connected() {
+            *partition =
+                Some(Self { starts: Vec::new(), is_level_4: world.is_level_4(Office::Core) });
+        }
+        if let Some(partition) = partition {
+            partition.starts.push(Office::ALL.map(|office| WorkingCopies::read(world, office)));
+        }
+    }
+
+    /// `sides` are the working copies before the offices reconnected, and `merged` is one from afterward.
+    pub(crate) fn check(
+        &self,
+        sides: &[WorkingCopies; 3],
+        merged: &WorkingCopies,
+        findings: &mut Findings,
+    ) {
+        for ((policy, name), merged) in merged.fields() {
+            let subject = format!("{name} of {policy}");
+            let sides = sides.each_ref().map(|side| side.field(policy, name));
+            let starts =
+                self.starts.iter().map(|all| all.each_ref().map(|one| one.field(policy, name)));
+            let starts = Vec::from_iter(starts);
+            self.check_losses(&subject, &starts, sides, merged, findings);
+
+            // The expected merge is known if all sides edited one period of one base.
+            let base = starts[0][0];
+            let days = sides.iter().chain([&base]).flat_map(|side| side.periods.keys());
+            let is_edited = |day: &&_| {
+                sides.iter().any(|side| side.periods.get(*day) != base.periods.get(*day))
+            };
+            let edited = Vec::from_iter(BTreeSet::from_iter(days.filter(is_edited)));
+            if let [&day] = edited[..]
+                && self.is_level_4
+                && starts.iter().flatten().all(|start| *start == base)
+                && sides.iter().chain([&base]).all(|side| side.conflicts.is_empty())
+                && sides.iter().all(|side| side.periods.len() >= base.periods.len())
+            {
+                let (sides, has_conflict) = (sides.map(|side| side.on(day)), lists_rivals(merged));
+                let merge = Merge { name, base: base.on(day), sides: &sides };
+                merge.check(&subject, merged.on(day), has_conflict, findings);
+            }
+        }
+    }
+
+    /// A passage that an office had, and that none removed, is shown on the same days or is listed in a conflict.
+    fn check_losses(
+        &self,
+        subject: &str,
+        starts: &[[&Field; 3]],
+        sides: [&Field; 3],
+        merged: &Field,
+        findings: &mut Findings,
+    ) {
+        let all = starts.iter().flatten().chain(&sides).copied().chain([merged]);
+        let days = BTreeSet::from_iter(all.flat_map(|field| field.periods.keys().copied()));
+        let mut excused = BTreeSet::from_iter(merged.rivals().flatten());
+        for (start, side) in starts.iter().flat_map(|start| start.iter().zip(sides)) {
+            for day in &days {
+                excused.extend(without(start.on(*day), side.on(*day)).cloned());
+            }
+        }
+        // Level 3 compares few fields between periods, and later amendments wait for the first one that is a conflict.
+        let has_outdated = merged.conflicts.iter().any(is_about_amendment);
+        for day in days.iter().filter(|day| **day == ORIGINAL || self.is_level_4 && !has_outdated) {
+            let mut missing = sides.iter().flat_map(|side| without(side.on(*day), merged.on(*day)));
+            if let Some(lost) = missing.find(|passage| !excused.contains(*passage)) {
+                let sides = sides.map(|side| &side.periods);
+                let evidence = format!(
+                    "{subject} lacks {lost:?} on {day}\n  sides  {sides:?}\n  merged {merged:?}"
+                );
+                findings.add(LOST_IN_PARTITION, evidence);
+            }
+        }
+    }
+}
+
+/// A write-back or a calendar's save of a value that may have changed since its writer got it.
+pub(crate) struct Save<'a> {
+    pub(crate) input: &'static str,
+    pub(crate) name: &'a str,
+    pub(crate) base: &'a [String],
+    pub(crate) sent: &'a [String],
+    /// The stated outcome, or empty.
+    pub(crate) outcome: &'a str,
+    /// Whether the value must merge: at level 4, unless that could put a pending passage in force.
+    pub(crate) merges: bool,
+}
+
+impl Save<'_> {
+    pub(crate) fn check(&self, [before, after]: [&Field; 2], findings: &mut Findings) {
+        let Self { input, name, base, sent, outcome, merges } = *self;
+        let (old, new) = (before.all(), after.all());
+        let added = BTreeSet::from_iter(without(sent, base));
+        let removed = BTreeSet::from_iter(without(base, sent));
+        let mut wrong = BTreeSet::new();
+        if outcome != "not_applied" {
+            wrong.extend(&added - &new);
+        }
+        if outcome != "conflict" {
+            wrong.extend(&(&old - &new) - &removed);
+            wrong.extend(&(&new - &old) - &added);
+        }
+        // An audience without names means all offices.
+        if !wrong.is_empty() && (name != AUDIENCE || !base.is_empty()) {
+            let evidence = format!(
+                "{wrong:?} in {name}, with the outcome {outcome:?}\n  base   {base:?}\n  sent   {sent:?}\n  before {before:?}\n  after  {after:?}"
+            );
+            findings.add(fault(input), evidence);
+        }
+        if merges
+            && before.conflicts.is_empty()
+            && [before, after].map(|field| field.periods.len()) == [1, 1]
+        {
+            let merge = Merge { name, base, sides: &[sent, before.on(ORIGINAL)] };
+            let has_conflict = ["conflict", "not_applied"].contains(&outcome);
+            merge.check(name, after.on(ORIGINAL), has_conflict, findings);
+        }
+    }
+}
+
+/// Concurrent values of a field, and the value from which they started.
+struct Merge<'a> {
+    name: &'a str,
+    base: &'a [String],
+    sides: &'a [&'a [String]],
+}
+
+/// A run of the base's passages, which may be empty, and those that replace it.
+#[derive(PartialEq)]
+struct Hunk<'a> {
+    range: Range<usize>,
+    new: &'a [String],
+}
+
+impl Merge<'_> {
+    /// The shown value has every edit that clashes with no other, and only a clash is a conflict.
+    fn check(&self, subject: &str, shown: &[String], has_conflict: bool, findings: &mut Findings) {
+        let Some(hunks) = self.hunks() else { return };
+        let clashes = |one: &Hunk<'_>| {
+            let overlaps = |other: &Hunk<'_>| {
+                one.range.start < other.range.end && other.range.start < one.range.end
+            };
+            self.name != AUDIENCE && hunks.iter().any(|other| other != one && overlaps(other))
+        };
+        let is_applied = |hunk: &Hunk<'_>| {
+            let mut old = self.base[hunk.range.clone()].iter();
+            without(hunk.new, shown).next().is_none() && !old.any(|old| shown.contains(old))
+        };
+        if hunks.iter().any(|hunk| !clashes(hunk) && !is_applied(hunk))
+            || has_conflict && !hunks.iter().any(clashes)
+        {
+            let Self { base, sides, .. } = self;
+            let evidence = format!(
+                "{subject}, with conflict: {has_conflict}\n  base  {base:?}\n  sides {sides:?}\n  shown {shown:?}"
+            );
+            findings.add(UNMERGED, evidence);
+        }
+    }
+
+    /// `None` if the sides clash whole, or if a side moved a passage, which has several readings.
+    fn hunks(&self) -> Option<Vec<Hunk<'_>>> {
+        let Self { name, base, sides } = *self;
+        let is_kept = |office: &String| {
+            !base.contains(office) || sides.iter().all(|side| side.contains(office))
+        };
+        let leaves_no_office = name == AUDIENCE && !sides.iter().copied().flatten().any(is_kept);
+        if base.is_empty() || sides.iter().any(|side| side.is_empty()) || leaves_no_office {
+            return None;
+        }
+        let mut hunks = Vec::new();
+        for side in sides {
+            let position = |passage: &String| base.iter().position(|old| old == passage);
+            let kept = side.iter().enumerate().filter_map(|(at, new)| Some((position(new)?, at)));
+            let (mut old_start, mut new_start) = (0, 0);
+            for (old, new) in kept.chain([(base.len(), side.len())]) {
+                if old < old_start {
+                    return None;
+                }
+                if old > old_start || new > new_start {
+                    hunks.push(Hunk { range: old_start..old, new: &side[new_start..new] });
+                }
+                (old_start, new_start) = (old + 1, new + 1);
+            }
+        }
+        Some(hunks)
+    }
+}
+
+pub(crate) fn without<'a>(
+    passages: &'a [String],
+    others: &'a [String],
+) -> impl Iterator<Item = &'a String> {
+    passages.iter().filter(|passage| !others.contains(passage))
+}
+
+fn lists_rivals(field: &Field) -> bool {
+    !field.conflicts.iter().all(is_about_amendment)
+}
+
+/// Whether a conflict is between an amendment and its removal or an earlier period.
+fn is_about_amendment(conflict: &Value) -> bool {
+    text(&conflict["problem"]).starts_with("the amendment from")
+        || text(&conflict["path"]).ends_with("removed")
+}

@@ -1,0 +1,55 @@
+//! Steps for handwritten histories of policy A.
+
+use jiff::ToSpan as _;
+use serde_json::{Value, json};
+
+use super::passages::{LIST, TEXT};
+use super::step::Office::{Core, Denver};
+use super::step::{Actor, FIRST_DAY, Format, Office, Revision, Step, User, Version, Writer, ZONE};
+
+pub(crate) fn start() -> Step {
+    publish(
+        "policy_start",
+        &json!({
+            "title": "Travel", "start_date": "2090-03-01", "limit": 1, TEXT: "One. Two. Three.", LIST: ["a", "b", "c"],
+            "fasti:meeting": { "time": "09:00", "timeZone": ZONE, "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=TU" },
+        }),
+    )
+}
+
+pub(crate) fn update(fields: &Value) -> Step {
+    publish("policy_update", fields)
+}
+
+fn publish(kind: &'static str, fields: &Value) -> Step {
+    Step::Publish { by: bob(Core), policy: "A", kind, fields: fields.as_object().unwrap().clone() }
+}
+
+pub(crate) fn approve() -> Step {
+    Step::Decide { by: Actor(Denver, User::Ann), policy: "A", action: "approve", body: json!({}) }
+}
+
+pub(crate) fn webhook() -> Step {
+    Step::Webhook(Core, Version::Working, Format::Plain)
+}
+
+/// Replaces one passage. With `days`, it is an amendment that begins so many days from now.
+pub(crate) fn replace(by: Writer, field: &'static str, position: usize, days: Option<i32>) -> Step {
+    // Each writer's passage is unique.
+    let text = format!("{by:?}");
+    let revisions = vec![Revision::Replace(
+        position,
+        format!("New {position} {}.", text.replace(['(', ')', ','], "")),
+    )];
+    Step::Revise {
+        by,
+        policy: "A",
+        field,
+        from: days.map(|days| FIRST_DAY + days.days()),
+        revisions,
+    }
+}
+
+pub(crate) fn bob(office: Office) -> Actor {
+    Actor(office, User::Bob)
+}
