@@ -143,7 +143,15 @@ impl Run {
             for name in
                 revised.into_iter().filter(|_| is_level_4 || !fields.contains_key("fasti:from"))
             {
-                let [base, sent] = [&record.held(name), &fields[name]].map(passages::split);
+                // The system has seen its record's amendments, so it replaces a value in one knowingly.
+                let amended = fields
+                    .get("fasti:from")
+                    .and_then(|day| delivery["amendments"][text(day)].get(name));
+                let held = amended
+                    .filter(|_| !earlier.contains_key(name))
+                    .cloned()
+                    .unwrap_or_else(|| record.held(name));
+                let [base, sent] = [&held, &fields[name]].map(passages::split);
                 // An earlier write-back can supersede this one, and an amendment may have supplied the base.
                 let merges = is_level_4
                     && (response.is_pending() || !has_pending)
