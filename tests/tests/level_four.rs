@@ -88,6 +88,7 @@ fn a_rejected_passage_does_not_come_into_force_with_a_later_amendment() {
         "policy_start",
         json!({"start_date": "2090-01-01", "description": "Meals: $50. Mileage: 60 cents."}),
     );
+    hub.call(&["policy", "four-eyes", "off"]).unwrap();
     hub.call(&["policy", "approve", "A"]).unwrap();
     cluster.wait_until_equal().unwrap();
     let amended = |text: &str| json!({"description": text});
