@@ -187,8 +187,8 @@ impl Network {
     /// The policy's latest delivery that the office's system had not yet confirmed.
     fn delivery(&mut self, at: OfficeId) -> Delivery {
         self.world.settle_for(5);
-        let all = confirm_all(&mut self.world, at).into_iter().map(|attempt| attempt.delivery);
-        all.filter(|delivery| delivery.uid == UID).next_back().unwrap()
+        let mut all = confirm_all(&mut self.world, at).into_iter().map(|attempt| attempt.delivery);
+        all.rfind(|delivery| delivery.uid == UID).unwrap()
     }
 
     fn write_back(

@@ -168,15 +168,8 @@ fn pending_values_reverts_and_rewrites_hold_no_publication_back() {
             network.ask_as(network.erie, "dana", undo).unwrap();
         },
         |network| {
-            drop(
-                network
-                    .ask_as(
-                        network.core,
-                        "pat",
-                        Erase { uids: [UID.to_owned()].into(), keep: true },
-                    )
-                    .unwrap(),
-            )
+            let erase = Erase { uids: [UID.to_owned()].into(), keep: true };
+            network.ask_as(network.core, "pat", erase).unwrap();
         },
     ];
     for (nth, change) in later.into_iter().enumerate() {

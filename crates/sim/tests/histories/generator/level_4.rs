@@ -38,7 +38,7 @@ impl Generator {
                 2 => filter.offices = vec![self.office()],
                 3 => {
                     (filter.types, filter.offices) =
-                        (self.types(format), vec![self.office(), self.office()])
+                        (self.types(format), vec![self.office(), self.office()]);
                 }
                 4 => filter.calendars = vec![self.pick(&["policies", "policies", "default"])],
                 _ => continue,
