@@ -12,7 +12,7 @@ use crate::model::systems::Subscription;
 use crate::model::systems::subscription::Facts;
 use crate::policy::fields::{OFFICES, Term};
 use crate::policy::timeline::Timeline;
-use crate::policy::{self, PolicyKind};
+use crate::policy::{self, PolicyKind, parts};
 use crate::replication::bodies::receipts::Claim;
 use crate::replication::log::graph::Index;
 use crate::replication::replica::Replica;
@@ -49,7 +49,12 @@ impl Outbox {
 pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Current<'_>) -> bool {
     let Some((_, end)) = CATCH_UP.get(pages, subscription.id) else { return false };
     let (Current { log, calendars, .. }, filter) = (current, &subscription.filter);
-    let (uid, documents) = (&current.source, calendars.documents());
+    // Only a row links a removed meeting, deadline or marker to its policy, and a restore loses the rows.
+    let family = parts::is_part(&current.source).then(|| parts::family(&current.source));
+    let parent = family.and_then(|family| {
+        calendars.projection().policy_uids().into_iter().find(|uid| parts::family(uid) == family)
+    });
+    let (uid, documents) = (parent.as_ref().unwrap_or(&current.source), calendars.documents());
     let (graph, entries) = (log.graph(), documents.past(&documents.about(uid)));
     if subscription.target.is_mail()
         || policy::candidate_id(uid).is_none()

@@ -64,6 +64,23 @@ fn an_erased_policy_is_reported_and_a_replay_or_write_back_cancels_it() {
     }
 }
 
+/// The restored node does not send the marker again, because its filter does not select the last edit.
+#[test]
+fn a_marker_that_was_delivered_before_a_restore_is_canceled_with_its_amendment() {
+    let mut network = Network::new();
+    let filter = Filter { offices: [network.core].into(), ..Filter::default() };
+    network.subscribe("crm", WEBHOOK, "{}", filter);
+    let calls = network.run([start(), update(json!({"fasti:from": "2090-01-01", "budget": 1}))]);
+    let marker = calls.into_iter().find(|call| call.uid != "policy-A").unwrap().uid;
+    network.world.patch(network.other, "policy-A", json!({"title": "Trips"}));
+    network.run([]);
+    let backup = network.world.offices[&network.branch].disk.restored();
+    network.world.restore(network.branch, backup);
+    assert!(network.run([]).iter().all(|call| call.uid != marker));
+    let calls = network.run([update(json!({"fasti:amendments": {"2090-01-01": null}}))]);
+    assert_eq!(calls.iter().rfind(|call| call.uid == marker).unwrap().kind, "event_cancel");
+}
+
 #[test]
 fn a_system_never_learns_the_id_of_an_erased_draft_or_of_a_policy_outside_its_filter() {
     let mut network = Network::with(WEBHOOK, EFFECTIVE, Filter::default());
