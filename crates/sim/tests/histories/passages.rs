@@ -73,9 +73,11 @@ impl Field {
         self.periods.values().flatten().collect()
     }
 
-    /// The values that the conflicts list.
+    /// The values that the conflicts list. The sides of a removal are decisions, not values.
     pub(crate) fn rivals(&self) -> impl Iterator<Item = Vec<String>> {
-        let values = self.conflicts.iter().flat_map(|conflict| items(&conflict["values"]));
+        let is_removal = |conflict: &&Value| text(&conflict["path"]).ends_with("removed");
+        let conflicts = self.conflicts.iter().filter(move |conflict| !is_removal(conflict));
+        let values = conflicts.flat_map(|conflict| items(&conflict["values"]));
         values.map(|side| split(&side["value"]))
     }
 }

@@ -122,9 +122,13 @@ impl Run {
         // That note excuses only the loss of a pending passage, and never that of the edit.
         let replaces = notes.iter().any(|note| note.contains("in place of"));
 
+        // An edit can also join a conflict that was already open.
+        let clashes = after.conflicts.len() > before.conflicts.len()
+            || after.rivals().count() > before.rivals().count();
+
         let outcome = if is_undone {
             "not_applied"
-        } else if replaces || after.conflicts.len() > before.conflicts.len() {
+        } else if replaces || clashes {
             "conflict"
         } else {
             ""
