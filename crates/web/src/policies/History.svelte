@@ -53,8 +53,8 @@
   {@const number = versions.find(({ by }) => by.entry === entry.entry)?.number}
   <strong>{signer(entry)}</strong> {actOf(entry)}
   {#if number}<span class="badge">{t.reading.version(number)}</span>{/if}
-  <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{timesOf(entry)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span>
-  {#if entry.reason}<span class="why">{entry.reason}</span>{/if}
+  <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{timesOf(entry)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span
+  >{#if entry.reason}<span class="why">{entry.reason}</span>{/if}
 {/snippet}
 
 <p class="quiet">{policy.policy}</p>
