@@ -357,3 +357,40 @@ fn an_undo_names_confidential_events_and_continues_past_events_without_a_result(
     post(&node, "/v1/events", &private.chain([event("z".into(), "public")]).collect());
     assert_eq!(undo("2000-01-01T00:00:00Z")["events"][0]["uid"], "z");
 }
+
+#[test]
+fn a_retry_has_the_outcomes_of_its_first_attempt() {
+    let timed = |limit: u32, time: &str| {
+        let mut body =
+            publication("policy_update", json!({ "limit": limit, "title": format!("At {time}") }));
+        body["time"] = json!(time);
+        body
+    };
+    let (new, old) = (timed(2, "2020-01-02T00:00:00Z"), timed(1, "2020-01-01T00:00:00Z"));
+    let event = json!({
+        "specversion": "1.0", "id": "1", "source": "erp", "type": "policy_update", "time": new["time"], "data": new["payload"],
+    });
+    let key = [JSON, ("idempotency-key", "first")];
+    for (headers, body, pointer, expected) in [
+        (&key[..], new.clone(), "/outcomes", "applied"),
+        (&key, json!([new, old]), "/1/outcomes", "not_applied"),
+        (&key, event.clone(), "/outcomes", "applied"),
+        (&[JSON], event, "/outcomes", "applied"),
+    ] {
+        let node = TestNode::start();
+        let mut start = publication("policy_start", json!({ "start_date": "2090-04-01" }));
+        start["time"] = json!("2019-01-01T00:00:00Z");
+        post(&node, "/v1/publish", &start);
+        let [first, retry] =
+            [(); 2].map(|()| send(&node, "POST /v1/publish", headers, &body.to_string()).json());
+        let outcomes = json!(["limit", "title"].map(|field| [field, expected]));
+        let stated = retry.pointer(pointer).and_then(Value::as_array).into_iter().flatten();
+        assert_eq!(
+            Value::from_iter(stated.map(|field| json!([field["field"], field["outcome"]]))),
+            outcomes,
+            "{retry}"
+        );
+        assert_eq!(first.pointer(pointer), retry.pointer(pointer));
+        assert_eq!(retry.pointer(&pointer.replace("outcomes", "replayed")), Some(&json!(true)));
+    }
+}

@@ -88,7 +88,13 @@ impl Dispatcher<'_> {
                 actor.require(command.user_role(), "do this")?;
                 self.execute(&actor, *command)
             }
-            Command::Once { key, command } => self.execute_once(actor, &key, *command),
+            Command::Once { key, command } => match *command {
+                // The key goes inside, so that a retry has the outcomes in either order.
+                Command::WithEffects(command) => {
+                    self.execute_with_effects(actor, Command::Once { key, command })
+                }
+                command => self.execute_once(actor, &key, command),
+            },
             Command::WithEffects(command) => self.execute_with_effects(actor, *command),
             Command::WithReason(text, command) => self.execute_with_reason(actor, text, *command),
             Command::DryRun(commands) => self.dry_run(actor, commands),
@@ -586,8 +592,11 @@ impl Dispatcher<'_> {
     }
 
     fn execute_once(&mut self, actor: &Actor, key: &IdempotencyKey, command: Command) -> Reply {
-        let Lookup { created, reused } = idempotency::look_up(self.pages, key)?;
-        let mut answer = if let Some(created) = created {
+        let Lookup { result, reused } = idempotency::look_up(self.pages, key)?;
+        let mut answer = if let Some((created, outcomes)) = result {
+            if let Some(watch) = &mut self.notes.watch {
+                watch.outcomes.extend(outcomes);
+            }
             self.refresh_bookings();
             let cx =
                 Context { log: self.log, calendars: self.calendars, actor, now: self.now.wall };
@@ -598,7 +607,9 @@ impl Dispatcher<'_> {
                 // A retry gets these warnings too.
                 written.warnings.extend(self.compare_policies());
             }
-            idempotency::record(self.pages, self.now.wall, key, Created::of(&answer));
+            let outcomes =
+                self.notes.watch.as_ref().map(|watch| watch.outcomes.clone()).unwrap_or_default();
+            idempotency::record(self.pages, self.now.wall, key, Created::of(&answer), outcomes);
             answer
         };
         if reused && let Answer::Written(written) = &mut answer {

@@ -1,7 +1,7 @@
 //! The record of completed requests, which makes a retry harmless.
 //!
 //! A key is stored in the same transaction as the write it guards, so a crash keeps both or
-//! neither. Records hold references to results and never calendar text or secrets.
+//! neither. Records hold references to results, warnings and the outcomes of fields, but no values or secrets.
 //!
 //! ```text
 //! Table::Meta   "idempotency/key/"  key hash (16) body hash (16)           -> Record, as JSON
@@ -17,6 +17,7 @@ use crate::base::time::{Instant, Now, SECOND};
 use crate::model::command::{Answer, IdempotencyKey, Reply};
 use crate::model::systems::SubscriptionId;
 use crate::outbox::Outbox;
+use crate::policy::FieldOutcome;
 use crate::query::viewer::Context;
 use crate::query::views;
 use crate::replication::gossip::Gossip;
@@ -113,8 +114,8 @@ impl Created {
 
 /// Earlier uses of a key.
 pub(crate) struct Lookup {
-    /// The result of the request with the same body.
-    pub(crate) created: Option<Created>,
+    /// The result of the request with the same body, and the outcomes of its fields.
+    pub(crate) result: Option<(Created, Vec<FieldOutcome>)>,
     /// Whether the key was used with a different body.
     pub(crate) reused: bool,
 }
@@ -123,6 +124,8 @@ pub(crate) struct Lookup {
 struct Record {
     time: i64,
     created: Created,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    outcomes: Vec<FieldOutcome>,
 }
 
 /// Finds earlier uses of a key. Fails if a strict key was used with a different body.
@@ -136,11 +139,17 @@ pub(crate) fn look_up(pages: &Pages, key: &IdempotencyKey) -> Result<Lookup, Com
     if reused && key.is_strict {
         return Err(CommandError::IdempotencyKeyReused);
     }
-    Ok(Lookup { created: read(pages, key).map(|record| record.created), reused })
+    Ok(Lookup { result: read(pages, key).map(|record| (record.created, record.outcomes)), reused })
 }
 
-pub(crate) fn record(pages: &mut Pages, time: i64, key: &IdempotencyKey, created: Created) {
-    let row = serde_json::to_vec(&Record { time, created }).unwrap_or_default();
+pub(crate) fn record(
+    pages: &mut Pages,
+    time: i64,
+    key: &IdempotencyKey,
+    created: Created,
+    outcomes: Vec<FieldOutcome>,
+) {
+    let row = serde_json::to_vec(&Record { time, created, outcomes }).unwrap_or_default();
     pages.put(Table::Meta, &by_key(key), row);
     pages.put(Table::Meta, &by_time(time, key), Vec::new());
 }
@@ -151,9 +160,9 @@ pub(crate) fn claim(
     time: i64,
     key: &IdempotencyKey,
 ) -> Result<bool, CommandError> {
-    let is_new = look_up(pages, key)?.created.is_none();
+    let is_new = look_up(pages, key)?.result.is_none();
     if is_new {
-        record(pages, time, key, Created::Opaque);
+        record(pages, time, key, Created::Opaque, Vec::new());
     }
     Ok(is_new)
 }

@@ -18,7 +18,8 @@ pub struct Outcome<T> {
     pub answer: T,
     /// Empty for the retry of a request with an idempotency key, which changes nothing.
     pub effects: Effects,
-    /// The result for each field of a saved event, a write-back, or a publication with a time or an ETag. Empty for a retry.
+    /// The result for each field of a saved event, a write-back, or a publication with a time or an ETag.
+    /// A retry has the original ones.
     pub outcomes: Vec<FieldOutcome>,
     /// The surprising effects. A [`Written`](super::Written) has them among its own warnings instead.
     pub warnings: Vec<String>,
