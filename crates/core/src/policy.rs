@@ -27,6 +27,7 @@ pub(crate) mod readable;
 pub(crate) mod selection;
 pub(crate) mod sender_time;
 mod succession;
+pub(crate) mod term_edits;
 pub(crate) mod text;
 pub(crate) mod timeline;
 pub(crate) mod write_back;

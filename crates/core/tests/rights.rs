@@ -60,6 +60,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         PolicyEvent::from_json(publication).unwrap().into(),
+        fasti_core::command::EditTerms::default().into(),
         Put { uid: "a".into(), event: event.clone(), condition: condition.clone() }.into(),
         Patch { uid: "a".into(), patch: event.clone(), condition: condition.clone() }.into(),
         Cancel { uid: uid.clone(), condition: condition.clone() }.into(),

@@ -35,7 +35,7 @@ use crate::write::handlers::selection::Selection;
 use crate::write::handlers::{
     app_splits, approvals, bookings, caldav, conflicts, erase, erase_person, events, file_import,
     hand_over, import, levels, meeting_edits, members, plan, reinstate, resources, retention,
-    rewrite, settings, sign_off, split, undo,
+    rewrite, settings, sign_off, split, term_edits, undo,
 };
 use crate::write::interpret::Change;
 use crate::write::reason::PendingReason;
@@ -171,6 +171,7 @@ impl Dispatcher<'_> {
                     Transaction::new(log, calendars, notes, actor, now.wall, is_catching_up);
                 Publisher { outbox, loops }.publish(&mut tx, now, &request)
             }),
+            Command::EditTerms(request) => self.write(actor, request, term_edits::edit),
             Command::Put(put) => self.write(actor, put, |tx, put| {
                 crate::write::handlers::attachments::retry_without(
                     tx,

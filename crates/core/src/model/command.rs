@@ -68,7 +68,7 @@ pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
     ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
-pub use crate::model::{CheckAdmission, Links, OfficeLinks};
+pub use crate::model::{CheckAdmission, EditTerms, Links, OfficeLinks};
 pub use crate::model::{
     CopyOutcome, ImportCopy, Observation, Provenance, SaveSyncToken, Scheduling,
 };
@@ -97,7 +97,7 @@ pub(crate) type Reply = Result<Answer, CommandError>;
 commands! {
     /// The event was written, or already was as wanted.
     Written(Written) for Publish(PolicyEvent), Put, Patch, Restore, Cancel, Save, Discard,
-        PutObject, DeleteObject, MoveObject, Respond, EditCalendar, Resolve;
+        PutObject, DeleteObject, MoveObject, Respond, EditCalendar, Resolve, EditTerms;
     /// False if it was not, as a state of the event is on its way to the system: what that has may be another thing by
     /// now.
     TakenOver(bool) for ImportEdit;

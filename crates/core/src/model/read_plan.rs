@@ -2,7 +2,7 @@
 //!
 //! A plan names entries and holds none of their content. Making one reads no rows. `report::planned` executes it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 
@@ -92,6 +92,10 @@ pub struct PolicyCalendarPlan {
     pub erasures: u64,
     /// Whether entries await merging. Until they are merged, a snapshot can still show erased events.
     pub is_merging: bool,
+    /// The number of requests to erase a person.
+    pub person_erasures: u64,
+    /// The names of the fields that have an open conflict, by the policy's UID.
+    pub(crate) conflicts: BTreeMap<String, BTreeSet<String>>,
     pub(crate) plan: ReadPlan,
 }
 

@@ -61,16 +61,22 @@ impl Document {
 
     /// The well-formed documents that a publication names, in any period.
     pub fn in_publication(publication: &PolicyEvent) -> Vec<Self> {
-        // A write-back's payload is not parsed yet.
         let PolicyEvent { terms, data, .. } = publication;
-        let amendments = terms.get(AMENDMENTS.member).or_else(|| data.get(AMENDMENTS.name));
+        let mut documents = Self::named(terms.get(AMENDMENTS.member), terms.get(DOCUMENTS.member));
+        // A write-back's payload is not parsed yet.
+        documents.extend(Self::in_payload(data));
+        documents
+    }
+
+    /// Like [`Self::in_publication`], for a payload's fields.
+    pub fn in_payload(payload: &Object) -> Vec<Self> {
+        Self::named(payload.get(AMENDMENTS.name), payload.get(DOCUMENTS.name))
+    }
+
+    fn named(amendments: Option<&Value>, list: Option<&Value>) -> Vec<Self> {
         let amended = amendments.and_then(Value::as_object).into_iter().flatten();
         let lists = amended.filter_map(|(_, fields)| fields.get(DOCUMENTS.name));
-        lists
-            .chain(terms.get(DOCUMENTS.member))
-            .chain(data.get(DOCUMENTS.name))
-            .flat_map(listed)
-            .collect()
+        lists.chain(list).flat_map(listed).collect()
     }
 }
 

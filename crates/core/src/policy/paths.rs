@@ -3,8 +3,9 @@
 use jiff::civil::Date;
 use serde_json::Value;
 
+use super::amendments::{self, ORIGINAL};
 use super::fields::{AMENDMENTS, END, FROM, MEETING, START, Scope, Term};
-use super::{STATUS, parse_day};
+use super::{STATUS, marks, parse_day};
 use crate::base::error::{CommandError, Object};
 use crate::events::event::{self, Flat};
 
@@ -40,9 +41,30 @@ pub(crate) fn target(path: &str, from: Option<Date>) -> String {
         .map_or_else(|| path.to_owned(), |day| in_amendment(day, path))
 }
 
+/// The path in a payload that corresponds to a stored one.
+pub(crate) fn of_stored(path: &str) -> Option<String> {
+    Some(match amendments::locate(path) {
+        Some((ORIGINAL, name)) => name.to_owned(),
+        Some((day, marks::REMOVED)) => in_amendment(day, "").trim_end_matches('/').to_owned(),
+        Some((day, name)) => in_amendment(day, name),
+        None if path == "status" => STATUS.to_owned(),
+        None => {
+            Term::at(path).and_then(|term| Some(format!("{}{}", term.name, term.rest_of(path)?)))?
+        }
+    })
+}
+
 /// The payload field that a path belongs to.
 pub(crate) fn name(path: &str) -> String {
     event::keys(path).next().unwrap_or_default()
+}
+
+/// The field that a path changes, in any period. The removal of an amendment changes `fasti:amendments`.
+pub(crate) fn name_in_any_period(path: &str) -> String {
+    match split(path) {
+        (Some(_), "") => AMENDMENTS.name.to_owned(),
+        (_, rest) => name(rest),
+    }
 }
 
 /// Whether a path says how to apply a publication, and is no change itself.

@@ -21,7 +21,7 @@ const MEMBER: &str = "sent";
 pub(crate) const LEAD_MAX: i64 = 5 * 60 * 1_000_000;
 
 pub(crate) const OUTDATED: &str =
-    "not applied, because Fasti has a change that is newer than this write-back's time";
+    "not applied, because Fasti has a change that is newer than this edit's time";
 const OVERTAKEN: &str =
     "not applied, because Fasti has a value that is newer than this publication's time";
 pub(crate) const AHEAD: &str = "\"time\" is more than five minutes ahead of this node's clock, so it counts as now; check the sender's clock";
@@ -55,8 +55,8 @@ pub(crate) struct SentTimes {
 #[derive(Default)]
 pub(crate) struct Sender {
     pub(crate) time: Option<i64>,
-    /// The credential and the CloudEvent's source.
-    pub(crate) source: String,
+    /// The credential and the CloudEvent's source. Without one, the sender's own changes are not ordered by their times.
+    pub(crate) source: Option<String>,
     /// The salt of the policy's first edit. Once that is erased, no repeated value can be guessed from its hash.
     pub(crate) salt: [u8; 16],
     pub(crate) times: SentTimes,
@@ -67,10 +67,10 @@ pub(crate) struct Sender {
 impl Sender {
     /// Notes that this publication sets a field. A parent with a trailing slash says that something inside it was set.
     pub(crate) fn record(&mut self, paths: &[String]) {
-        let Some(time) = self.time else { return };
         for path in paths {
             for path in parents(path).map(|parent| format!("{parent}/")).chain([path.clone()]) {
-                let latest = self.times.fields.entry(self.tag(&path)).or_insert(time);
+                let Some((time, tag)) = self.time.zip(self.tag(&path)) else { return };
+                let latest = self.times.fields.entry(tag).or_insert(time);
                 *latest = time.max(*latest);
             }
         }
@@ -93,7 +93,9 @@ impl Sender {
 
     /// Whether a later publication of the same source has set a field.
     fn is_superseded(&self, paths: &[String]) -> bool {
-        let is_later = |path: &str| self.times.fields.get(&self.tag(path)).copied() > self.time;
+        let is_later = |path: &str| {
+            self.tag(path).and_then(|tag| self.times.fields.get(&tag).copied()) > self.time
+        };
         paths.iter().any(|path| {
             is_later(path) || is_later(&format!("{path}/")) || parents(path).any(is_later)
         })
@@ -116,8 +118,8 @@ impl Sender {
         Tag::of(&format!("\0{}\0{path}\0{}", hex::encode(self.salt), json!(value)))
     }
 
-    fn tag(&self, path: &str) -> Tag {
-        Tag::of(&format!("{}\0{path}", self.source))
+    fn tag(&self, path: &str) -> Option<Tag> {
+        Some(Tag::of(&format!("{}\0{path}", self.source.as_ref()?)))
     }
 }
 
@@ -131,8 +133,11 @@ impl Sent {
         let source =
             envelope.get("specversion").and(envelope.get("source")).and_then(Value::as_str);
         let source = source.filter(|_| !is_delivery).unwrap_or_default().to_owned();
-        let sent = Self { time: time.as_microsecond(), source, is_delivery };
-        publication.terms.insert(MEMBER.into(), json!(sent));
+        Self { time: time.as_microsecond(), source, is_delivery }.add_to(publication);
+    }
+
+    pub(crate) fn add_to(self, publication: &mut PolicyEvent) {
+        publication.terms.insert(MEMBER.into(), json!(self));
     }
 
     pub(crate) fn of(publication: &PolicyEvent) -> Option<Self> {

@@ -12,7 +12,7 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 pub(crate) use self::base::{Base, Delivered, Schedule, record_of, value};
-pub(crate) use self::copies::Copies;
+pub(crate) use self::copies::{Copies, ENVELOPE};
 pub(crate) use self::fingerprint::Salt;
 use self::periods::Periods;
 pub(crate) use self::values::History;
@@ -26,7 +26,7 @@ use crate::events::event::{self, Flat, Leaf};
 use crate::events::status::Status;
 
 /// The member of a delivered CloudEvent's data that has the whole payload.
-const PAYLOAD: &str = "fasti:payload";
+pub(super) const PAYLOAD: &str = "fasti:payload";
 /// The other members of that data that are not the policy's fields.
 const METADATA: [&str; 6] = ["uid", "version", "state", "event", "approval", "fasti:conflict"];
 
@@ -119,7 +119,7 @@ pub(crate) fn merge(
         }
     }
 
-    let (mut after, mut collisions) = (held.clone(), Flat::new());
+    let (mut after, mut collisions, mut seen) = (held.clone(), Flat::new(), Vec::new());
     after.is_ended = kind == PolicyKind::Cancel || held.is_ended && kind != PolicyKind::Start;
     after
         .amended
@@ -136,6 +136,7 @@ pub(crate) fn merge(
             && !is_own_doing(salt, held, &target, working_copy)
         {
             collisions.insert(path.clone(), leaf.clone());
+            seen.extend(held.has_seen(&target, current).then(|| path.clone()));
         }
     }
     let (mut merges, mut partial) = (Vec::new(), Vec::new());
@@ -144,9 +145,10 @@ pub(crate) fn merge(
         let sides =
             values::Sides { salt, held, stored: &stored, adopted: adopted.as_ref(), history };
         for (path, own) in collisions.clone() {
-            let is_newer = !sender.is_outdated(&aliases(&path));
+            let is_seen = seen.contains(&path);
+            let is_newer = is_seen || !sender.is_outdated(&aliases(&path));
             let Some([result, other]) = sides.merge(&path, from, &own, is_newer) else { continue };
-            let rival = Some(other).filter(|other| *other != result);
+            let rival = Some(other).filter(|other| *other != result && !is_seen);
             if rival.is_some() && !is_newer {
                 // Nothing of it may remain to be written.
                 if stored.pointer(&format!("/{}", paths::target(&path, from)))
@@ -165,6 +167,7 @@ pub(crate) fn merge(
             merges.push(MergedValue { name: paths::split(&path).1.to_owned(), result, own, rival });
         }
     }
+    collisions.retain(|path, _| !seen.contains(path));
     let mut undoing = Vec::new();
     if let Some((history, from)) = history.zip(from) {
         let amendment = values::NewAmendment { salt, held, from, working_copy, history };
@@ -244,7 +247,7 @@ fn is_own_doing(salt: Salt, held: &Base, path: &str, working_copy: &Object) -> b
 /// The policy's fields in a request. A CloudEvent's data has most of them twice, and the system may have edited either.
 fn payload_of(salt: Salt, delivered: &Base, request: &PolicyEvent) -> Result<Object, CommandError> {
     let mut record = request.data.clone();
-    record.retain(|name, _| ![BASE, copies::ENVELOPE].contains(&name.as_str()));
+    record.retain(|name, _| ![BASE, ENVELOPE].contains(&name.as_str()));
     if let Some(Value::Object(payload)) = record.shift_remove(PAYLOAD) {
         record.retain(|name, _| !METADATA.contains(&name.as_str()));
         let changed = |side: &Object| {

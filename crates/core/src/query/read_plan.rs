@@ -10,6 +10,7 @@ use crate::model::read_plan::{
 use crate::policy;
 use crate::state::approvals::Policy;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::conflicts;
 
 impl PolicyRange {
     pub(crate) fn is_filtered(&self) -> bool {
@@ -52,6 +53,11 @@ impl ReadPlan {
             time_zone: settings.time_zone,
             erasures: log.erasures().all().len() as u64,
             is_merging: calendars.merge_queue().is_pending(),
+            person_erasures: calendars.retention().person_requests().count() as u64,
+            conflicts: uids
+                .iter()
+                .map(|uid| (uid.clone(), conflicts::field_names(log, calendars, uid)))
+                .collect(),
             plan: Self::of_events(
                 cx,
                 ReadScope::Range(PolicyRange::default()),

@@ -35,6 +35,7 @@ pub(crate) mod sign_off;
 pub(crate) mod split;
 mod submission;
 pub(crate) mod sweep;
+pub(crate) mod term_edits;
 pub(crate) mod timed;
 pub(crate) mod undo;
 pub(crate) mod write_back;

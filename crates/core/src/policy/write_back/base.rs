@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::three_way::normalized;
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -36,6 +37,10 @@ pub(crate) struct Base {
     /// The same without the changes made with `fasti:from`, which the system's `fasti:amendments` need not repeat.
     #[serde(skip)]
     pub(crate) listed: Schedule,
+    /// Other values that the author of an edit has seen, by path. They merge like unseen ones, but lose every clash
+    /// without a conflict. Null stands for an absent field.
+    #[serde(skip)]
+    pub(crate) seen: Vec<(String, Value)>,
 }
 
 /// The facts about a delivery that a [`Base`] records.
@@ -53,17 +58,24 @@ pub(crate) struct Delivered<'a> {
 impl Base {
     pub(crate) fn new(salt: Salt, delivered: Delivered<'_>) -> Self {
         let Delivered { terms, day, kind, is_ended, uncut } = delivered;
-        let mut base = Self { kind: kind.to_owned(), is_ended, ..Self::default() };
-        for (from, fields) in amendments::begun(terms, day) {
+        let values = Self::of_values(salt, &record_of(terms, terms), terms, day);
+        let mut base = Self { kind: kind.to_owned(), is_ended, ..values };
+        if let Some(event) = uncut {
+            base.own_end.insert(Fingerprint::default()).set(salt, END.name, END.value(event));
+        }
+        base
+    }
+
+    /// A record with these values, which `version` supplied on `day`.
+    pub(crate) fn of_values(salt: Salt, values: &Flat, version: &Object, day: Date) -> Self {
+        let mut base = Self::default();
+        for (from, fields) in amendments::begun(version, day) {
             for name in fields.keys() {
                 base.periods.entry(salt.digest(name)).or_default().push(from.to_string());
             }
         }
-        for (path, leaf) in record_of(terms, terms) {
-            base.set(salt, &path, &path, &leaf);
-        }
-        if let Some(event) = uncut {
-            base.own_end.insert(Fingerprint::default()).set(salt, END.name, END.value(event));
+        for (path, leaf) in values {
+            base.set(salt, path, path, leaf);
         }
         base
     }
@@ -91,6 +103,12 @@ impl Base {
     /// Whether the system has seen or written this value.
     pub(super) fn knows(&self, salt: Salt, path: &str, value: Option<&Value>) -> bool {
         self.has(salt, &self.schedule, path, value)
+    }
+
+    /// Whether this is one of the other values that the author has seen.
+    pub(super) fn has_seen(&self, path: &str, value: Option<&Value>) -> bool {
+        let value = || normalized(value.unwrap_or(&Value::Null));
+        self.seen.iter().any(|(other, seen)| other == path && normalized(seen) == value())
     }
 
     /// Records a change to a path of the record, which writes `target`.

@@ -9,7 +9,7 @@ use crate::base::error::Object;
 use crate::policy::{PolicyEvent, published_amendments};
 
 /// The member of a write-back's data that has the copies from a plain delivery. It is never stored.
-pub(super) const ENVELOPE: &str = "fasti:envelope";
+pub(crate) const ENVELOPE: &str = "fasti:envelope";
 
 const NAMES: [&str; 2] = ["event", "amendments"];
 

@@ -1,15 +1,20 @@
 //! Reads the adopted policies in this office's calendars, for a copy that follows the change feed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use crate::base::disk::Disk;
 use crate::base::error::CommandError;
+use crate::events::status::Status;
 use crate::model::read_plan::PolicyCalendarPlan;
-use crate::policy::{self, parts};
+use crate::policy::fields::AMENDMENTS;
+use crate::policy::write_back::record_of;
+use crate::policy::{self, parts, paths};
 use crate::query::reader::Reader;
 use crate::query::views::terms;
+use crate::replication::statement::Statement;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 
@@ -25,12 +30,43 @@ impl PolicyCalendarPlan {
         self.plan.open(disk, false, None)?.finish(|log, calendars| {
             let (scope, reader) = (Scope::now(log, calendars), Reader::office(&**disk));
             let ids = self.plan.uids.iter().filter_map(|uid| policy::candidate_id(uid));
-            ids.map(|id| Ok((id.to_owned(), entry(scope, reader, id)?))).collect()
+            ids.map(|id| {
+                Ok((id.to_owned(), entry(scope, reader, id, self.conflicts.get(&policy::uid(id)))?))
+            })
+            .collect()
+        })
+    }
+
+    /// Whether an erasure after the first `known` ones concerns one of these policies. An unreadable one may.
+    ///
+    /// # Errors
+    /// If the disk cannot be read.
+    pub fn erases_any(
+        &self,
+        disk: &Arc<dyn Disk>,
+        known: u64,
+        ids: &BTreeSet<String>,
+    ) -> Result<bool, CommandError> {
+        self.plan.open(disk, false, None)?.finish(|log, calendars| {
+            let policies = BTreeSet::from_iter(
+                ids.iter().map(|id| calendars.documents().about(&policy::uid(id))),
+            );
+            Ok(self.plan.erasures.iter().skip(known as usize).any(|at| match log.statement(*at) {
+                Some(Statement::Erase(erasure)) => {
+                    erasure.events.iter().any(|event| policies.contains(event))
+                }
+                _ => true,
+            }))
         })
     }
 }
 
-fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>, CommandError> {
+fn entry(
+    scope: Scope<'_>,
+    reader: Reader<'_>,
+    id: &str,
+    conflicts: Option<&BTreeSet<String>>,
+) -> Result<Option<Value>, CommandError> {
     let (Scope { log, calendars, .. }, uid) = (scope, policy::uid(id));
     let copy = calendars
         .event(log, &uid)
@@ -58,5 +94,25 @@ fn entry(scope: Scope<'_>, reader: Reader<'_>, id: &str) -> Result<Option<Value>
         "timeline": terms::timeline(&record, &[office]),
         "meetings": meetings,
         "deadlines": Vec::from_iter(deadlines),
+        "pending": pending_fields(&record),
+        "conflicts": Vec::from_iter(conflicts.into_iter().flatten()),
     })))
+}
+
+/// The names of the fields with a change that awaits approval, in any period.
+fn pending_fields(record: &PolicyRecord<'_>) -> BTreeSet<String> {
+    let Some(adopted) = record.adopted.as_ref().filter(|_| record.awaits_approval()) else {
+        return BTreeSet::new();
+    };
+    let working = record.working().event.object();
+    let [old, new] = [adopted, working].map(|version| record_of(version, version));
+    let is_change = |path: &&String| {
+        !old.get(*path).zip(new.get(*path)).is_some_and(|(old, new)| old.means(new))
+    };
+    // A record without amendments has an empty list of them.
+    let changed =
+        old.keys().chain(new.keys()).filter(|path| *path != AMENDMENTS.name).filter(is_change);
+    let changes_status = Status::has_cancellation(adopted) != Status::has_cancellation(working);
+    let status = changes_status.then(|| policy::STATUS.to_owned());
+    changed.map(|path| paths::name_in_any_period(path)).chain(status).collect()
 }

@@ -12,7 +12,7 @@ mod writes;
 
 use std::collections::BTreeSet;
 
-pub(crate) use self::listing::{is_open, open, slice};
+pub(crate) use self::listing::{field_names, is_open, open, slice};
 use super::adoption::Scope;
 use super::history;
 use crate::events::event::{self, Flat};

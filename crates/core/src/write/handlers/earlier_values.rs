@@ -1,4 +1,4 @@
-//! Finds the value that a write-back started from. Its base has only a digest.
+//! Finds the value that a write-back started from. A delivery's base has only a digest.
 
 use std::cell::OnceCell;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::publisher;
 use crate::base::error::Object;
-use crate::events::event::Leaf;
+use crate::events::event::{Flat, Leaf};
 use crate::policy::amendments::locate;
 use crate::policy::fields::REVIEW;
 use crate::policy::write_back::History;
@@ -27,12 +27,14 @@ const MERGES_MAX: usize = 8;
 pub(super) struct Earlier<'a, 't> {
     tx: &'a Transaction<'t>,
     request: &'a PolicyEvent,
+    /// The values of the base, if the request states them.
+    stated: &'a Flat,
     protected: OnceCell<Option<Object>>,
 }
 
 impl<'a, 't> Earlier<'a, 't> {
-    pub(super) fn new(tx: &'a Transaction<'t>, request: &'a PolicyEvent) -> Self {
-        Self { tx, request, protected: OnceCell::new() }
+    pub(super) fn new(tx: &'a Transaction<'t>, request: &'a PolicyEvent, stated: &'a Flat) -> Self {
+        Self { tx, request, stated, protected: OnceCell::new() }
     }
 }
 
@@ -54,6 +56,9 @@ impl History for Earlier<'_, '_> {
     }
 
     fn find(&self, name: &str, test: &dyn Fn(&Value) -> bool) -> Option<Value> {
+        if let Some(stated) = self.stated.get(name).filter(|leaf| test(&leaf.to_json())) {
+            return self.stored_form(name, stated);
+        }
         let (log, calendars, uid) = (self.tx.log(), self.tx.calendars(), self.request.uid());
         let is_field = |path: &String| locate(path).is_some_and(|(_, field)| field == name);
         let mut writers: Vec<Index> = Vec::new();

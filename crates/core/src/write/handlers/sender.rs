@@ -5,10 +5,8 @@ use std::collections::BTreeSet;
 use crate::base::mutation::{Mutation, is};
 use crate::events::document::author;
 use crate::events::event::{self, Leaf};
-use crate::policy::amendments::{self, ORIGINAL};
-use crate::policy::fields::Term;
 use crate::policy::sender_time::{AHEAD, LEAD_MAX, Sender, Sent};
-use crate::policy::{PolicyEvent, STATUS, marks, paths};
+use crate::policy::{PolicyEvent, amendments, marks, paths};
 use crate::replication::log::graph::Index;
 use crate::replication::statement::annotation::Cause;
 use crate::state::calendars::documents::edit_of;
@@ -31,7 +29,7 @@ pub(super) fn load(
     }
     let (uid, now) = (request.uid(), tx.time().saturating_mul(1000));
     let time = if is_too_far_ahead(tx, time) { now } else { time };
-    let source = format!("{}\0{source}", tx.actor().name().unwrap_or_default());
+    let source = Some(format!("{}\0{source}", tx.actor().name().unwrap_or_default()));
     let times = tx.calendars().sent().get(&uid);
     let graph = tx.log().graph();
     let first = tx.calendars().documents().created(graph, &uid);
@@ -46,7 +44,7 @@ pub(super) fn load(
     } else {
         retain_adopted(tx, &uid, &mut newer);
     }
-    sender.newer.extend(newer.iter().filter_map(|write| in_payload(&write.path)));
+    sender.newer.extend(newer.iter().filter_map(|write| paths::of_stored(&write.path)));
     Some(sender)
 }
 
@@ -138,20 +136,5 @@ fn newer_below_level_4(tx: &Transaction<'_>, uid: &str, sender: &Sender) -> BTre
     };
     let edits = history::edits(tx.log(), tx.calendars(), uid).into_iter().filter(is_newer);
     let fields = edits.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields);
-    fields.filter_map(|(path, _)| in_payload(&path)).collect()
-}
-
-/// The path in a payload that corresponds to a stored one.
-fn in_payload(path: &str) -> Option<String> {
-    Some(match amendments::locate(path) {
-        Some((ORIGINAL, name)) => name.to_owned(),
-        Some((day, marks::REMOVED)) => {
-            paths::in_amendment(day, "").trim_end_matches('/').to_owned()
-        }
-        Some((day, name)) => paths::in_amendment(day, name),
-        None if path == "status" => STATUS.to_owned(),
-        None => {
-            Term::at(path).and_then(|term| Some(format!("{}{}", term.name, term.rest_of(path)?)))?
-        }
-    })
+    fields.filter_map(|(path, _)| paths::of_stored(&path)).collect()
 }

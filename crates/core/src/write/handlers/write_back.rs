@@ -3,31 +3,63 @@
 use super::earlier_values::Earlier;
 use super::{events, publisher, sender};
 use crate::base::error::{CommandError, Condition, Written};
-use crate::events::event::FieldEdits;
+use crate::events::event::{FieldEdits, Flat};
 use crate::events::overwrite;
-use crate::policy::PolicyEvent;
-use crate::policy::sender_time::OUTDATED;
+use crate::policy::sender_time::{OUTDATED, Sender};
 use crate::policy::write_back::{Base, Merged, Salt, merge};
+use crate::policy::{FieldOutcome, PolicyEvent};
 use crate::state::calendars::documents::edit_of;
 use crate::write::authorship::AuthorTime;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
-const OVERWROTE: &str = "this write-back replaced a change that was made after its base; the other value is listed as a conflict";
+const OVERWROTE: &str = "this edit replaced a change that was made after its base; the other value is listed as a conflict";
 
-/// `held` began as `delivered`, which had this `version`. Also returns the system's new record, unless the request is an
-/// echo, and whether any change had another result than its sender may expect.
+/// The record that an edit started from.
+pub(super) struct Origin<'a> {
+    pub(super) salt: Salt,
+    /// The delivered record, and the one that its holder has had since.
+    pub(super) bases: [&'a Base; 2],
+    /// The record's values, if the request states them.
+    pub(super) values: &'a Flat,
+    pub(super) sender: Sender,
+}
+
+/// The result of [`apply`].
+pub(super) struct Applied {
+    pub(super) written: Written,
+    /// The caller reports them.
+    pub(super) outcomes: Vec<FieldOutcome>,
+    /// The holder's new record, unless the request is an echo.
+    held: Option<Base>,
+}
+
+/// The second base began as the first, which was delivered with this `version`. Also returns the system's new record,
+/// unless the request is an echo, and whether any change had another result than its sender may expect.
 pub(crate) fn write_back(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
     (salt, version): (Salt, u64),
-    [delivered, held]: [&Base; 2],
+    bases: [&Base; 2],
 ) -> Result<(Written, Option<Base>, bool), CommandError> {
+    let sender = sender::load(tx, request, Some(version)).unwrap_or_default();
+    let origin = Origin { salt, bases, values: &Flat::new(), sender };
+    let Applied { mut written, outcomes, held } = apply(tx, request, origin)?;
+    let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
+    tx.report(outcomes, written.pending, &mut written.warnings);
+    Ok((written, held, is_unexpected))
+}
+
+/// Merges the changes of a record into the working copy.
+pub(super) fn apply(
+    tx: &mut Transaction<'_>,
+    request: &PolicyEvent,
+    Origin { salt, bases: [delivered, held], values, mut sender }: Origin<'_>,
+) -> Result<Applied, CommandError> {
     let (uid, first_new) = (request.uid(), tx.log().graph().len());
     let current = tx.event(&uid)?.event.into_object();
-    let mut sender = sender::load(tx, request, Some(version)).unwrap_or_default();
     let run = |tx: &Transaction<'_>, bases, sender: &mut _| {
-        let history = tx.is_level_4().then(|| Earlier::new(tx, request));
+        let history = tx.is_level_4().then(|| Earlier::new(tx, request, values));
         merge(salt, bases, request, &current, sender, history.as_ref().map(|found| found as _))
     };
     let Merged { write, mut outcomes, after } = run(tx, [delivered, held], &mut sender)?;
@@ -58,7 +90,5 @@ pub(crate) fn write_back(
     sender::store(tx, &uid, sender, first_new);
     written.warnings.extend_from_slice(&request.warnings);
     written.warnings.extend(sender::warning(tx, request));
-    let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
-    tx.report(outcomes, written.pending, &mut written.warnings);
-    Ok((written, (!is_echo).then_some(after), is_unexpected))
+    Ok(Applied { written, outcomes, held: (!is_echo).then_some(after) })
 }

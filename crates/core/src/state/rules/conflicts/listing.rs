@@ -1,8 +1,10 @@
 //! Lists the open conflicts, whole or in slices that are cheap enough to run between writes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Conflict, Position, from_mark};
+use crate::policy::fields::{END, START};
+use crate::policy::{STATUS, paths};
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
@@ -83,6 +85,21 @@ fn open_from<'a>(
     });
     let forks = forks.map(|(log, seq)| Conflict::Fork { log, seq });
     of_events.chain(policies).chain(bookings).chain(forks)
+}
+
+/// The payload fields of a policy that have an open conflict. A conflict about the schedule concerns both days.
+pub(crate) fn field_names(log: &Replica, calendars: &CalendarState, uid: &str) -> BTreeSet<String> {
+    let names = |conflict| match conflict {
+        Conflict::Field { path, .. } => {
+            Vec::from_iter(paths::of_stored(&path).map(|path| paths::name_in_any_period(&path)))
+        }
+        Conflict::Time { .. } => vec![START.name.to_owned(), END.name.to_owned()],
+        Conflict::Canceled { .. } => vec![STATUS.to_owned()],
+        _ => Vec::new(),
+    };
+    let open =
+        calendars.conflicts().marks_of(uid).filter_map(|mark| from_mark(log, calendars, uid, mark));
+    open.flat_map(names).collect()
 }
 
 /// Whether [`open`] lists a conflict.

@@ -1,0 +1,35 @@
+//! The request that edits a policy from the values that its author saw.
+
+use jiff::civil::Date;
+use serde_json::Value;
+
+use crate::base::error::Object;
+
+requests! {
+    /// Edit a policy's terms, given the values that the author saw.
+    EditTerms(EditTerms) for Office;
+}
+
+/// Edits a policy's terms like a write-back, but its base is a set of values instead of a delivery.
+///
+/// With [`WithEffects`](super::command::WithEffects), every changed field has an outcome.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct EditTerms {
+    /// The policy ID.
+    pub policy: String,
+    /// The edited fields before the edit, under their names in a payload.
+    pub base: Object,
+    /// The same fields after it, and directives such as `fasti:from`. A field that only the base has is cleared.
+    pub terms: Object,
+    /// Other values that the author has seen, by path. Replacing one is no conflict. Null stands for an absent field.
+    pub seen: Vec<(String, Value)>,
+    /// The timeline that the author saw. Replacing an amended value that it shows is no conflict.
+    pub timeline: Value,
+    /// The day whose terms the author saw. The default is today.
+    pub day: Option<Date>,
+    /// Whether the author means to add the policy. Then `base` and `terms` have all fields.
+    pub is_new: bool,
+    /// The author's time, as Unix time in seconds.
+    pub time: Option<i64>,
+}

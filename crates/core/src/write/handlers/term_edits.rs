@@ -1,0 +1,124 @@
+//! Applies an edit of a policy's terms that states the values which its author saw.
+
+use serde_json::Value;
+
+use super::earlier_values::Earlier;
+use super::{events, sender, write_back};
+use crate::base::error::{CommandError, Object, Written, invalid};
+use crate::events::event::Leaf;
+use crate::model::EditTerms;
+use crate::policy::fields::{FROM, ID, REVIEW};
+use crate::policy::outcomes::OutcomeKind::{Applied, NotApplied};
+use crate::policy::sender_time::{Sender, Sent};
+use crate::policy::term_edits::{Edited, shown_amendments, value_within};
+use crate::policy::write_back::{Base, History as _, Salt};
+use crate::policy::{self, FieldOutcome, PolicyEvent, PolicyKind, paths};
+use crate::state::rules::{history, meetings};
+use crate::write::authorship::AuthorTime;
+use crate::write::transaction::Transaction;
+
+const TAKEN: &str = "another policy already has this ID. It may be a draft, await approval, or apply only to other offices";
+const RESPELLED: &str = "this is another spelling of the field's value, so it changes nothing";
+const ALONE: &str = "it applies to no changed field; set it in the same change as the fields";
+
+pub(crate) fn edit(tx: &mut Transaction<'_>, request: EditTerms) -> Result<Written, CommandError> {
+    let uid = policy::uid(&request.policy);
+    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+    let edited = Edited::between(&request.policy, request.base.clone(), request.terms.clone())?;
+    let (mut written, mut outcomes) = match (tx.event(&uid).is_ok(), request.is_new) {
+        (false, true) => add(tx, &request)?,
+        (false, false) => return Err(CommandError::UnknownPolicy(request.policy)),
+        (true, true) if !is_own(tx, &uid) => return Err(invalid(ID.name, TAKEN)),
+        (true, _) => change(tx, &request, &edited)?,
+    };
+    let is_silent = |path: &&String| !outcomes.iter().any(|stated| stated.field == **path);
+    let mut rest = Vec::from_iter(
+        edited.paths.iter().filter(is_silent).map(|path| (path.as_str(), RESPELLED)),
+    );
+    let directives = [FROM.name, REVIEW.name].into_iter().filter(|_| edited.paths.is_empty());
+    rest.extend(
+        directives.filter(|name| edited.record.contains_key(*name)).map(|name| (name, ALONE)),
+    );
+    outcomes.extend(rest.into_iter().map(|(path, reason)| NotApplied.of(path, Some(reason))));
+    outcomes.extend(edited.refused);
+    tx.report(outcomes, written.pending, &mut written.warnings);
+    Ok(written)
+}
+
+fn add(
+    tx: &mut Transaction<'_>,
+    request: &EditTerms,
+) -> Result<(Written, Vec<FieldOutcome>), CommandError> {
+    // The author's earlier edits of the policy were refused, so all fields are new.
+    let Edited { mut record, paths, .. } =
+        Edited::between(&request.policy, Object::new(), request.terms.clone())?;
+    record.insert(ID.name.into(), request.policy.as_str().into());
+    let mut publication = PolicyEvent::new(PolicyKind::Start, record)?;
+    let (sender, first_new) = (load_sender(tx, &mut publication, request), tx.log().graph().len());
+    tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
+    let mut written = events::publish(tx, &publication)?;
+    written.warnings.extend(sender::warning(tx, &publication));
+    written.pending |= !tx.policy(&written.uid).basis.is_adopted();
+    sender::store(tx, &written.uid, sender, first_new);
+    Ok((written, paths.iter().map(|path| Applied.of(path, None)).collect()))
+}
+
+fn change(
+    tx: &mut Transaction<'_>,
+    request: &EditTerms,
+    edited: &Edited,
+) -> Result<(Written, Vec<FieldOutcome>), CommandError> {
+    let id = Object::from_iter([(ID.name.to_owned(), request.policy.as_str().into())]);
+    let mut publication =
+        PolicyEvent { data: edited.record.clone(), ..PolicyEvent::new(PolicyKind::Update, id)? };
+    let sender = load_sender(tx, &mut publication, request);
+    let (record, salt) = (tx.policy(&publication.uid()), Salt([0; 16]));
+    let mut base =
+        Base::of_values(salt, &edited.base, record.content(), request.day.unwrap_or(record.today));
+    base.seen = shown_amendments(record.content(), &request.timeline);
+    drop(record);
+    base.seen.extend(seen_values(tx, &publication, request, edited));
+    let origin = write_back::Origin { salt, bases: [&base; 2], values: &edited.base, sender };
+    let write_back::Applied { written, outcomes, .. } =
+        write_back::apply(tx, &publication, origin)?;
+    Ok((written, outcomes))
+}
+
+/// The stored form of each value that the author has seen in a changed field, by the path that the change writes.
+fn seen_values(
+    tx: &Transaction<'_>,
+    publication: &PolicyEvent,
+    request: &EditTerms,
+    edited: &Edited,
+) -> Vec<(String, Value)> {
+    let from = edited.record.get(FROM.name).and_then(Value::as_str).and_then(policy::parse_day);
+    let (history, mut all) = (Earlier::new(tx, publication, &edited.base), Vec::new());
+    for path in &edited.paths {
+        let seen = request.seen.iter().filter_map(|(name, value)| value_within(name, value, path));
+        for value in seen.chain(edited.base.get(path).map(Leaf::to_json)) {
+            let stored =
+                Leaf::of(&value).and_then(|leaf| history.stored_form(paths::split(path).1, &leaf));
+            all.push((paths::target(path, from), stored.unwrap_or(value)));
+        }
+    }
+    all
+}
+
+/// The base says what the author has seen, so the time counts only against changes that it lacks.
+fn load_sender(tx: &Transaction<'_>, publication: &mut PolicyEvent, request: &EditTerms) -> Sender {
+    if let Some(seconds) = request.time {
+        Sent { time: seconds.saturating_mul(1_000_000), source: String::new(), is_delivery: false }
+            .add_to(publication);
+    }
+    Sender { source: None, ..sender::load(tx, publication, Some(0)).unwrap_or_default() }
+}
+
+/// Whether the actor created the policy.
+fn is_own(tx: &Transaction<'_>, uid: &str) -> bool {
+    let log = tx.log();
+    history::edits(log, tx.calendars(), uid).first().is_some_and(|at| {
+        let person = log.person_of(*at).filter(|name| !name.is_empty());
+        log.origin_of(*at) == log.origin()
+            && person.as_deref() == tx.actor().name().filter(|name| !name.is_empty())
+    })
+}
