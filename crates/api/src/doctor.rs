@@ -204,7 +204,7 @@ fn sync_loops(policies: &[String]) -> Check {
     )
 }
 
-fn list(items: impl IntoIterator<Item = impl Into<String>>) -> String {
+pub(crate) fn list(items: impl IntoIterator<Item = impl Into<String>>) -> String {
     let items: Vec<String> = items.into_iter().map(Into::into).collect();
     match items.split_at_checked(LISTED_MAX) {
         Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),

@@ -1,12 +1,14 @@
-//! The policy calendar as one Automerge document. It is derived from the log, and can always be rebuilt.
+//! The policy calendar as one Automerge document. It is derived from the log and can always be rebuilt,
+//! apart from the edits that it has yet to answer.
 //!
 //! One thread owns the document (see `document_keeper`). A [`PolicyDocument`] sends jobs to that thread.
 
 pub(crate) mod content;
-mod diff;
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, mpsc};
+use std::time::Instant;
 
 use axum::body::Bytes;
 use fasti_core::CommandError;
@@ -53,9 +55,13 @@ pub struct PolicyDocument {
     pub(crate) updates: Arc<watch::Sender<Option<String>>>,
     /// The error of the last update.
     pub(crate) error: watch::Receiver<Option<String>>,
+    /// When each user with unanswered changes is due.
+    pub(crate) due: watch::Receiver<BTreeMap<String, Instant>>,
 }
 
-type Work = Box<dyn FnOnce(Result<&mut Content, CommandError>) + Send>;
+/// Returns its reply, which is sent once its changes are stored.
+type Work = Box<dyn FnOnce(Result<&mut Content, CommandError>) -> Reply + Send>;
+type Reply = Box<dyn FnOnce(Result<(), CommandError>)>;
 
 pub(crate) enum Job {
     /// Runs after the document has caught up with the change feed.
@@ -73,7 +79,7 @@ impl PolicyDocument {
     pub async fn save(&self) -> Result<SavedDocument, CommandError> {
         let save = |content: &mut Content| SavedDocument {
             url: url(&content.checkpoint.id),
-            bytes: content.save(),
+            bytes: Bytes::from_owner(content.document.save()),
         };
         self.run(Job::Current, save).await
     }
@@ -87,15 +93,31 @@ impl PolicyDocument {
         self.run(Job::Current, |content| content.checkpoint.id.clone()).await
     }
 
+    /// Runs work on the document with this ID, as it is. `None` if it was replaced.
+    pub(crate) async fn run_on<T: Send + 'static>(
+        &self,
+        id: &str,
+        work: impl FnOnce(&mut Content) -> T + Send + 'static,
+    ) -> Result<Option<T>, CommandError> {
+        let id = id.to_owned();
+        self.run(Job::Immediate, move |content| {
+            (content.checkpoint.id == id).then(|| work(content))
+        })
+        .await
+    }
+
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         kind: fn(Work) -> Job,
         work: impl FnOnce(&mut Content) -> T + Send + 'static,
     ) -> Result<T, CommandError> {
         let (reply, result) = oneshot::channel();
+        let job: Work = Box::new(move |content| {
+            let value = content.map(work);
+            Box::new(move |stored| drop(reply.send(stored.and(value))))
+        });
         // A refused job drops its reply channel.
-        let _ =
-            self.jobs.try_send(kind(Box::new(move |content| drop(reply.send(content.map(work))))));
+        let _ = self.jobs.try_send(kind(job));
         result.await.map_err(|_| unavailable("the node is busy or shutting down"))?
     }
 }

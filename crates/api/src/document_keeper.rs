@@ -3,6 +3,7 @@
 //! It polls, so a write neither wakes it nor waits for it. A change is durable before any client receives it. Otherwise a
 //! crash would leave clients with changes that the node's document lacks.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -29,6 +30,8 @@ const BUSY_INTERVAL: Duration = Duration::from_secs(60);
 const PAUSE_FACTOR: u32 = 10;
 /// How long a new document waits for the engine to merge its entries.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Raise it when the policies get a new member, so that a stored document reads them all again.
+const CONTENT_VERSION: u32 = 2;
 /// More than the server has connections.
 const JOBS_MAX: usize = 1024;
 
@@ -39,6 +42,7 @@ pub struct DocumentKeeper {
     jobs: mpsc::Receiver<Job>,
     updates: Arc<watch::Sender<Option<String>>>,
     error: watch::Sender<Option<String>>,
+    due: watch::Sender<BTreeMap<String, Instant>>,
     content: Result<Content, CommandError>,
     /// The end and the duration of the last update.
     last_update: (Instant, Duration),
@@ -51,15 +55,19 @@ impl DocumentKeeper {
     pub fn new(node: &Handle, store: Option<Box<dyn DocumentStore>>) -> (Self, PolicyDocument) {
         let (sender, jobs) = mpsc::sync_channel(JOBS_MAX);
         let updates = Arc::new(watch::Sender::new(None));
-        let error = watch::Sender::new(None);
+        let (error, due) = (watch::Sender::new(None), watch::Sender::default());
         let document = PolicyDocument {
             jobs: sender,
             updates: Arc::clone(&updates),
             error: error.subscribe(),
+            due: due.subscribe(),
         };
         let (content, last_update) = (Err(not_loaded()), (Instant::now(), Duration::ZERO));
         let (node, last_change) = (node.clone(), (Instant::now(), 0));
-        (Self { node, store, jobs, updates, error, content, last_update, last_change }, document)
+        (
+            Self { node, store, jobs, updates, error, due, content, last_update, last_change },
+            document,
+        )
     }
 
     /// Blocks until [`PolicyDocument::stop`], or until the last [`PolicyDocument`] is dropped.
@@ -80,11 +88,26 @@ impl DocumentKeeper {
                 Err(RecvTimeoutError::Timeout) => continue,
                 Ok(Job::Stop) | Err(RecvTimeoutError::Disconnected) => return,
             };
-            // Jobs only read the document, so it stays valid.
-            let _ = catch_unwind(AssertUnwindSafe(|| {
-                work(self.content.as_mut().map_err(|error| error.clone()));
-            }));
+            let content = self.content.as_mut().map_err(|error| error.clone());
+            let reply = catch_unwind(AssertUnwindSafe(|| work(content)));
+            let stored = self.complete();
+            reply.into_iter().for_each(|reply| reply(stored.clone()));
         }
+    }
+
+    /// Stores what a job has changed. Fails if that is lost.
+    fn complete(&mut self) -> Result<(), CommandError> {
+        let Ok(content) = &mut self.content else { return Ok(()) };
+        if content.is_broken {
+            self.content = Err(not_loaded());
+            self.update();
+            return Err(unavailable("internal error"));
+        }
+        if content.document.has_unstored() || content.stale.is_some() {
+            content.schedule_answers();
+            self.update();
+        }
+        self.content.as_ref().map(drop).map_err(Clone::clone)
     }
 
     fn time_to_update(&self) -> Duration {
@@ -117,13 +140,7 @@ impl DocumentKeeper {
 
     fn update(&mut self) {
         let start = Instant::now();
-        let heads = |content: &Result<Content, CommandError>| {
-            content
-                .as_ref()
-                .map(|content| content.document.get_heads())
-                .map_err(ToString::to_string)
-        };
-        let before = heads(&self.content);
+        let before = self.content.as_ref().map(Content::version).map_err(ToString::to_string);
         let content = std::mem::replace(&mut self.content, Err(not_loaded())).ok();
         self.content =
             catch_unwind(AssertUnwindSafe(|| self.catch_up(content))).unwrap_or_else(|_| {
@@ -132,7 +149,9 @@ impl DocumentKeeper {
             });
         self.last_update = (Instant::now(), start.elapsed());
         self.error.send_replace(self.content.as_ref().err().map(ToString::to_string));
-        if heads(&self.content) == before {
+        let due = self.content.as_mut().map(Content::schedule_answers).unwrap_or_default();
+        self.due.send_if_modified(|old| std::mem::replace(old, due) != *old);
+        if self.content.as_ref().map(Content::version).map_err(ToString::to_string) == before {
             return;
         }
         self.updates
@@ -150,36 +169,69 @@ impl DocumentKeeper {
             let disk = self.snapshot()?;
             (Reader::office(&*disk).numbering()?, Reader::office(&*disk).last_number()?)
         };
-        let is_usable = |content: &Content| {
+        let mut usable = None;
+        if let Some(content) = content.filter(|content| {
             let checkpoint = &content.checkpoint;
-            (checkpoint.numbering, checkpoint.erasures) == (numbering, plan.erasures)
+            checkpoint.numbering == numbering
                 && checkpoint.position <= end
-                && !content.has_too_much_history()
-        };
-        let mut content = match content.filter(is_usable) {
-            Some(content) => content,
-            None => self.start_document(numbering)?,
-        };
+                && !content.has_expired()
+        }) {
+            usable = self.without_erased(content, &plan)?;
+        }
+        let mut content = usable.map_or_else(|| self.start_document(numbering), Ok)?;
         // A new day changes standings without an entry in the feed.
-        let read_for = format!("{} {} {}", plan.today, plan.time_zone, env!("CARGO_PKG_VERSION"));
-        let ids = if content.checkpoint.read_for == read_for {
-            Reader::office(&*self.snapshot()?).policy_ids_changed(content.checkpoint.position)?
-        } else {
-            content.apply(&plan, &[])?;
-            let mut all = Reader::office(&*self.snapshot()?).policy_ids()?;
-            all.extend(content.policy_ids());
-            all
+        let read_for = format!(
+            "{} {} {} {CONTENT_VERSION}",
+            plan.today,
+            plan.time_zone,
+            env!("CARGO_PKG_VERSION")
+        );
+        let disk = self.snapshot()?;
+        let is_complete = content.checkpoint.read_for == read_for;
+        let mut ids = match is_complete {
+            true => Reader::office(&*disk).policy_ids_changed(content.checkpoint.position)?,
+            false => {
+                &Reader::office(&*disk).policy_ids()?
+                    | &BTreeSet::from_iter(content.document.policy_ids())
+            }
         };
+        if content.policy_ids.is_none() {
+            content.policy_ids = Some(Reader::office(&*disk).policy_ids()?);
+        }
+        drop(disk);
+        content.policy_ids.get_or_insert_default().extend(ids.iter().cloned());
+        let stale = content.stale.take();
+        ids.extend(stale.iter().flatten().cloned());
+        if ids.is_empty() && (stale.is_some() || !is_complete) {
+            content.apply(&plan, &[])?;
+        }
         for batch in Vec::from_iter(ids).chunks(PLANNED_POLICIES_MAX) {
             let plan = self.plan(batch)?;
             let policies = plan.read(&self.snapshot()?)?;
             content.apply(&plan, &policies)?;
         }
         (content.checkpoint.position, content.checkpoint.read_for) = (end, read_for);
-        if let Some(store) = &mut self.store {
-            content.store(&mut **store)?;
-        }
+        content.store(self.store.as_mut().map(|store| &mut **store as _))?;
         Ok(content)
+    }
+
+    /// The document, unless a new erasure may concern a text in it. A branch has refused values that no policy has, so
+    /// the erasure of any person concerns it.
+    fn without_erased(
+        &self,
+        mut content: Content,
+        plan: &PolicyCalendarPlan,
+    ) -> Result<Option<Content>, CommandError> {
+        let checkpoint = &mut content.checkpoint;
+        let erases_policy = match &content.policy_ids {
+            _ if checkpoint.erasures == plan.erasures => false,
+            Some(ids) => plan.erases_any(&self.snapshot()?, checkpoint.erasures, ids)?,
+            None => true,
+        };
+        let erases_person =
+            checkpoint.person_erasures != plan.person_erasures && content.document.has_branches();
+        (checkpoint.erasures, checkpoint.person_erasures) = (plan.erasures, plan.person_erasures);
+        Ok((!erases_policy && !erases_person).then_some(content))
     }
 
     fn load(&mut self) -> Option<Content> {
@@ -196,7 +248,7 @@ impl DocumentKeeper {
         while start.elapsed() < MERGE_TIMEOUT {
             let plan = self.plan(&[])?;
             if plan.erasures == 0 || !plan.is_merging {
-                return Content::new(numbering, plan.erasures);
+                return Content::new(numbering, &plan);
             }
             std::thread::sleep(LIVE_INTERVAL);
         }

@@ -16,7 +16,7 @@
 //! | `demo` | the controls that only the nodes of `fasti demo` have |
 //! | `http`, `listing`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
-//! | `document`, `document_keeper` | the policy calendar as an Automerge document |
+//! | `document`, `document_keeper`, `editing` | the policy calendar as an Automerge document, and the writes of its editors |
 //! | `files`, `inventory` | the files that policies name as their documents |
 //! | `conflict` | a conflict with its passages, for all responses |
 //! | `duties` | the items that each user must act on |
@@ -33,6 +33,7 @@ pub mod doctor;
 mod document;
 mod document_keeper;
 mod duties;
+mod editing;
 mod files;
 mod guard;
 mod handle;
@@ -61,6 +62,8 @@ pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
+pub use editing::AppliedChanges;
+pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::{CoreEnd, Handle, Request};
 pub use http::extract::path_segment;

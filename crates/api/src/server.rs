@@ -92,6 +92,7 @@ pub async fn serve(
     );
     background.spawn(Arc::clone(&sessions).follow());
     background.spawn(departures::disable_expired(app.clone()));
+    background.spawn(crate::v1::automerge::editors::answer_edits(app.clone()));
     background.spawn(save_uses_regularly(app.clone()));
     let router = router(app.clone());
     let tls = guard.tls.map(TlsAcceptor::from);

@@ -32,6 +32,8 @@ use crate::duties::Duties;
 use crate::http::operation::Input;
 use crate::http::problem::Problem;
 use crate::overdue::OverdueCounts;
+use crate::v1::automerge::editors::EditorAddresses;
+use crate::v1::automerge::health::StrayEdits;
 use crate::{Client, Handle};
 
 /// Who may ask, and how much.
@@ -137,6 +139,8 @@ pub(crate) struct Shared {
     pub(crate) tokens: Tokens,
     pub(crate) token_reads: TokenReads,
     pub(crate) sockets: Sockets,
+    pub(crate) editor_addresses: EditorAddresses,
+    pub(crate) stray_edits: StrayEdits,
     pub(crate) streams: Streams,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
@@ -182,6 +186,8 @@ impl ServerState {
             tokens: Tokens::load(&handle)?,
             token_reads: TokenReads::default(),
             sockets: Sockets::default(),
+            editor_addresses: EditorAddresses::default(),
+            stray_edits: StrayEdits::default(),
             streams: Streams::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),

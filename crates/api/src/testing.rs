@@ -27,7 +27,7 @@ use fasti_core::{
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
-pub use self::in_memory::InMemoryServer;
+pub use self::in_memory::{AutomergeConnection, InMemoryServer};
 use crate::{Backups, Guard, Handle, Metric, MetricKind, Node, Record, Request, SignOn};
 
 /// A running node; dropping it stops it. It is Denver, which founded the network. Boston, which is away, and Austin, which is
@@ -60,6 +60,7 @@ struct Engine {
     core: Core,
     /// What becomes of the next commands: none is what the core says.
     failures: VecDeque<Option<CommandError>>,
+    write_failures: VecDeque<Option<CommandError>>,
     followers: Option<broadcast::Sender<Arc<[Appended]>>>,
     most_rows_read: u64,
 }
@@ -201,6 +202,12 @@ impl TestNode {
         locked(&self.state.engine).failures.extend(successes.chain([Some(error)]));
     }
 
+    /// Like [`Self::fail_after`], but counts only the commands that write.
+    pub fn fail_write_after(&self, writes: usize, error: CommandError) {
+        let successes = std::iter::repeat_n(None, writes);
+        locked(&self.state.engine).write_failures.extend(successes.chain([Some(error)]));
+    }
+
     /// The most rows that the core has read for one command since the last call.
     pub fn take_most_rows_read(&self) -> u64 {
         std::mem::take(&mut locked(&self.state.engine).most_rows_read)
@@ -306,6 +313,7 @@ impl State {
             engine: Mutex::new(Engine {
                 core,
                 failures: VecDeque::new(),
+                write_failures: VecDeque::new(),
                 followers: None,
                 most_rows_read: 0,
             }),
@@ -329,6 +337,11 @@ impl State {
 
     fn ask(&self, command: Command) -> Reply {
         if let Some(Some(error)) = locked(&self.engine).failures.pop_front() {
+            return Err(error);
+        }
+        if command.writes()
+            && let Some(Some(error)) = locked(&self.engine).write_failures.pop_front()
+        {
             return Err(error);
         }
         let unanswered = || Err(CommandError::Unavailable("it waits for others".into()));

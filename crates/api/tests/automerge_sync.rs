@@ -1,73 +1,17 @@
 //! The Automerge WebSocket's access rules and limits. The end-to-end tests use the JavaScript client.
 
-use std::net::TcpStream;
 use std::time::Duration;
 
-use async_tungstenite::tungstenite::{self, Error, HandshakeError, Message, WebSocket};
+use async_tungstenite::tungstenite::Message;
 use automerge::sync::{self, SyncDoc as _};
 use automerge::transaction::Transactable as _;
 use automerge::{AutoCommit, ROOT};
 use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
-use serde::{Deserialize, Serialize};
-use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 
+use crate::common::socket::Client;
 use crate::common::{ask, json, send};
-
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Frame {
-    r#type: String,
-    sender_id: String,
-    document_id: String,
-    data: ByteBuf,
-}
-
-struct Client {
-    socket: WebSocket<TcpStream>,
-    document: String,
-}
-
-impl Client {
-    /// Fails with the HTTP status.
-    fn join(node: &TestNode, url: &Value) -> Result<Self, u16> {
-        let stream = TcpStream::connect(node.address).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
-        let url = format!("ws://{}{}", node.address, url["path"].as_str().unwrap());
-        let socket = match tungstenite::client(url, stream) {
-            Err(HandshakeError::Failure(Error::Http(response))) => {
-                return Err(response.status().as_u16());
-            }
-            result => result.unwrap().0,
-        };
-        let mut client = Self { socket, document: String::new() };
-        client.send("join", Vec::new());
-        client.document = client.receive().unwrap().sender_id.replace("automerge:", "");
-        Ok(client)
-    }
-
-    fn send(&mut self, kind: &str, data: Vec<u8>) {
-        let (sender_id, document_id) = ("test".into(), self.document.clone());
-        let frame = Frame { r#type: kind.into(), sender_id, document_id, data: data.into() };
-        self.socket
-            .send(Message::binary(cbor4ii::serde::to_vec(Vec::new(), &frame).unwrap()))
-            .unwrap();
-    }
-
-    /// Fails with the close code (RFC 6455, section 7.4).
-    fn receive(&mut self) -> Result<Frame, u16> {
-        // The node sends three pings in a minute.
-        for _ in 0..4 {
-            match self.socket.read().unwrap() {
-                Message::Binary(bytes) => return Ok(cbor4ii::serde::from_slice(&bytes).unwrap()),
-                Message::Close(frame) => return Err(frame.unwrap().code.into()),
-                _ => {}
-            }
-        }
-        panic!("the node sends only pings");
-    }
-}
 
 fn add_url(node: &TestNode) -> Value {
     json(node, "POST /v1/automerge/urls", "").json()

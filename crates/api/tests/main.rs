@@ -4,6 +4,8 @@
 mod common;
 
 mod api;
+mod automerge_access;
+mod automerge_edits;
 mod automerge_sync;
 mod chosen_passwords;
 mod cloud_events;

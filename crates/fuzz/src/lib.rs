@@ -12,11 +12,13 @@
 //! | `event` | JSCalendar and publications | fields make the event again; an edit made twice is an edit made once |
 //! | `icalendar` | iCalendar files | expansion is bounded; exported events can be imported again |
 //! | `mail_reply` | iMIP replies, as MIME messages | a reply changes only the participation of invited addresses |
+//! | `automerge` | the changes of an editing client | only checks refuse a change; after an answer, the client equals the node |
 //! | `node_file` | `node.json` | as for encodings |
 //! | `http` | requests | no request is answered with an error of ours, and what was written loads again |
 //! | `guard` | signed entries of members | see `guard` |
 //! | `frame_of_member` | a frame of a member | the core goes on, and what it stored loads again |
 
+mod automerge_changes;
 mod bundle;
 mod codecs;
 mod event;
@@ -37,6 +39,7 @@ pub type Target = fn(&[u8]);
 
 /// All of them, by name.
 pub const TARGETS: &[(&str, Target)] = &[
+    ("automerge", automerge_changes::automerge),
     ("bundle", bundle::bundle),
     ("event", event::event),
     ("frame_of_member", guard::frame_of_member),

@@ -627,7 +627,11 @@ pub enum FeedCall {
         id: String,
     },
     /// Create a secret URL for Automerge clients, and print the addresses of the policy calendar's document
-    Automerge,
+    Automerge {
+        /// Let its clients edit policies, with the node token's permissions
+        #[arg(long)]
+        edit: bool,
+    },
 }
 
 /// `fasti undo`

@@ -39,7 +39,9 @@ mod node;
 mod recovery;
 mod setup;
 
-pub use fasti_api::{SavedDocument, SignOn};
+pub use fasti_api::{
+    AppliedChanges, EditAnswer, EditOutcome, EditOutcomeKind, SavedDocument, SignOn,
+};
 pub use fasti_core::command::{self, CommandError, EventView, Written};
 pub use fasti_core::level::Level;
 pub use fasti_core::policy::PolicyEvent;

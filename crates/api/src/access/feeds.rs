@@ -34,6 +34,9 @@ pub(crate) struct Feed {
     /// The author name of the user who created it.
     #[serde(default)]
     pub(crate) creator: String,
+    /// For an Automerge URL: whether its clients can edit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) edit: bool,
 }
 
 impl Feed {

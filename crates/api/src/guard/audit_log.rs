@@ -13,6 +13,7 @@ use fasti_core::UserRole;
 use fasti_core::command::Person;
 use jiff::Timestamp;
 
+use crate::access::attempts::Source;
 use crate::access::refusals::Whom;
 use crate::guard::audit::{Claimed, Did, Took};
 use crate::guard::auth::{self, Caller};
@@ -49,6 +50,28 @@ pub(crate) async fn write_internal(app: ServerState, did: String) {
         request: Record::INTERNAL.into(),
         did,
         status: StatusCode::OK.as_u16(),
+        refused: None,
+        unrecorded: 0,
+    };
+    append(app, record).await;
+}
+
+/// Records an action of a user's Automerge client. The node's token has an empty name, and a user without access no role.
+pub(crate) async fn write_for_socket(
+    app: ServerState,
+    (user, role): (&str, Option<UserRole>),
+    from: Option<Source>,
+    did: String,
+) {
+    let record = Record {
+        time: now(),
+        person: Some(user.to_owned()).filter(|name| !name.is_empty()),
+        role: role.map(Into::into),
+        user_role: role,
+        from: from.map_or_else(|| "unknown".into(), |source| source.to_string()),
+        request: "GET /automerge".into(),
+        did,
+        status: StatusCode::SWITCHING_PROTOCOLS.as_u16(),
         refused: None,
         unrecorded: 0,
     };

@@ -11,13 +11,17 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
 
-use crate::guard::auth::Peer;
+use crate::access::feeds::AUTOMERGE;
+use crate::guard::auth::{self, Peer};
 use crate::routes::router;
 use crate::state::ServerState;
-use crate::{Guard, Handle, SignOn};
+use crate::v1::automerge::{editors, messages, peer};
+use crate::v1::feeds;
+use crate::{Guard, Handle, SignOn, document};
 
 /// Answers requests as [`serve`](crate::serve) does, on the caller's runtime. It starts no background task.
 pub struct InMemoryServer {
+    app: ServerState,
     router: Router,
     _stop: watch::Sender<bool>,
 }
@@ -43,7 +47,7 @@ impl InMemoryServer {
         let (stop, stopping) = watch::channel(false);
         let app = ServerState::new(handle, &guard, stopping)?;
         app.people.announce().await.map_err(|error| io::Error::other(error.to_string()))?;
-        Ok(Self { router: router(app), _stop: stop })
+        Ok(Self { router: router(app.clone()), app, _stop: stop })
     }
 
     /// Answers a request from this machine.
@@ -51,5 +55,54 @@ impl InMemoryServer {
         request.extensions_mut().insert(Peer(Ipv4Addr::LOCALHOST.into()));
         let Ok(response) = TowerToHyperService::new(self.router.clone()).call(request).await;
         response
+    }
+
+    /// Connects an Automerge client to the path of a secret URL.
+    ///
+    /// # Errors
+    /// If the URL is unknown, or the document is unavailable.
+    pub async fn connect(&self, path: &str) -> io::Result<AutomergeConnection> {
+        let secret = path.split_once("token=").unwrap_or_default().1;
+        let feed = feeds::find(&self.app, AUTOMERGE, secret).ok_or(io::ErrorKind::NotFound)?;
+        let source = auth::source(&self.app, &Request::default());
+        let peer =
+            peer::Peer::join(peer::Access { app: self.app.clone(), feed, source }, "test").await;
+        Ok(AutomergeConnection(peer.map_err(io::Error::other)?))
+    }
+
+    /// Answers all changes that Automerge clients have sent, as a background task of the real server does.
+    ///
+    /// # Errors
+    /// If the node cannot write.
+    pub async fn answer_edits(&self) -> io::Result<()> {
+        let due = &self.app.node.document().map_err(io::Error::other)?.due;
+        let next = || due.borrow().keys().next().cloned();
+        while let Some(user) = next() {
+            editors::answer(&self.app, &user).await.map_err(io::Error::other)?;
+        }
+        Ok(())
+    }
+}
+
+/// An Automerge client's connection, without a WebSocket. It sees the changes that preceded it, and its own answers.
+pub struct AutomergeConnection(peer::Peer);
+
+impl AutomergeConnection {
+    /// The document's `automerge:` URL.
+    pub fn url(&self) -> String {
+        document::url(&self.0.id)
+    }
+
+    /// Takes the client's sync message, if it has one, and returns the node's next one.
+    ///
+    /// # Errors
+    /// Where the node would close the WebSocket.
+    pub async fn exchange(&mut self, message: Option<&[u8]>) -> io::Result<Option<Vec<u8>>> {
+        let message =
+            message.map(|bytes| messages::sync_message(bytes).ok_or(io::ErrorKind::InvalidData));
+        self.0
+            .exchange(message.transpose()?)
+            .await
+            .map_err(|error| io::Error::other(format!("{error:?}")))
     }
 }

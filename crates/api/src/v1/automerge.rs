@@ -1,16 +1,19 @@
 //! The policy calendar as an Automerge document: its bytes, its WebSocket, and the secret URLs that open the WebSocket.
 
-pub(super) mod health;
-mod messages;
+pub(crate) mod editors;
+pub(crate) mod health;
+pub(crate) mod messages;
+pub(crate) mod peer;
 mod session;
 mod upgrade;
 
 use axum::http::{HeaderValue, StatusCode};
 use axum::{Extension, Json};
-use fasti_core::UserRole;
+use fasti_core::{CommandError, UserRole, Who};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+use self::peer::Access;
 use self::upgrade::{Switching, Upgrade};
 use super::feeds::{self, FeedQuery};
 use super::login::ClientAddress;
@@ -22,7 +25,7 @@ use crate::http::extract::{Id, Query};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Created, DocumentUrl, NoContent};
-use crate::state::AppState;
+use crate::state::{AppState, ServerState};
 
 pub(crate) const READ: Doc = Doc::new("readAutomerge", "Download the policy calendar as an Automerge document")
     .details("It has the adopted policies that this office's calendars show, and reflects every earlier write.");
@@ -43,18 +46,31 @@ pub(crate) struct AutomergeUrl {
     document: String,
 }
 
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct UrlQuery {
+    /// Whether its clients can edit policies, in the name of its user. Requires the editor role.
+    #[serde(default)]
+    edit: bool,
+}
+
 pub(crate) const ADD_URL: Doc = Doc::new("addAutomergeUrl", "Create a secret URL for Automerge clients")
-    .details("The URL is shown only in this response. A user's URL replaces their previous one, and ends with the user.")
-    .errors(&[422]);
+    .details("The URL is shown only in this response. A user's URL replaces their previous one of the same kind, and ends with the user.")
+    .errors(&[403, 422]);
 
 pub(crate) async fn add_url(
     app: AppState,
     Extension(caller): Extension<Caller>,
+    Query(UrlQuery { edit }): Query<UrlQuery>,
 ) -> Result<(Extension<Did>, Created<Json<AutomergeUrl>>), Problem> {
+    if edit && caller.role < UserRole::Editor {
+        let what = "create a URL for editing".into();
+        return Err(CommandError::Only { who: Who::from(UserRole::Editor), what }.into());
+    }
     let document = document::url(&app.node.document()?.id().await?);
     let user = Some(caller.name.clone()).filter(|name| !name.is_empty());
-    let (id, secret) = feeds::store(&app, AUTOMERGE.into(), user).await?;
-    let done = audit::did(format!("added Automerge URL {id}"));
+    let (id, secret) = feeds::store(&app, AUTOMERGE.into(), user, edit).await?;
+    let done =
+        audit::did(format!("added Automerge URL {id}{}", if edit { " for editing" } else { "" }));
     Ok((
         done,
         Created(Json(AutomergeUrl { id, path: format!("/automerge?token={secret}"), document })),
@@ -86,7 +102,7 @@ pub(crate) async fn remove_url(
 
 pub(crate) const CONNECT: Doc = Doc::new("followAutomerge", "Follow the Automerge document over a WebSocket")
     .details(
-        "Serves version 1 of the automerge-repo protocol, read-only. The token is the only credential. The node's peer ID \
+        "Serves version 1 of the automerge-repo protocol. The token is the only credential, and decides whether the client can edit. The node's peer ID \
          is the current document's URL.",
     )
     .errors(&[404, 429, 503]);
@@ -105,7 +121,8 @@ pub(crate) async fn connect(
     tokio::spawn(async move {
         let _slot = slot;
         if let Ok(connection) = connection.await {
-            session::serve(connection, &document, access_ended(&app, &secret)).await;
+            let access = Access { app: ServerState::clone(&app), feed, source };
+            session::serve(connection, &document, access, access_ended(&app, &secret)).await;
         }
     });
     Ok(response)

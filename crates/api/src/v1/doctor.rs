@@ -116,6 +116,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
     let mut checks = doctor::run(&facts);
     checks.extend(super::documents::status::check(app).await);
     checks.extend(super::automerge::health::check(app));
+    checks.extend(super::automerge::health::check_stray_edits(app));
     checks.push(doctor::audit_log(&services.audit.failures()));
     checks.extend(super::users::check_ambiguous(app).await);
     checks

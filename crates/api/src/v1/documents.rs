@@ -1,6 +1,6 @@
 //! Uploads, downloads and lists policies' documents. No request holds a whole document in memory.
 
-pub(super) mod published;
+pub(crate) mod published;
 pub(super) mod status;
 
 use std::collections::BTreeSet;
@@ -118,7 +118,7 @@ async fn receive(
     app.handle.aside(move || inventory.files().store_upload(incoming)).await?.map_err(storage)?;
     let document = Document { name, sha256, size };
     // The copy of a published document gets no grace period, which would outlast an erasure.
-    published::finish(app, vec![document.clone()]).await;
+    published::finish(&app.handle, vec![document.clone()]).await;
     Ok(document)
 }
 

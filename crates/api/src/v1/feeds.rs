@@ -23,7 +23,7 @@ use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, Directive, ETag, ICalendar, NotModified, responses};
 use crate::listing::{self, Listing};
-use crate::state::AppState;
+use crate::state::{AppState, ServerState};
 use crate::v1::login::ClientAddress;
 
 /// How often an app should look again (RFC 7986, section 5.7).
@@ -48,6 +48,9 @@ pub(crate) struct FeedSummary {
     /// For a personal feed: the user whose events it has. For an Automerge URL: its creator.
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<String>,
+    /// For an Automerge URL: whether its clients can edit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    edit: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -79,6 +82,7 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<FeedList>
         calendar: feed.calendar,
         added: feed.added,
         user: feed.user.map(|author| app.people.name_of(&author)),
+        edit: feed.edit,
     };
     let all = app.feeds.list().into_iter().map(summary).collect();
     let (feeds, next) = paging.page(all, |feed| feed.id.clone())?;
@@ -107,7 +111,7 @@ pub(super) async fn create(
     calendar: String,
     user: Option<String>,
 ) -> Result<AddedFeed, Problem> {
-    let (id, secret) = store(app, calendar.clone(), user).await?;
+    let (id, secret) = store(app, calendar.clone(), user, false).await?;
     let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
     Ok(AddedFeed { id, calendar, path })
 }
@@ -117,6 +121,7 @@ pub(super) async fn store(
     app: &AppState,
     calendar: String,
     user: Option<String>,
+    edit: bool,
 ) -> Result<(String, String), Problem> {
     let mut random = [0; 24];
     getrandom::fill(&mut random).map_err(|_| Problem::unexpected())?;
@@ -125,13 +130,14 @@ pub(super) async fn store(
     let added = jiff::Timestamp::now().as_millisecond();
     let creator = app.handle.viewer.name().to_owned();
     let account = app.people.account(&creator);
-    let feed = Feed { calendar, hash: hash(&secret), added, user, creator };
+    let feed = Feed { calendar, hash: hash(&secret), added, user, creator, edit };
     let (feeds, handle, key) = (app.feeds.clone(), app.handle.clone(), id.clone());
     let kept = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| {
             if feed.user.is_some() {
                 feeds.retain(|_, old| {
-                    !old.belongs_to(&account) || old.is_automerge() != feed.is_automerge()
+                    !old.belongs_to(&account)
+                        || (old.is_automerge(), old.edit) != (feed.is_automerge(), feed.edit)
                 });
             } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
                 return Err(Problem::unprocessable(format!(
@@ -147,7 +153,7 @@ pub(super) async fn store(
 }
 
 /// The feed that a secret opens. A user's feed works only while the user has access.
-pub(super) fn find(app: &AppState, calendar: &str, secret: &str) -> Option<Feed> {
+pub(crate) fn find(app: &ServerState, calendar: &str, secret: &str) -> Option<Feed> {
     let mut feed = app.feeds.find(calendar, secret)?;
     if let Some(user) = &mut feed.user {
         *user = app.people.feed_user(user, feed.added)?;

@@ -1,6 +1,8 @@
 //! A client over real HTTP, which holds each answer against the API's description.
 
 pub(crate) mod description;
+pub(crate) mod editor;
+pub(crate) mod socket;
 pub(crate) mod user;
 
 use fasti_api::testing::TestNode;

@@ -3,7 +3,7 @@
 //! ```text
 //! "checkpoint"          the document's ID and its position in the change feed
 //! "file"                the identity of the file in which the document was written
-//! "chunk" | index u64   one Automerge change
+//! "chunk" | index u64   one Automerge change, of the shared document or of a user's branch
 //! ```
 
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};

@@ -88,6 +88,13 @@ impl People {
         self.time_left(user).map(|_| user.account.author().to_owned())
     }
 
+    /// The user with this author name and their current role, while they have access.
+    pub(crate) fn requester(&self, author: &str) -> Option<Requester> {
+        let users = self.users();
+        let user = users.with_author(author).filter(|user| self.time_left(user).is_some())?;
+        Some(Requester { name: user.account.author().to_owned(), role: user.role })
+    }
+
     /// Waits until a user's account expires or their sign-on lapses. Use [`Self::removals`] for other changes.
     pub(crate) async fn lapsed(&self, author: &str) {
         let time_left = || self.time_left(self.users().with_author(author)?);

@@ -9,6 +9,9 @@ pub(super) const VERSION: &str = "1";
 /// Automerge uses 7.
 const BLOOM_PROBES_MAX: u8 = 32;
 
+/// No change is shorter.
+const CHANGE_BYTES_MIN: usize = 16;
+
 /// A client's message of any type.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -24,9 +27,17 @@ pub(super) struct Incoming {
 impl Incoming {
     /// The enclosed sync message, if it is valid.
     pub(super) fn sync_message(&self) -> Option<sync::Message> {
-        let message = sync::Message::decode(&self.data).ok()?;
-        (message.have.len() <= 1 && message.have.iter().all(is_usable)).then_some(message)
+        sync_message(&self.data)
     }
+}
+
+/// Decodes a sync message, if it is valid.
+pub(crate) fn sync_message(bytes: &[u8]) -> Option<sync::Message> {
+    let message = sync::Message::decode(bytes).ok()?;
+    // Each chunk takes memory while the message waits, even an empty one.
+    let has_few_chunks = message.changes.len() <= 1 + bytes.len() / CHANGE_BYTES_MIN;
+    (has_few_chunks && message.have.len() <= 1 && message.have.iter().all(is_usable))
+        .then_some(message)
 }
 
 /// Automerge trusts a Bloom filter's parameters: it divides by the number of bits, and allocates memory for each probe.

@@ -8,18 +8,17 @@ use async_tungstenite::tokio::TokioAdapter;
 use async_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use async_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
 use async_tungstenite::tungstenite::{Bytes, Error, Message};
-use automerge::sync::{self, SyncDoc as _};
 use futures::StreamExt as _;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::messages::{Incoming, Metadata, Outgoing, VERSION};
-use crate::document::content::Content;
-use crate::document::{self, Job, PolicyDocument};
+use super::peer::{Access, Peer, SyncError};
+use crate::document::{self, PolicyDocument};
 
-/// The largest message from a client. It needs about one byte for each change that it has.
-const MESSAGE_BYTES_MAX: usize = 256 << 10;
+/// The largest message from a read-only client. It needs about one byte for each change that it has.
+const READER_MESSAGE_BYTES_MAX: usize = 256 << 10;
 /// The least time between two messages from a client. Faster ones wait in the socket.
 const MESSAGE_INTERVAL: Duration = Duration::from_millis(20);
 /// Proxies commonly close a connection after a minute of silence.
@@ -39,23 +38,38 @@ const TOO_LARGE: End = End(CloseCode::Size, "the message is too large");
 const REPLACED: End = End(CloseCode::Restart, "the document was replaced; connect again");
 const UNAVAILABLE: End =
     End(CloseCode::Again, "the document is unavailable; GET /v1/automerge has the reason");
+const BACKLOG: End = End(CloseCode::Again, "too many changes are waiting; connect again");
+
+impl From<SyncError> for End {
+    fn from(error: SyncError) -> Self {
+        match error {
+            SyncError::Replaced => REPLACED,
+            SyncError::Unavailable => UNAVAILABLE,
+            SyncError::Malformed => MALFORMED,
+            SyncError::Backlog => BACKLOG,
+        }
+    }
+}
 
 pub(super) async fn serve(
     connection: Upgraded,
     document: &PolicyDocument,
+    access: Access,
     ended: impl Future<Output = &'static str>,
 ) {
+    let limit =
+        if access.feed.edit { fasti_document::MESSAGE_BYTES_MAX } else { READER_MESSAGE_BYTES_MAX };
     let config = WebSocketConfig::default()
         .read_buffer_size(4096)
-        .max_message_size(Some(MESSAGE_BYTES_MAX))
-        .max_frame_size(Some(MESSAGE_BYTES_MAX));
+        .max_message_size(Some(limit))
+        .max_frame_size(Some(limit));
     let io = TokioAdapter::new(TokioIo::new(connection));
     let stream = WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await;
     let mut socket = Socket { stream, next_read: Instant::now() };
     let End(code, reason) = tokio::select! {
         biased;
         reason = ended => End(CloseCode::Away, reason),
-        Err(end) = follow(&mut socket, document) => end,
+        Err(end) = follow(&mut socket, document, access) => end,
     };
     tracing::debug!(reason, "an Automerge connection ended");
     let close = async {
@@ -66,7 +80,11 @@ pub(super) async fn serve(
     let _ = timeout(CLOSE_TIMEOUT, close).await;
 }
 
-async fn follow(socket: &mut Socket, document: &PolicyDocument) -> Result<Infallible, End> {
+async fn follow(
+    socket: &mut Socket,
+    document: &PolicyDocument,
+    access: Access,
+) -> Result<Infallible, End> {
     let join = timeout(CLIENT_TIMEOUT, socket.receive()).await.map_err(|_| TIMED_OUT)??;
     let versions = join.supported_protocol_versions;
     if join.kind != "join"
@@ -75,7 +93,8 @@ async fn follow(socket: &mut Socket, document: &PolicyDocument) -> Result<Infall
         return Err(MALFORMED);
     }
     let mut updates = document.updates.subscribe();
-    let id = document.id().await.map_err(|_| UNAVAILABLE)?;
+    let mut peer = Peer::join(access, &join.sender_id).await.map_err(|_| UNAVAILABLE)?;
+    let id = peer.id.clone();
     let url = document::url(&id);
     let (sender_id, target_id) = (url.as_str(), join.sender_id.as_str());
     let peer_metadata = Metadata { is_ephemeral: true };
@@ -88,8 +107,6 @@ async fn follow(socket: &mut Socket, document: &PolicyDocument) -> Result<Infall
         })
         .await?;
 
-    // `None` until the client asks for the document.
-    let mut state = None;
     let mut next_ping = Instant::now() + PING_INTERVAL;
     socket.next_read = Instant::now();
     loop {
@@ -106,7 +123,7 @@ async fn follow(socket: &mut Socket, document: &PolicyDocument) -> Result<Infall
             return Err(REPLACED);
         }
         let message = match incoming {
-            None if state.is_some() => None,
+            None => None,
             Some(incoming)
                 if incoming.document_id == id && matches!(&*incoming.kind, "request" | "sync") =>
             {
@@ -125,38 +142,12 @@ async fn follow(socket: &mut Socket, document: &PolicyDocument) -> Result<Infall
             // Clients also offer their own documents, and send messages for other clients.
             _ => continue,
         };
-        let (before, expected) =
-            (state.take().unwrap_or_else(sync::State::new_read_only), id.clone());
-        let exchanged = document
-            .run(Job::Immediate, move |content| exchange(content, &expected, before, message));
-        let (after, response) = exchanged.await.map_err(|_| UNAVAILABLE)??;
-        state = Some(after);
-        if let Some(data) = response {
+        if let Some(data) = peer.exchange(message).await? {
             socket
                 .send(Outgoing::Sync { sender_id, target_id, document_id: &id, data: data.into() })
                 .await?;
         }
     }
-}
-
-/// One step of the sync protocol. A read-only state never loads the client's changes.
-fn exchange(
-    content: &mut Content,
-    id: &str,
-    mut state: sync::State,
-    message: Option<sync::Message>,
-) -> Result<(sync::State, Option<Vec<u8>>), End> {
-    if content.checkpoint.id != id {
-        return Err(REPLACED);
-    }
-    if let Some(mut message) = message {
-        // Automerge would send a change once for each time that it is named.
-        message.need.sort_unstable();
-        message.need.dedup();
-        content.document.receive_sync_message(&mut state, message).map_err(|_| MALFORMED)?;
-    }
-    let response = content.document.generate_sync_message(&mut state).map(sync::Message::encode);
-    Ok((state, response))
 }
 
 struct Socket {

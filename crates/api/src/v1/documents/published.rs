@@ -2,16 +2,16 @@
 
 use fasti_core::policy::documents::Document;
 
+use crate::Client;
 use crate::http::problem::{Problem, invalid};
-use crate::state::AppState;
 
 /// Refuses a document that is neither stored here nor on its way from another office.
-pub(crate) async fn check(app: &AppState, documents: Vec<Document>) -> Result<(), Problem> {
+pub(crate) async fn check(client: &Client, documents: Vec<Document>) -> Result<(), Problem> {
     if documents.is_empty() {
         return Ok(());
     }
-    let inventory = app.handle.inventory()?;
-    let checking = app.handle.read(move |reader| {
+    let inventory = client.inventory()?;
+    let checking = client.read(move |reader| {
         for Document { name, sha256, size } in documents {
             let references = reader.document_references(Some(sha256))?;
             let is_known =
@@ -31,11 +31,11 @@ pub(crate) async fn check(app: &AppState, documents: Vec<Document>) -> Result<()
 }
 
 /// Ends the grace period of the uploads that policies now name. After a failure, the next inventory does so.
-pub(crate) async fn finish(app: &AppState, documents: Vec<Document>) {
-    let Some(inventory) = app.handle.inventory().ok().filter(|_| !documents.is_empty()) else {
+pub(crate) async fn finish(client: &Client, documents: Vec<Document>) {
+    let Some(inventory) = client.inventory().ok().filter(|_| !documents.is_empty()) else {
         return;
     };
-    let marking = app.handle.read(move |reader| {
+    let marking = client.read(move |reader| {
         for Document { sha256, .. } in documents {
             if reader.document_references(Some(sha256))?.iter().any(|found| found.is_valid) {
                 inventory.files().mark_published(sha256).map_err(Problem::unavailable)?;

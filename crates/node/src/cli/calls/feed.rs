@@ -15,7 +15,7 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
             answer["url"] = json!(url);
             Ok(if json { pretty(&answer) } else { fact("address", &url, false) })
         }
-        FeedCall::Automerge => automerge(client, json),
+        FeedCall::Automerge { edit } => automerge(client, edit, json),
         FeedCall::List => list(client, json),
         FeedCall::Remove { id } => {
             let path = format!("/v1/feeds/{}", path_segment(&id));
@@ -26,8 +26,9 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
     }
 }
 
-fn automerge(client: &Client, json: bool) -> anyhow::Result<String> {
-    let (mut answer, _) = client.ask("POST", "/v1/automerge/urls", None, None)?;
+fn automerge(client: &Client, edit: bool, json: bool) -> anyhow::Result<String> {
+    let path = if edit { "/v1/automerge/urls?edit=true" } else { "/v1/automerge/urls" };
+    let (mut answer, _) = client.ask("POST", path, None, None)?;
     let address = client.address();
     answer["websocket"] =
         json!(format!("{}{}", address.replacen("http", "ws", 1), plain(&answer["path"])));
@@ -52,7 +53,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     let rows = feeds.iter().map(|feed: &Value| {
         [
             cell(plain(&feed["id"])),
-            cell(plain(&feed["calendar"])),
+            cell(plain(&feed["calendar"]) + if feed["edit"] == true { " (edit)" } else { "" }),
             cell(feed["added"].as_i64().map(time).unwrap_or_default()),
         ]
     });

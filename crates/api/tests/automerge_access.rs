@@ -1,0 +1,124 @@
+//! Who can edit the Automerge document, and what keeps or ends their edits.
+
+use fasti_api::testing::TestNode;
+use fasti_core::CommandError;
+use serde_json::{Value, json};
+
+use crate::automerge_edits::{office, terms};
+use crate::common::editor::Editor;
+use crate::common::user::User;
+
+fn document_url(office: &User<'_>) -> String {
+    office.send("GET /v1/automerge", Value::Null).header("fasti-document").to_owned()
+}
+
+fn history(office: &User<'_>) -> Vec<Value> {
+    office.get("/v1/events/policy-A/history")["edits"].as_array().unwrap().clone()
+}
+
+#[test]
+fn an_edit_runs_as_its_user_with_their_current_role_and_is_audited() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let refused =
+        office.add("rita", "reader").send("POST /v1/automerge/urls?edit=true", Value::Null);
+    assert_eq!(refused.status, 403, "{}", refused.text);
+    let mut editor = Editor::new(&office.add("kim", "editor"));
+    node.audited();
+    assert_eq!(editor.edit(json!({ "limit": 1 })), json!({ "limit": "applied" }));
+    assert_eq!(history(&office).iter().filter(|edit| edit["person"] == "kim").count(), 1);
+
+    office.ok("PATCH /v1/users/kim", json!({ "role": "reader" }));
+    assert_eq!(editor.edit(json!({ "limit": 2 })), json!({ "limit": "not_applied" }));
+    assert_eq!([&terms(&office, "")["limit"], &editor.policy()["terms"]["limit"]], [1, 1]);
+    // The first record precedes the second edit's write.
+    let record =
+        node.audited().into_iter().find(|record| record.request == "GET /automerge").unwrap();
+    assert_eq!((record.person.as_deref(), &*record.from), (Some("kim"), "127.0.0.1"));
+    assert_eq!(record.did, r#"sent Automerge edits for the policies ["A"]"#);
+}
+
+#[test]
+fn a_read_only_url_stays_read_only_and_the_doctor_names_a_client_that_edits() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let kim = office.add("kim", "editor");
+    let mut reader = Editor::with(&kim, kim.ok("POST /v1/automerge/urls", Value::Null));
+    let mut editor = Editor::new(&kim);
+    let check = || {
+        let checks = office.get("/v1/doctor")["checks"].take();
+        checks
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|check| check["id"] == "automerge_edits")
+            .unwrap()
+            .to_string()
+    };
+    editor.edit(json!({ "title": "Trips" }));
+    reader.wait(|document| document["policies"]["A"]["terms"]["title"] == "Trips");
+    assert!(check().contains("No Automerge client"), "{}", check());
+
+    reader.set(json!({ "limit": 1 }));
+    reader.send();
+    editor.edit(json!({ "title": "Tours" }));
+    reader.wait(|document| document["policies"]["A"]["terms"]["title"] == "Tours");
+    assert_eq!(terms(&office, "")["limit"], 100);
+    let id = reader.url["id"].as_str().unwrap();
+    assert!(
+        check().contains(&format!("{id} of kim")) && check().contains("warning"),
+        "{}",
+        check()
+    );
+    office.ok(&format!("DELETE /v1/feeds/{id}"), Value::Null);
+    assert!(check().contains("No Automerge client"), "{}", check());
+}
+
+#[test]
+fn an_edit_is_written_once_whichever_write_of_its_batch_fails() {
+    for failing in 0..2 {
+        let node = TestNode::start();
+        let office = office(&node);
+        let mut editor = Editor::new(&office);
+        let changes = [1, 2].map(|limit| {
+            editor.clock += 10;
+            editor.set(json!({ "limit": limit }))
+        });
+        node.fail_write_after(failing, CommandError::Unavailable("the disk is full".into()));
+        assert_eq!(
+            changes.map(|change| editor.outcomes(change)),
+            [(); 2].map(|()| json!({ "limit": "applied" }))
+        );
+        assert_eq!((history(&office).len(), &terms(&office, "")["limit"]), (3, &json!(2)));
+    }
+}
+
+#[test]
+fn only_an_erasure_that_may_concern_the_document_replaces_it() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let erase = |uid: &str| office.ok("POST /v1/erasures", json!({ "events": [uid] }));
+    office.publish("B", json!({ "start_date": "2020-01-01" }));
+    office.ok("PUT /v1/events/lunch", json!({ "title": "Lunch", "start": "2030-01-01T12:00:00" }));
+    let first = document_url(&office);
+    erase("lunch");
+    assert_eq!(document_url(&office), first);
+
+    // The document's history still has a policy that no longer applies here.
+    office.publish("B", json!({ "fasti:offices": ["Boston"] }));
+    assert_eq!(document_url(&office), first);
+    erase("policy-B");
+    let second = document_url(&office);
+    assert_ne!(second, first);
+
+    // Only the branch has a refused value.
+    let mut editor = Editor::new(&office);
+    assert_eq!(
+        editor.edit(json!({ "start_date": "Ask Kim Lee" })),
+        json!({ "start_date": "not_applied" })
+    );
+    assert!(Editor::new(&office).history_has("Ask Kim Lee"));
+    office.ok("POST /v1/erasures/people", json!({ "person": "Kim Lee" }));
+    assert_ne!(document_url(&office), second);
+    assert!(!Editor::new(&office).history_has("Kim Lee"));
+}

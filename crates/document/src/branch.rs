@@ -1,0 +1,160 @@
+//! One user's changes and the node's answers, and their ancestry together with the shared document.
+
+use std::collections::{BTreeSet, HashMap};
+
+use automerge::{ActorId, Change, ChangeHash};
+
+use crate::shared::{CHANGE_BYTES, Shared, is_node};
+
+/// Each operation counter that a change uses or skips counts as this much history. That keeps counters within 32 bits.
+const COUNTER_BYTES: usize = 2;
+/// Finding ancestors reads the whole branch.
+const CHANGES_MAX: usize = 20_000;
+/// Automerge's memory grows with the product of actors and changes.
+const ACTORS_MAX: usize = 1024;
+
+/// The message of a node's change that sets `edits.stopped` starts with this.
+pub(crate) const STOPPED: &str = "stopped: ";
+/// The message of the change that removes it.
+pub(crate) const RESUMED: &str = "resumed";
+
+#[derive(Default)]
+pub(crate) struct Branch {
+    /// Each change follows its dependencies.
+    pub(crate) changes: Vec<Link>,
+    /// The positions of the clients' changes.
+    pub(crate) edits: Vec<usize>,
+    /// How many of those are answered.
+    pub(crate) answered: usize,
+    /// The position of the node's last change.
+    pub(crate) last_reply: Option<usize>,
+    /// The message of the change that set `edits.stopped`, while that is set.
+    pub(crate) stopped: Option<String>,
+    /// Whether some unanswered changes may be in the log. Until they are answered, the branch takes no more: a new change
+    /// could join a write and change its idempotency key.
+    pub(crate) is_sealed: bool,
+    /// Its share of the document's history.
+    pub(crate) bytes: usize,
+    pub(crate) max_op: u64,
+    positions: HashMap<ChangeHash, usize>,
+    by_actor: HashMap<ActorId, Vec<usize>>,
+    heads: BTreeSet<ChangeHash>,
+    /// The most shared changes that any change descends from.
+    shared: usize,
+}
+
+/// A change in a branch.
+pub(crate) struct Link {
+    pub(crate) change: Change,
+    /// The number of shared changes that it descends from.
+    pub(crate) shared: usize,
+    parents: Vec<usize>,
+}
+
+/// The shared document with one branch.
+#[derive(Clone, Copy)]
+pub(crate) struct History<'a> {
+    pub(crate) shared: &'a Shared,
+    pub(crate) branch: &'a Branch,
+}
+
+/// Some changes and all that they descend from.
+pub(crate) struct Ancestors {
+    /// The length of the shared chain.
+    pub(crate) shared: usize,
+    /// By position in the branch.
+    pub(crate) branch: Vec<bool>,
+    pub(crate) max_op: u64,
+}
+
+impl Branch {
+    /// Adds a change whose dependencies are known.
+    pub(crate) fn push(&mut self, shared: &Shared, change: Change) {
+        let history = History { shared, branch: self };
+        let (at, (length, parents, max_op)) = (self.changes.len(), history.locate(change.deps()));
+        let counters = change.max_op().saturating_sub(max_op) as usize;
+        self.bytes += CHANGE_BYTES + change.raw_bytes().len() + counters * COUNTER_BYTES;
+        self.max_op = self.max_op.max(change.max_op());
+        self.shared = self.shared.max(length);
+        self.heads.retain(|head| !change.deps().contains(head));
+        self.heads.insert(change.hash());
+        self.positions.insert(change.hash(), at);
+        self.by_actor.entry(change.actor_id().clone()).or_default().push(at);
+        if is_node(change.actor_id()) {
+            // An answer depends on the last changes that it answers, and they are answered in order.
+            let covered = parents.iter().filter_map(|parent| self.edits.binary_search(parent).ok());
+            self.answered = covered.map(|last| last + 1).fold(self.answered, usize::max);
+            self.last_reply = Some(at);
+            if let Some(message) = change.message() {
+                self.stopped = message.starts_with(STOPPED).then(|| message.to_owned());
+            }
+        } else {
+            self.edits.push(at);
+        }
+        self.changes.push(Link { change, shared: length, parents });
+    }
+
+    pub(crate) fn unanswered(&self) -> &[usize] {
+        &self.edits[self.answered..]
+    }
+
+    /// The positions of an actor's changes, by sequence number.
+    pub(crate) fn changes_of(&self, actor: &ActorId) -> &[usize] {
+        self.by_actor.get(actor).map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.changes.len() >= CHANGES_MAX || self.by_actor.len() >= ACTORS_MAX
+    }
+}
+
+impl History<'_> {
+    pub(crate) fn has(self, hash: &ChangeHash) -> bool {
+        self.shared.position(hash).is_some() || self.branch.positions.contains_key(hash)
+    }
+
+    /// Sorted.
+    pub(crate) fn heads(self) -> Vec<ChangeHash> {
+        let mut heads = self.branch.heads.clone();
+        if self.branch.shared < self.shared.len() {
+            heads.extend(self.shared.heads_at(self.shared.len()));
+        }
+        Vec::from_iter(heads)
+    }
+
+    pub(crate) fn max_op(self) -> u64 {
+        self.branch.max_op.max(self.shared.max_op_at(self.shared.len()))
+    }
+
+    /// Unknown hashes are ignored.
+    pub(crate) fn ancestors(self, heads: &[ChangeHash]) -> Ancestors {
+        let (shared, positions, max_op) = self.locate(heads);
+        let mut branch = vec![false; self.branch.changes.len()];
+        positions.into_iter().for_each(|at| branch[at] = true);
+        for (at, link) in self.branch.changes.iter().enumerate().rev() {
+            if branch[at] {
+                link.parents.iter().for_each(|parent| branch[*parent] = true);
+            }
+        }
+        Ancestors { shared, branch, max_op }
+    }
+
+    /// The branch's changes that are not among these ancestors, in order.
+    pub(crate) fn branch_after(&self, known: &Ancestors) -> impl Iterator<Item = &Change> {
+        let links = self.branch.changes.iter().zip(&known.branch);
+        links.filter(|(_, is_known)| !**is_known).map(|(link, _)| &link.change)
+    }
+
+    /// The length of the shared chain among these changes' ancestors, their positions in the branch, and their highest counter.
+    fn locate(self, hashes: &[ChangeHash]) -> (usize, Vec<usize>, u64) {
+        let positions = Vec::from_iter(
+            hashes.iter().filter_map(|hash| self.branch.positions.get(hash).copied()),
+        );
+        let links = positions.iter().map(|at| &self.branch.changes[*at]);
+        let lengths = hashes.iter().filter_map(|hash| Some(self.shared.position(hash)? + 1));
+        let shared = lengths.chain(links.clone().map(|link| link.shared)).max().unwrap_or(0);
+        let max_op =
+            links.map(|link| link.change.max_op()).fold(self.shared.max_op_at(shared), u64::max);
+        (shared, positions, max_op)
+    }
+}

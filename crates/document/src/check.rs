@@ -1,0 +1,156 @@
+//! Checks that a change refers only to what its ancestors contain. Automerge assumes that, and otherwise panics or
+//! corrupts its document.
+
+use std::rc::Rc;
+
+use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
+use automerge::{Change, ExpandedChange, ObjType, ScalarValue};
+
+use crate::branch::{Ancestors, History};
+use crate::error::Refusal::{self, Invalid, Malformed, TooManyOperations, Unsupported};
+use crate::error::require;
+use crate::operations::{Found, Operations, Position};
+use crate::shared::is_node;
+use crate::wire::{ROWS_MAX, Scanned};
+
+/// Reading a value is recursive.
+const DEPTH_MAX: usize = 24;
+/// The limits on a change's keys in paths, because each gets an outcome that repeats its path.
+const FIELDS_MAX: usize = 16_384;
+const FIELD_BYTES_MAX: usize = 512;
+/// Automerge stores the differences between times, which must not overflow.
+const TIME_MAX: u64 = 1 << 45;
+
+/// Parses a client's change, whose dependencies the history has. Discard `operations` after a refusal.
+pub(crate) fn check(
+    history: History<'_>,
+    operations: &mut Operations,
+    scanned: &Scanned,
+) -> Result<Change, Refusal> {
+    let change = Change::try_from(&scanned.bytes[..])
+        .map_err(|_| Malformed("its operations are unreadable"))?;
+    let ancestors = history.ancestors(change.deps());
+    check_header(history, &ancestors, &change)?;
+    let decoded = Rc::new(change.decode());
+    operations.decoded += change.len();
+    let mut scope =
+        Scope { history, operations, ancestors, change: &decoded, counter: 0, fields: 0 };
+    for (counter, op) in (change.start_op().get()..).zip(&decoded.operations) {
+        scope.counter = counter;
+        scope.check(op)?;
+    }
+    // Automerge keeps only the operations, and must arrive at the same hash when it encodes them again.
+    let again = Change::from(Rc::unwrap_or_clone(decoded));
+    require(again.raw_bytes() == scanned.bytes, Malformed("its encoding is not canonical"))?;
+    Ok(change)
+}
+
+fn check_header(
+    history: History<'_>,
+    ancestors: &Ancestors,
+    change: &Change,
+) -> Result<(), Refusal> {
+    let (actor, deps) = (change.actor_id(), change.deps());
+    require(
+        !is_node(actor) && !history.shared.has_actor(actor) && !deps.is_empty(),
+        Refusal::Foreign,
+    )?;
+    require(deps.is_sorted_by(|a, b| a < b), Malformed("its dependencies are not sorted"))?;
+    let earlier = history.branch.changes_of(actor);
+    let follows = earlier.last().is_none_or(|last| ancestors.branch[*last]);
+    require(follows && change.seq() == earlier.len() as u64 + 1, Refusal::ForkedActor)?;
+    // A change at earlier heads is numbered after all of its author's. An empty one that skips counters does not load.
+    let last = if change.is_empty() { ancestors.max_op + 1 } else { history.max_op() + ROWS_MAX };
+    require(
+        (ancestors.max_op + 1..=last).contains(&change.start_op().get()),
+        Invalid("its operation counter is out of range"),
+    )?;
+    require(change.timestamp().unsigned_abs() < TIME_MAX, Invalid("its time is out of range"))?;
+    // An actor's first change can name an author there.
+    require(change.seq() == 1 || change.extra_bytes().is_empty(), Malformed("it has extra bytes"))
+}
+
+/// What one operation may refer to.
+struct Scope<'a> {
+    history: History<'a>,
+    operations: &'a mut Operations,
+    ancestors: Ancestors,
+    change: &'a Rc<ExpandedChange>,
+    /// The operation's own counter.
+    counter: u64,
+    /// The number of operations so far that end a path.
+    fields: usize,
+}
+
+impl Scope<'_> {
+    fn check(&mut self, op: &Op) -> Result<(), Refusal> {
+        let is_known = match &op.obj {
+            ObjectId::Root => true,
+            ObjectId::Id(id) => self.earlier(id).is_some(),
+        };
+        let object =
+            is_known.then(|| self.operations.object(self.history, self.change, &op.obj)).flatten();
+        let object = object.ok_or(Invalid("it edits an unknown object"))?;
+        require(object.depth < DEPTH_MAX, Invalid("its values are nested too deeply"))?;
+        if let Some(name) = object.field(&op.key) {
+            self.fields += 1;
+            require(self.fields <= FIELDS_MAX && name.len() <= FIELD_BYTES_MAX, TooManyOperations)?;
+        }
+        check_action(op, object.kind)?;
+        let is_placed = match (&op.key, object.kind == ObjType::Map) {
+            (Key::Map(_), true) => !op.insert,
+            (Key::Seq(ElementId::Head), false) => op.insert,
+            (Key::Seq(ElementId::Id(id)), false) => self
+                .earlier(id)
+                .is_some_and(|element| element.op().insert && element.op().obj == op.obj),
+            _ => false,
+        };
+        require(is_placed, Invalid("it edits an unknown element"))?;
+        let is_distinct = op.pred.iter().is_sorted_by(|a, b| a < b);
+        let replaces =
+            op.pred.iter().all(|id| self.earlier(id).is_some_and(|old| replaces(op, id, old.op())));
+        require(is_distinct && replaces, Invalid("it replaces an unknown value"))
+    }
+
+    /// An operation of an ancestor, or an earlier one of this change.
+    fn earlier(&mut self, id: &OpId) -> Option<Found> {
+        if let Some(own) = Found::in_change(self.change, id) {
+            return (id.0 < self.counter).then_some(own);
+        }
+        let (at, found) = self.operations.find(self.history, id)?;
+        let is_ancestor = match at {
+            Position::Shared(at) => at < self.ancestors.shared,
+            Position::Branch(at) => self.ancestors.branch[at],
+        };
+        is_ancestor.then_some(found)
+    }
+}
+
+fn check_action(op: &Op, object: ObjType) -> Result<(), Refusal> {
+    match (&op.action, object) {
+        (OpType::Delete, _) => require(!op.pred.is_empty(), Invalid("it deletes nothing")),
+        (OpType::MarkBegin(_) | OpType::MarkEnd(_), _) => Err(Unsupported("rich-text marks")),
+        (OpType::Increment(_), _) => Err(Unsupported("counters")),
+        (OpType::Put(ScalarValue::Str(text)), ObjType::Text) if op.insert && !text.is_empty() => {
+            Ok(())
+        }
+        (_, ObjType::Text) => Err(Unsupported("blocks and other values within a text")),
+        (OpType::Make(ObjType::Table) | OpType::Put(ScalarValue::Unknown { .. }), _) => {
+            Err(Unsupported("tables and values of unknown types"))
+        }
+        (OpType::Make(_) | OpType::Put(_), _) => Ok(()),
+    }
+}
+
+/// Whether `old`, which has this ID, wrote a value in the place that `op` changes.
+fn replaces(op: &Op, id: &OpId, old: &Op) -> bool {
+    let is_same_place = if old.insert {
+        matches!(&op.key, Key::Seq(ElementId::Id(element)) if element == id)
+    } else {
+        old.key == op.key
+    };
+    !op.insert
+        && old.obj == op.obj
+        && is_same_place
+        && matches!(old.action, OpType::Make(_) | OpType::Put(_))
+}

@@ -1,0 +1,255 @@
+//! The shared document with all branches, and their stored form.
+//!
+//! ```text
+//! chunk = a change of the shared document
+//!       | "B" user name length (LEB128) user name, a change of that user's branch
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use automerge::transaction::{CommitOptions, Transaction};
+use automerge::{Automerge, AutomergeError, Change, ChangeHash, PatchLog, ReadDoc as _};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use crate::answers::{self, Answer, WriteResult};
+use crate::branch::{Branch, History};
+use crate::edits::Batch;
+use crate::error::Error;
+use crate::json::Size;
+use crate::operations::EDITS;
+use crate::shared::{Shared, node_actor};
+use crate::views::Views;
+
+/// A document may have this much history, plus half the size of its current values.
+const HISTORY_BYTES: usize = 2 << 20;
+/// Stored changes are loaded in batches of about this size. Loading all at once would double the memory.
+const LOAD_BYTES: usize = 64 << 10;
+/// No Automerge chunk starts with this byte.
+const BRANCH_TAG: u8 = b'B';
+
+/// One document, from its creation until it is replaced.
+pub struct Document {
+    pub(crate) shared: Shared,
+    pub(crate) branches: BTreeMap<String, Branch>,
+    pub(crate) views: Views,
+    pub(crate) unstored: Vec<Vec<u8>>,
+}
+
+/// Rebuilds a [`Document`] from its chunks.
+#[derive(Default)]
+pub struct Loader {
+    document: Automerge,
+    batch: Vec<u8>,
+    branches: Vec<Vec<u8>>,
+}
+
+impl Document {
+    /// An empty document, which needs an [`update`](Self::update). `seed` must be random.
+    pub fn new(seed: [u8; 12]) -> Self {
+        Self::of(Shared::new(Automerge::new(), Size::default(), node_actor(&seed)))
+    }
+
+    fn of(shared: Shared) -> Self {
+        Self { shared, branches: BTreeMap::new(), views: Views::default(), unstored: Vec::new() }
+    }
+
+    /// The shared document.
+    pub fn shared(&self) -> &Automerge {
+        &self.shared.document
+    }
+
+    /// The shared document in Automerge's binary format.
+    pub fn save(&mut self) -> Arc<[u8]> {
+        self.shared.save()
+    }
+
+    /// The IDs of the policies in the shared document.
+    pub fn policy_ids(&self) -> Vec<String> {
+        self.shared.policy_ids()
+    }
+
+    /// The size of the shared document. Store it with the chunks.
+    pub fn size(&self) -> Size {
+        self.shared.size
+    }
+
+    /// Whether it has too much history, including the branches. It then takes no changes from clients, and should be
+    /// replaced.
+    pub fn is_full(&self) -> bool {
+        let branches: usize = self.branches.values().map(|branch| branch.bytes).sum();
+        self.size().history + branches > HISTORY_BYTES + self.size().current() / 2
+            || self.branches.values().any(Branch::is_full)
+    }
+
+    /// Whether any user has a branch.
+    pub fn has_branches(&self) -> bool {
+        self.branches.values().any(|branch| !branch.changes.is_empty())
+    }
+
+    /// The users with unanswered changes, and how many changes each has made in all.
+    pub fn waiting(&self) -> impl Iterator<Item = (&str, usize)> {
+        let waiting = self.branches.iter().filter(|(_, branch)| !branch.unanswered().is_empty());
+        waiting.map(|(user, branch)| (user.as_str(), branch.edits.len()))
+    }
+
+    /// Whether [`Self::take_unstored`] has any chunks.
+    pub fn has_unstored(&self) -> bool {
+        !self.unstored.is_empty()
+    }
+
+    /// The chunks since the last call, to be appended to the stored ones.
+    pub fn take_unstored(&mut self) -> Vec<Vec<u8>> {
+        std::mem::take(&mut self.unstored)
+    }
+
+    /// Writes the day and these policies to the shared document. `None` removes a policy.
+    ///
+    /// # Errors
+    /// [`Error::Automerge`].
+    pub fn update(
+        &mut self,
+        today: &str,
+        time_zone: &str,
+        policies: &[(String, Option<Value>)],
+    ) -> Result<(), Error> {
+        self.unstored.extend(self.shared.update([today, time_zone], policies)?);
+        Ok(())
+    }
+
+    /// A user's next changes to answer. Until [`Self::answer`], the branch takes no changes, so each call and each restart
+    /// gives the same batch.
+    ///
+    /// # Errors
+    /// [`Error::View`].
+    pub fn unanswered(&mut self, user: &str) -> Result<Option<Batch>, Error> {
+        let Some(branch) =
+            self.branches.get_mut(user).filter(|branch| !branch.unanswered().is_empty())
+        else {
+            return Ok(None);
+        };
+        branch.is_sealed = true;
+        let history = History { shared: &self.shared, branch };
+        self.views.with(user, history, |view| Ok(Batch::read(view, history)))
+    }
+
+    /// Answers a batch, given a result for each of its edits. Does nothing if it is answered already.
+    ///
+    /// Returns the IDs of the policies that the caller must [`update`](Self::update) before it stores the chunks. It must
+    /// make that call even if there are none.
+    ///
+    /// # Errors
+    /// [`Error::View`] or [`Error::Automerge`].
+    pub fn answer(
+        &mut self,
+        user: &str,
+        mut batch: Batch,
+        results: Vec<WriteResult>,
+    ) -> Result<BTreeSet<String>, Error> {
+        let next =
+            |branch: &Branch| Some(branch.changes[*branch.unanswered().first()?].change.hash());
+        if self.branches.get(user).and_then(next) != batch.hashes.first().copied() {
+            return Ok(BTreeSet::new());
+        }
+        batch.record(results);
+        let branch = self.reply(user, &batch.hashes, None, |tx, branch| batch.write(tx, branch))?;
+        branch.is_sealed = false;
+        let counter = branch.max_op;
+        self.unstored.extend(self.shared.skip_counters(counter)?);
+        batch.touched.retain(|path| &*path[0] != EDITS);
+        Ok(self.shared.mark_stale(batch.touched))
+    }
+
+    /// The answers that a user's branch still has for these changes.
+    ///
+    /// # Errors
+    /// [`Error::View`].
+    pub fn answers(&mut self, user: &str, changes: &[ChangeHash]) -> Result<Vec<Answer>, Error> {
+        let Some(branch) = self.branches.get(user) else { return Ok(Vec::new()) };
+        let history = History { shared: &self.shared, branch };
+        self.views.with(user, history, |view| {
+            Ok(changes.iter().filter_map(|hash| answers::find(view, hash)).collect())
+        })
+    }
+
+    /// Adds a change of the node to a branch. It descends from the shared document, the earlier replies and `answered`,
+    /// but from no other change of a client.
+    pub(crate) fn reply(
+        &mut self,
+        user: &str,
+        answered: &[ChangeHash],
+        message: Option<String>,
+        write: impl FnOnce(&mut Transaction<'_>, &Branch) -> Result<(), AutomergeError>,
+    ) -> Result<&mut Branch, Error> {
+        let (shared, branch) = (&self.shared, self.branches.entry(user.to_owned()).or_default());
+        let mut heads = BTreeSet::from_iter(answered.iter().copied());
+        let links = branch.unanswered().iter().take(answered.len()).map(|at| &branch.changes[*at]);
+        links.flat_map(|link| link.change.deps()).for_each(|dep| _ = heads.remove(dep));
+        heads.extend(branch.last_reply.map(|at| branch.changes[at].change.hash()));
+        heads.extend(shared.heads_at(shared.len()));
+        let change = self.views.with(user, History { shared, branch }, |view| {
+            view.set_actor(node_actor(&Sha256::digest(user)));
+            let mut tx = view.transaction_at(PatchLog::inactive(), &Vec::from_iter(heads))?;
+            write(&mut tx, branch)?;
+            let options =
+                message.into_iter().fold(CommitOptions::default(), CommitOptions::with_message);
+            Ok(tx.commit_with(options).0.and_then(|hash| view.get_change_by_hash(&hash)))
+        })?;
+        if let Some(change) = change {
+            self.unstored.push(branch_chunk(user, &change));
+            branch.push(shared, change);
+        }
+        Ok(branch)
+    }
+}
+
+impl Loader {
+    /// Takes the next chunk.
+    pub fn push(&mut self, chunk: &[u8]) {
+        if let [BRANCH_TAG, rest @ ..] = chunk {
+            return self.branches.push(rest.to_vec());
+        }
+        self.batch.extend_from_slice(chunk);
+        if self.batch.len() >= LOAD_BYTES {
+            // Automerge skips some invalid changes without an error, so `finish` counts them.
+            let _ = self.document.load_incremental(&std::mem::take(&mut self.batch));
+        }
+    }
+
+    /// `chunks` is the number that was stored, and `seed` must be random.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`] or [`Error::Automerge`].
+    pub fn finish(mut self, chunks: usize, size: Size, seed: [u8; 12]) -> Result<Document, Error> {
+        self.document.load_incremental(&self.batch)?;
+        let mut document = Document::of(Shared::new(self.document, size, node_actor(&seed)));
+        if document.shared.len() == 0 || document.shared.len() + self.branches.len() != chunks {
+            return Err(Error::Damaged);
+        }
+        for chunk in self.branches {
+            let (user, change) = parse_branch_chunk(&chunk).ok_or(Error::Damaged)?;
+            let (shared, branch) =
+                (&document.shared, document.branches.entry(user.to_owned()).or_default());
+            if !change.deps().iter().all(|dep| History { shared, branch }.has(dep)) {
+                return Err(Error::Damaged);
+            }
+            branch.push(shared, change);
+            branch.is_sealed = !branch.unanswered().is_empty();
+        }
+        Ok(document)
+    }
+}
+
+pub(crate) fn branch_chunk(user: &str, change: &Change) -> Vec<u8> {
+    let mut chunk = vec![BRANCH_TAG];
+    // Writing to a vector cannot fail.
+    let _ = leb128::write::unsigned(&mut chunk, user.len() as u64);
+    [&chunk, user.as_bytes(), change.raw_bytes()].concat()
+}
+
+fn parse_branch_chunk(mut chunk: &[u8]) -> Option<(&str, Change)> {
+    let length = usize::try_from(leb128::read::unsigned(&mut chunk).ok()?).ok()?;
+    let (user, change) = chunk.split_at_checked(length)?;
+    Some((str::from_utf8(user).ok()?, Change::try_from(change).ok()?))
+}

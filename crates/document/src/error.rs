@@ -1,0 +1,56 @@
+//! Failures of the document, and the reasons for refusing a client's change.
+
+use crate::wire::{CHANGE_BYTES_MAX, ROWS_MAX};
+
+/// A failure that is not the fault of one change.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The shared document failed. Discard the [`Document`](crate::Document).
+    #[error(transparent)]
+    Automerge(#[from] automerge::AutomergeError),
+    /// The stored chunks are not those of a document.
+    #[error("stored changes are missing or damaged")]
+    Damaged,
+    /// Automerge failed on a user's view. The document and the other users are unaffected.
+    #[error("Automerge failed on an editor's changes: {0}")]
+    View(String),
+    /// A connection has sent more changes than the node can take yet.
+    #[error("too many changes are waiting")]
+    Backlog,
+}
+
+/// Why the node takes no more changes from a client's copy.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// The bytes are not an uncompressed change.
+    #[error("expected an uncompressed Automerge change: {0}")]
+    Malformed(&'static str),
+    /// The change has this many bytes.
+    #[error("a change has {0} bytes, and the limit is {CHANGE_BYTES_MAX}")]
+    TooLarge(u64),
+    /// The change expands too much.
+    #[error("a change has more than {ROWS_MAX} operations, or too many keys or too long ones")]
+    TooManyOperations,
+    /// The change claims to be the node's, but is not in this user's branch.
+    #[error("this copy has changes of another user or another document")]
+    Foreign,
+    /// The change does not continue its actor's history.
+    #[error("two copies have used the same actor ID")]
+    ForkedActor,
+    /// The change does not fit its ancestors.
+    #[error("a change is invalid: {0}")]
+    Invalid(&'static str),
+    /// The change uses a part of Automerge that has no JSON form.
+    #[error("{0} are not supported")]
+    Unsupported(&'static str),
+    /// The change passed the checks, and Automerge failed on it.
+    #[error("Automerge cannot apply a change")]
+    Inapplicable,
+}
+
+/// Refuses a change unless a rule holds.
+pub(crate) fn require(holds: bool, refusal: Refusal) -> Result<(), Refusal> {
+    if holds { Ok(()) } else { Err(refusal) }
+}

@@ -1,0 +1,52 @@
+//! The policy calendar as an Automerge document that clients can edit.
+//!
+//! Only the node writes the *shared document*. Each editing user has a private *branch* with their clients' changes and
+//! the node's answers. An editor syncs with both, and everyone else with the shared document alone. An edit takes four
+//! steps:
+//!
+//! 1. [`Document::exchange`] checks a client's change and adds it to the branch.
+//! 2. [`Document::unanswered`] interprets the branch's new changes as [`Edit`]s.
+//! 3. The caller writes each edit to the log, like any other write.
+//! 4. [`Document::answer`] removes the client's values in the branch and adds the outcomes. The next
+//!    [`Document::update`] writes those keys again in the shared document, so the client equals the node.
+//!
+//! Invariants:
+//!
+//! - No byte from a client enters the shared document, which is a chain of the node's changes.
+//! - A client's change is answered exactly if it is an ancestor of a change of the node.
+//! - Automerge applies a client's change only after `wire` and `check` accept it, and only to a disposable view.
+//! - The caller stores [`Document::take_unstored`] atomically before it sends any message.
+//!
+//! This crate has no clock, thread or storage, and knows no rules for policies. It is internal to Fasti: only the
+//! types that `fasti_node::embed` exports keep their interface across releases.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `document` | Holds the shared document and the branches, and encodes them for storage |
+//! | `shared`, `branch` | The two kinds of history, and ancestry across them |
+//! | `views` | Automerge documents with one branch, for reading and answering it |
+//! | `wire`, `check`, `operations` | Validate a change's bytes, and then its references |
+//! | `sync` | The node's side of the sync protocol, for editors |
+//! | `edits`, `answers` | From changes to writes, and from the writes' results to `edits[hash]` |
+//! | `json` | Conversion between JSON and Automerge values |
+
+mod answers;
+mod branch;
+mod check;
+mod document;
+mod edits;
+mod error;
+mod json;
+mod operations;
+mod shared;
+mod sync;
+mod views;
+mod wire;
+
+pub use answers::{Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
+pub use document::{Document, Loader};
+pub use edits::{Batch, Edit};
+pub use error::{Error, Refusal};
+pub use json::Size;
+pub use shared::NODE_ACTOR_PREFIX;
+pub use sync::{Connection, MESSAGE_BYTES_MAX};

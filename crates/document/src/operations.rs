@@ -1,0 +1,142 @@
+//! Finds operations by their IDs, and the keys of the document that they touch.
+
+use std::collections::HashMap;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use automerge::legacy::{Key, ObjectId, Op, OpId, OpType};
+use automerge::{ExpandedChange, ObjType};
+
+use crate::branch::History;
+use crate::shared::POLICIES;
+
+pub(crate) const TERMS: &str = "terms";
+pub(crate) const EDITS: &str = "edits";
+
+/// The keys from the root to a field of the terms, or to a value that is read-only as a whole.
+pub(crate) type Path = Vec<Arc<str>>;
+
+/// Where a change is.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Position {
+    Shared(usize),
+    Branch(usize),
+}
+
+/// An operation in a decoded change.
+#[derive(Clone)]
+pub(crate) struct Found {
+    change: Rc<ExpandedChange>,
+    offset: usize,
+}
+
+/// A map, a list or a text.
+pub(crate) struct Object {
+    pub(crate) kind: ObjType,
+    pub(crate) depth: usize,
+    path: Path,
+    /// Whether its keys continue its path.
+    has_fields: bool,
+}
+
+/// A cache of decoded changes, for one batch of work on one branch.
+#[derive(Default)]
+pub(crate) struct Operations {
+    changes: HashMap<Position, Rc<ExpandedChange>>,
+    objects: HashMap<OpId, Rc<Object>>,
+    /// The number of operations that it has decoded.
+    pub(crate) decoded: usize,
+}
+
+impl Found {
+    /// The operation with this ID, if the change has it.
+    pub(crate) fn in_change(change: &Rc<ExpandedChange>, id: &OpId) -> Option<Self> {
+        let offset = usize::try_from(id.0.checked_sub(change.start_op.get())?).ok()?;
+        (id.1 == change.actor_id && offset < change.operations.len())
+            .then(|| Self { change: Rc::clone(change), offset })
+    }
+
+    pub(crate) fn op(&self) -> &Op {
+        &self.change.operations[self.offset]
+    }
+}
+
+impl Object {
+    /// The path that an operation on this object touches.
+    pub(crate) fn path_of(&self, key: &Key) -> Path {
+        let mut path = self.path.clone();
+        path.extend(self.field(key).map(Arc::from));
+        path
+    }
+
+    /// The key, if it is a part of paths.
+    pub(crate) fn field<'a>(&self, key: &'a Key) -> Option<&'a str> {
+        match key {
+            Key::Map(name) if self.has_fields => Some(name),
+            _ => None,
+        }
+    }
+}
+
+impl Operations {
+    pub(crate) fn change(
+        &mut self,
+        history: History<'_>,
+        at: Position,
+    ) -> Option<Rc<ExpandedChange>> {
+        if let Some(change) = self.changes.get(&at) {
+            return Some(Rc::clone(change));
+        }
+        let change = match at {
+            Position::Shared(at) => history.shared.change(at)?.decode(),
+            Position::Branch(at) => history.branch.changes.get(at)?.change.decode(),
+        };
+        self.decoded += change.operations.len();
+        Some(Rc::clone(self.changes.entry(at).or_insert(Rc::new(change))))
+    }
+
+    pub(crate) fn find(&mut self, history: History<'_>, id: &OpId) -> Option<(Position, Found)> {
+        let at = if history.shared.has_actor(&id.1) {
+            Position::Shared(history.shared.position_of_counter(id.0)?)
+        } else {
+            let own = history.branch.changes_of(&id.1);
+            Position::Branch(*own.get(
+                own.partition_point(|at| history.branch.changes[*at].change.max_op() < id.0),
+            )?)
+        };
+        Some((at, Found::in_change(&self.change(history, at)?, id)?))
+    }
+
+    /// An object that the history or the `current` change has made.
+    pub(crate) fn object(
+        &mut self,
+        history: History<'_>,
+        current: &Rc<ExpandedChange>,
+        id: &ObjectId,
+    ) -> Option<Rc<Object>> {
+        let ObjectId::Id(id) = id else {
+            return Some(Rc::new(Object {
+                kind: ObjType::Map,
+                depth: 0,
+                path: Path::new(),
+                has_fields: true,
+            }));
+        };
+        if let Some(object) = self.objects.get(id) {
+            return Some(Rc::clone(object));
+        }
+        let found = Found::in_change(current, id).or_else(|| Some(self.find(history, id)?.1))?;
+        let OpType::Make(kind) = found.op().action else { return None };
+        let parent = self.object(history, current, &found.op().obj)?;
+        let path = parent.path_of(&found.op().key);
+        let has_fields = kind == ObjType::Map && parent.has_fields && has_fields(&path);
+        let object = Rc::new(Object { kind, depth: parent.depth + 1, path, has_fields });
+        self.objects.insert(id.clone(), Rc::clone(&object));
+        Some(object)
+    }
+}
+
+fn has_fields(path: &Path) -> bool {
+    let keys = Vec::from_iter(path.iter().map(|key| &**key));
+    matches!(keys[..], [EDITS] | [POLICIES] | [POLICIES, _] | [POLICIES, _, TERMS])
+}

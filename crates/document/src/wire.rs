@@ -1,0 +1,167 @@
+//! Checks a change's bytes before Automerge parses them. Its columns are run-length encoded, so a few bytes can expand
+//! without limit.
+//!
+//! ```text
+//! magic (4) checksum (4) type (1) length
+//! deps actor seq start_op time message other_actors column_specs columns extra_bytes
+//! ```
+//!
+//! The format is specified at <https://automerge.org/automerge-binary-format-spec/>.
+
+use automerge::ChangeHash;
+use sha2::{Digest as _, Sha256};
+
+use crate::error::Refusal::{self, Malformed, TooLarge, TooManyOperations};
+use crate::error::require;
+
+pub(crate) const CHANGE_BYTES_MAX: u64 = 256 << 10;
+/// The limit on each column's rows.
+pub(crate) const ROWS_MAX: u64 = 1 << 17;
+/// The limit on the expanded size of a change's keys, and on that of its values.
+const EXPANDED_BYTES_MAX: u64 = 1 << 20;
+/// Each decoded operation has copies of actor IDs. Automerge's own have 16 bytes, or 21 after `changeAt`.
+const ACTOR_BYTES_MAX: usize = 64;
+/// Automerge stores counters in 32 bits.
+const NUMBER_MAX: u64 = 1 << 31;
+
+const MAGIC: [u8; 4] = [0x85, 0x6f, 0x4a, 0x83];
+const UNCOMPRESSED_CHANGE: u8 = 1;
+const COMPRESSED_COLUMN: u64 = 8;
+const TRUNCATED: Refusal = Malformed("it is truncated");
+
+/// A change that is safe to parse.
+pub(crate) struct Scanned {
+    pub(crate) hash: ChangeHash,
+    pub(crate) deps: Vec<ChangeHash>,
+    pub(crate) bytes: Vec<u8>,
+}
+
+/// Checks the first change in `bytes`, and moves past it.
+pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
+    let (all, mut reader) = (*bytes, Reader(bytes));
+    require(reader.take(4)? == MAGIC, Malformed("it has no header"))?;
+    let checksum = reader.take(4)?;
+    require(
+        reader.take(1)? == [UNCOMPRESSED_CHANGE],
+        Malformed("it is compressed, or a whole document"),
+    )?;
+    let length = reader.unsigned()?;
+    require(length <= CHANGE_BYTES_MAX, TooLarge(length))?;
+    let mut body = Reader(reader.take(length)?);
+    let chunk = &all[..all.len() - reader.0.len()];
+    let hash = ChangeHash(Sha256::digest(&chunk[8..]).into());
+    require(hash.0.starts_with(checksum), Malformed("its checksum is wrong"))?;
+
+    let deps = body.list(|body| ChangeHash::try_from(body.take(32)?).map_err(|_| TRUNCATED))?;
+    body.actor()?;
+    let (seq, start_op, _time, _message) =
+        (body.unsigned()?, body.unsigned()?, body.signed()?, body.blob()?);
+    require(seq.max(start_op) < NUMBER_MAX, Malformed("a counter is too large"))?;
+    let actors = 1 + body.list(Reader::actor)?.len() as u64;
+    for (spec, length) in body.list(|body| Ok((body.unsigned()?, body.unsigned()?)))? {
+        require(spec & COMPRESSED_COLUMN == 0, Malformed("a column is compressed"))?;
+        check_column(COLUMN_TYPES[(spec & 7) as usize], Reader(body.take(length)?), actors)?;
+    }
+    *bytes = reader.0;
+    Ok(Scanned { hash, deps, bytes: chunk.to_vec() })
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Column {
+    /// Each row is a number of rows in other columns.
+    Group,
+    Actor,
+    Unsigned,
+    Delta,
+    Boolean,
+    Text,
+    /// Each row is a value's length and type.
+    ValueHeader,
+    Value,
+}
+
+const COLUMN_TYPES: [Column; 8] = [
+    Column::Group,
+    Column::Actor,
+    Column::Unsigned,
+    Column::Delta,
+    Column::Boolean,
+    Column::Text,
+    Column::ValueHeader,
+    Column::Value,
+];
+
+fn check_column(column: Column, mut reader: Reader<'_>, actors: u64) -> Result<(), Refusal> {
+    let (mut rows, mut expanded, mut counter) = (0_u64, 0_u64, 0_i64);
+    let expanded_max = if column == Column::Group { ROWS_MAX } else { EXPANDED_BYTES_MAX };
+    while column != Column::Value && !reader.0.is_empty() {
+        // A run repeats one value, lists several once each, or has only nulls or booleans.
+        let (values, times) = match if column == Column::Boolean { 0 } else { reader.signed()? } {
+            0 => (0, reader.unsigned()?),
+            count @ 1.. => (1, count.unsigned_abs()),
+            count => (count.unsigned_abs(), 1),
+        };
+        rows = rows.saturating_add(values.max(1).saturating_mul(times));
+        require(rows <= ROWS_MAX, TooManyOperations)?;
+        for _ in 0..values {
+            let size = match column {
+                Column::Text => reader.blob()?.len() as u64,
+                Column::Group => reader.unsigned()?,
+                Column::ValueHeader => reader.unsigned()? >> 4,
+                Column::Delta => {
+                    counter = counter.saturating_add(reader.signed()?.saturating_mul(times as i64));
+                    require(
+                        counter.cast_unsigned() < NUMBER_MAX,
+                        Malformed("a counter is out of range"),
+                    )?;
+                    0
+                }
+                _ => {
+                    let end = if column == Column::Actor { actors } else { NUMBER_MAX };
+                    require(reader.unsigned()? < end, Malformed("a number is out of range"))?;
+                    0
+                }
+            };
+            expanded = expanded.saturating_add(size.saturating_mul(times));
+            require(expanded <= expanded_max, TooManyOperations)?;
+        }
+    }
+    Ok(())
+}
+
+struct Reader<'a>(&'a [u8]);
+
+impl<'a> Reader<'a> {
+    fn take(&mut self, count: u64) -> Result<&'a [u8], Refusal> {
+        let count = usize::try_from(count).map_err(|_| TRUNCATED)?;
+        self.0.split_off(..count).ok_or(TRUNCATED)
+    }
+
+    fn unsigned(&mut self) -> Result<u64, Refusal> {
+        leb128::read::unsigned(&mut self.0).map_err(|_| Malformed("a number is unreadable"))
+    }
+
+    fn signed(&mut self) -> Result<i64, Refusal> {
+        leb128::read::signed(&mut self.0).map_err(|_| Malformed("a number is unreadable"))
+    }
+
+    fn blob(&mut self) -> Result<&'a [u8], Refusal> {
+        let length = self.unsigned()?;
+        self.take(length)
+    }
+
+    fn actor(&mut self) -> Result<(), Refusal> {
+        require(
+            (1..=ACTOR_BYTES_MAX).contains(&self.blob()?.len()),
+            Malformed("an actor ID is empty or too long"),
+        )
+    }
+
+    /// Each item takes at least a byte, so a false count fails early.
+    fn list<T>(
+        &mut self,
+        item: impl Fn(&mut Self) -> Result<T, Refusal>,
+    ) -> Result<Vec<T>, Refusal> {
+        (0..self.unsigned()?).map(|_| item(self)).collect()
+    }
+}
