@@ -1,6 +1,7 @@
 //! Automerge exports, as the JavaScript library reads them.
 #![allow(clippy::unwrap_used)]
 
+mod editing;
 mod live;
 
 use std::path::Path;

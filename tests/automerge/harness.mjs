@@ -1,0 +1,105 @@
+// The scripts' side of tests/tests/automerge/editing.rs, which runs the nodes. Standard output carries only requests to it.
+
+import { deepStrictEqual, ok } from 'node:assert';
+import { spawnSync } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+
+const TIMEOUT_MS = 60_000;
+const replies = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+
+export const repository = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Asks for `kill OFFICE`, `start OFFICE`, `partition` or `heal`, and waits until it is done. */
+export async function control(request) {
+  console.log(request);
+  ok(!(await replies.next()).done, `no reply to ${request}`);
+}
+
+/** Retries until the check no longer throws, and returns its result. */
+export async function eventually(check) {
+  for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(50)) {
+    try {
+      return await check();
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+    }
+  }
+}
+
+export function becomes(read, expected) {
+  return eventually(async () => deepStrictEqual(await read(), expected));
+}
+
+/** Runs the scenario that the command line names. Exiting runs the handlers that end its child processes. */
+export async function main(scenarios) {
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+  await scenarios[process.argv[2]](...JSON.parse(process.env.FASTI_NODES).map((node) => new Office(node)));
+  process.exit(0);
+}
+
+class Office {
+  constructor(node) {
+    Object.assign(this, node);
+  }
+
+  /** Runs a command and returns its JSON. Only `doctor` may fail, because its status reports its findings. */
+  cli(...args) {
+    const { status, stdout, stderr } = spawnSync(process.env.FASTI_PROGRAM, [...args, '--json', '--dir', this.dir], { encoding: 'utf8' });
+    ok(status === 0 || args[0] === 'doctor', `fasti ${args.join(' ')}: ${stdout}${stderr}`);
+    return JSON.parse(stdout || 'null');
+  }
+
+  async request(method, path, body, authorization = `Bearer ${this.token}`) {
+    // A kept connection would fail after a restart of the node.
+    const headers = { authorization, connection: 'close', ...(body && { 'content-type': 'application/json' }) };
+    const response = await fetch(this.http + path, { method, headers, body: body && JSON.stringify(body) });
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`);
+    return response;
+  }
+
+  async get(path) {
+    return (await this.request('GET', path)).json();
+  }
+
+  create(policy_id, terms) {
+    return this.request('POST', '/v1/publish', { type: 'policy_start', payload: { policy_id, start_date: '2024-04-01', ...terms } });
+  }
+
+  update(policy_id, terms) {
+    return this.request('POST', '/v1/publish', { type: 'policy_update', payload: { policy_id, ...terms } });
+  }
+
+  approve(id) {
+    this.cli('policy', 'four-eyes', 'off');
+    this.cli('policy', 'approve', id);
+  }
+
+  async terms(id) {
+    return (await this.get(`/v1/policies/${id}/terms`)).payload;
+  }
+
+  async history(id) {
+    return (await this.get(`/v1/events/policy-${id}/history`)).edits;
+  }
+
+  async download() {
+    const response = await this.request('GET', '/v1/automerge');
+    return { url: response.headers.get('fasti-document'), bytes: new Uint8Array(await response.arrayBuffer()) };
+  }
+
+  /** Erases a policy, and waits until that has replaced the document. */
+  async erase(id) {
+    const { url } = await this.download();
+    this.cli('event', 'erase', `policy-${id}`, '--yes');
+    await eventually(async () => ok((await this.download()).url !== url));
+  }
+
+  /** Adds an editor, and returns their editing URL. */
+  async editor(name) {
+    const { password } = this.cli('user', 'add', name, '--role', 'editor');
+    const response = await this.request('POST', '/v1/automerge/urls?edit=true', undefined, `Basic ${btoa(`${name}:${password}`)}`);
+    return this.http.replace('http', 'ws') + (await response.json()).path;
+  }
+}
