@@ -1,18 +1,14 @@
 //! The cost of the Automerge document: a network with a client at each node, beside one that runs with `--no-automerge`.
 
-use std::net::TcpStream;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
-use async_tungstenite::tungstenite::{self, Message};
-use automerge::sync::{self, SyncDoc as _};
 use automerge::{Automerge, ROOT, ReadDoc as _};
 use fasti_tests::{Api, Cluster, Fasti};
-use serde::{Deserialize, Serialize};
-use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 
+use crate::follower::Follower;
 use crate::large::memory;
 use crate::network::{self, BATCH, percentiles, round};
 
@@ -25,7 +21,8 @@ const SETTLE: Duration = Duration::from_secs(2);
 
 pub(crate) fn measure(fasti: &Fasti, policies: u64) -> anyhow::Result<Value> {
     let disabled = fasti.clone().with_env("FASTI_NO_AUTOMERGE", "1");
-    let mut clusters = [populate(&disabled, policies)?, populate(fasti, policies)?];
+    let mut clusters =
+        [populate(&disabled, policies, RECEIVERS)?, populate(fasti, policies, RECEIVERS)?];
     let bytes = clusters[1].nodes[1].api().bytes("/v1/automerge")?;
     let document = Automerge::load(&bytes)?;
     let (_, map) = document.get(ROOT, "policies")?.context("no policies")?;
@@ -73,8 +70,8 @@ pub(crate) fn measure(fasti: &Fasti, policies: u64) -> anyhow::Result<Value> {
 }
 
 /// Every tenth policy has a meeting and a deadline.
-fn populate(fasti: &Fasti, policies: u64) -> anyhow::Result<Cluster> {
-    let cluster = network::cluster(fasti, RECEIVERS)?;
+pub(crate) fn populate(fasti: &Fasti, policies: u64, receivers: usize) -> anyhow::Result<Cluster> {
+    let cluster = network::cluster(fasti, receivers)?;
     let policy = |number: u64| {
         let mut policy = network::policy(number);
         let payload = &mut policy["payload"];
@@ -127,42 +124,10 @@ fn propagate(
     Ok(last - start)
 }
 
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Frame {
-    r#type: String,
-    document_id: String,
-    data: ByteBuf,
-}
-
-/// Connects a client and waits for its first sync. It acknowledges changes without applying them, because real clients
-/// do not share the node's processors.
+/// Connects a read-only client, which follows the document from then on.
 fn follow(api: &Api) -> anyhow::Result<()> {
-    let url = api.send("POST", "/v1/automerge/urls", &json!({}))?;
-    let (path, document) = url["path"].as_str().zip(url["document"].as_str()).context("no URL")?;
-    let (host, id) =
-        (api.address().0.trim_start_matches("http://"), document.replace("automerge:", ""));
-    let (mut socket, _) =
-        tungstenite::client(format!("ws://{host}{path}"), TcpStream::connect(host)?)?;
-    let mut exchange = move |kind: &str, data: Vec<u8>| -> anyhow::Result<Frame> {
-        let frame = Frame { r#type: kind.into(), document_id: id.clone(), data: data.into() };
-        socket.send(Message::binary(cbor4ii::serde::to_vec(Vec::new(), &frame)?))?;
-        loop {
-            if let Message::Binary(bytes) = socket.read()? {
-                return Ok(cbor4ii::serde::from_slice(&bytes)?);
-            }
-        }
-    };
-    exchange("join", Vec::new())?;
-    let mut message =
-        Automerge::new().generate_sync_message(&mut sync::State::new()).context("no message")?;
-    let mut step = move || {
-        message.heads =
-            sync::Message::decode(&exchange("sync", message.clone().encode())?.data)?.heads;
-        message.have[0].last_sync.clone_from(&message.heads);
-        anyhow::Ok(())
-    };
-    step()?;
-    std::thread::spawn(move || while step().is_ok() {});
+    let mut follower =
+        Follower::connect(api, &api.send("POST", "/v1/automerge/urls", &json!({}))?)?;
+    std::thread::spawn(move || while follower.next().is_ok() {});
     Ok(())
 }

@@ -15,7 +15,9 @@ mod caldav;
 mod decades;
 mod deliver;
 mod document;
+mod editors;
 mod floor;
+mod follower;
 mod growth;
 mod in_process;
 mod large;
@@ -128,6 +130,8 @@ enum What {
     Amendments,
     /// Memory and propagation with 5,000 policies, with and without the Automerge document
     Automerge,
+    /// An Automerge client's edit at another office, and memory with 32 editors and 5,000 policies
+    Editors,
     /// Memory with 1,000 policies that each have a 2 MB document: idle, and with 20 readers of the report
     Documents,
     /// Memory with 16 concurrent imports or batches of 8 MiB, under a cap of 1 GB
@@ -267,6 +271,9 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Automerge) {
         note("automerge", document::measure(fasti, args.policies as u64).context("automerge")?);
+    }
+    if wants(What::Editors) {
+        note("editors", editors::measure(fasti, args.policies as u64).context("editors")?);
     }
     if wants(What::Documents) {
         note("documents", memory::measure(fasti, args.with_documents).context("documents")?);
