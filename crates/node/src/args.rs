@@ -225,6 +225,7 @@ pub enum Call {
     ///
     ///   fasti feed add policies             (prints the URL once)
     ///   fasti feed automerge                (a live feed of policies for Automerge clients)
+    ///   fasti feed automerge --edit         (the same, and its clients can edit policies)
     ///   fasti feed list
     #[command(verbatim_doc_comment)]
     Feed {
