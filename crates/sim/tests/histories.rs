@@ -8,6 +8,9 @@
 #![allow(clippy::unwrap_used)]
 
 mod calendar_server;
+mod client;
+mod editing;
+mod falsified;
 mod generator;
 mod icalendar;
 mod known;
@@ -21,6 +24,7 @@ mod run;
 mod sample;
 mod shrink;
 mod step;
+mod stored;
 mod systems;
 mod views;
 mod world;
@@ -50,6 +54,8 @@ fn every_rule_holds_except_for_the_known_failures() {
         // A request that the product always refuses would leave its oracle idle.
         let idle = Vec::from_iter(sweep.requested.difference(&sweep.accepted));
         assert!(idle.is_empty(), "no request of these kinds succeeded: {idle:?}");
+        let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
+        assert_eq!(outcomes, ["applied", "conflict", "not_applied", "pending"]);
     }
 }
 
@@ -102,6 +108,8 @@ struct Sweep {
     /// The kinds of step that sent a request, and those whose request succeeded.
     requested: BTreeSet<String>,
     accepted: BTreeSet<String>,
+    /// How often Automerge clients got each outcome.
+    edit_outcomes: BTreeMap<String, usize>,
 }
 
 impl Sweep {
@@ -129,7 +137,11 @@ impl Sweep {
 
     fn add(&mut self, seed: u64, history: &[Step], outcome: run::Outcome) {
         for (step, response) in history.iter().zip(outcome.responses) {
-            let Some((status, _)) = response else { continue };
+            let Some((status, notes)) = response else { continue };
+            let outcomes = notes.split_once(run::ANSWERED).unwrap_or_default().1;
+            for kind in outcomes.split([' ', ',']).filter(|kind| !kind.is_empty()) {
+                *self.edit_outcomes.entry(kind.into()).or_default() += 1;
+            }
             self.requested.insert(step.kind());
             self.accepted.extend((status < 300).then(|| step.kind()));
         }
@@ -140,6 +152,7 @@ impl Sweep {
 
     fn assert_nothing_new(&self) {
         let (shown, mut failures) = (setting("FASTI_SHOW"), 0);
+        println!("Outcomes of Automerge edits: {:?}", self.edit_outcomes);
         for (fault, findings) in &self.found {
             let is_new = |seed: &u64| !known::is_known(*fault, *seed);
             let new = BTreeSet::from_iter(findings.keys().copied().filter(is_new));

@@ -1,5 +1,6 @@
 //! Turns a seed into a history. It never looks at the product, so a seed means the same in every version.
 
+mod clients;
 mod level_4;
 
 use std::collections::BTreeMap;
@@ -86,11 +87,13 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         amended: Vec::new(),
         registers: BTreeMap::new(),
         synced: Vec::new(),
+        clients: Vec::new(),
         backups: Vec::new(),
     };
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
-    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, level_4::ACTIVITIES];
+    let current = [level_4::ACTIVITIES, clients::ACTIVITIES].concat();
+    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, &current];
     for &(weight, activity) in sets[..=inputs as usize].iter().copied().flatten() {
         if generator.rng.chance(0.6) {
             enabled.extend((0..weight).map(|_| activity));
@@ -123,6 +126,8 @@ struct Generator {
     amended: Vec<Date>,
     registers: BTreeMap<Office, Vec<Row>>,
     synced: Vec<Office>,
+    /// The users who have an Automerge client.
+    clients: Vec<Actor>,
     /// The restores that may follow the backups so far.
     backups: Vec<Step>,
 }

@@ -9,7 +9,8 @@ use super::run::run;
 use super::sample::{approve, bob, replace, start, update, webhook};
 use super::step::Office::{Boston, Core, Denver};
 use super::step::{
-    Actor, Edit, Filter, Format, Item, Office, Place, Race, Step, TimedWrite, User, Version, Writer,
+    Actor, Channel, Edit, Filter, Format, Item, Office, Place, Race, Step, TimedWrite, User,
+    Version, Writer,
 };
 
 #[test]
@@ -115,7 +116,7 @@ fn concurrent_revisions(field: &'static str) -> [Step; 5] {
 fn race(offline: &[Office]) -> Step {
     let write = |(office, offset)| TimedWrite {
         by: bob(office),
-        is_write_back: false,
+        channel: Channel::Publication,
         offset,
         value: json!(offset),
     };

@@ -2,6 +2,8 @@
 //! request. None of them computes what the product should have done.
 
 pub(crate) mod agreement;
+pub(crate) mod answers;
+pub(crate) mod documents;
 pub(crate) mod effects;
 pub(crate) mod erasure;
 pub(crate) mod filters;

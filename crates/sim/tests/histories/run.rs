@@ -1,6 +1,7 @@
 //! Performs a history, and has the oracles look at each step.
 
 mod calendars;
+mod clients;
 mod passages;
 mod policies;
 mod races;
@@ -15,8 +16,10 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::calendar_server::CalendarServer;
+use super::client::Client;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
+use super::oracles::documents::{Unadopted, Urls};
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
 use super::oracles::filters::{self, Matches};
 use super::oracles::merges::{Partition, Written};
@@ -31,6 +34,8 @@ use super::step::{
 use super::views::Snapshot;
 use super::world::{Response, World, items, text};
 
+/// In the notes of a response, this precedes the outcomes of an Automerge client's edit.
+pub(crate) const ANSWERED: &str = "outcomes:";
 /// Offices sign receipts within five seconds.
 const RECEIPT_SECONDS: u32 = 6;
 
@@ -56,6 +61,8 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         rejected: Rejected::default(),
         matches: Matches::default(),
         sent_times: SentTimes::default(),
+        clients: BTreeMap::new(),
+        unadopted: Unadopted::default(),
         registers: BTreeMap::new(),
         node_backups: BTreeMap::new(),
         calendar_backups: BTreeMap::new(),
@@ -115,6 +122,8 @@ struct Run {
     partition: Option<Partition>,
     rejected: Rejected,
     matches: Matches,
+    clients: BTreeMap<Actor, Client>,
+    unadopted: Unadopted,
     /// The edition of its register that each office imported last.
     registers: BTreeMap<Office, Vec<Row>>,
     node_backups: BTreeMap<Office, Storage>,
@@ -130,6 +139,7 @@ impl Run {
         self.starts.push(self.world.now());
         (self.time, self.reason) = (None, None);
         self.perform(step);
+        self.unadopted.update(&mut self.world);
     }
 
     fn perform(&mut self, step: &Step) {
@@ -155,6 +165,8 @@ impl Run {
             Step::Revise { by, policy, field, from, revisions } => {
                 self.revise(*by, (policy, field), *from, revisions);
             }
+            Step::EditInClient(edit) => self.edit_in_client(edit),
+            Step::SyncClient(by) => return self.sync_client(*by),
             Step::Race(race) => return self.race(race),
             Step::SyncCalendar(office) => return self.world.add_calendar_server(*office),
             Step::RequireApproval(is_on) => {
@@ -244,6 +256,12 @@ impl Run {
         filters::check(&mut self.world, &self.matches, &mut self.findings);
         times::check_deliveries(&self.world, &mut self.findings);
         self.check_passages();
+        Vec::from_iter(self.clients.keys().copied())
+            .into_iter()
+            .for_each(|by| self.sync_client(by));
+        for office in Office::ALL {
+            self.unadopted.check_office(&mut self.world, office, &mut self.findings);
+        }
         self.texts.check(&mut self.world, &mut self.findings);
         super::oracles::roles::check(&mut self.world, &mut self.findings);
     }
@@ -352,6 +370,8 @@ impl Run {
             remaining += &json!([policy["approved"], policy["adopted"]]).to_string();
         }
         let body = json!({ "events": [uid], "keep_present": only_history });
+        let is_policy = POLICIES.into_iter().any(|policy| policy_uid(policy) == uid);
+        let urls = (!is_policy).then(|| Urls::read(&mut self.world));
         let plan = Plan::read(&mut self.world, "/v1/erasures", &body);
         let response = self.write(admin, "POST /v1/erasures", &body);
         plan.check(&mut self.world, &mut self.findings);
@@ -369,6 +389,9 @@ impl Run {
             self.texts.erase(uid, &remaining);
         }
         self.settle();
+        if let Some(urls) = urls {
+            urls.check(&Urls::read(&mut self.world), &mut self.findings);
+        }
         let erasure = if only_history { "erasing a history" } else { "erasing an event" };
         before.check(&TermsInForce::read(&mut self.world), erasure, &mut self.findings);
     }
@@ -402,6 +425,8 @@ impl Run {
     fn restore_node(&mut self, office: Office) {
         let Some(backup) = self.node_backups.remove(&office) else { return };
         self.sent_times.forget(office);
+        // The backup may lack a user's URL.
+        self.world.editing_urls.retain(|by, _| by.0 != office);
         self.reconnect();
         self.world.restart(office, Arc::new(backup));
     }

@@ -1,9 +1,13 @@
 //! The steps of a history. Each is complete in itself, so any subsequence of a history is a history too.
 
+mod clients;
+
 use std::fmt;
 
 use jiff::civil::{Date, date};
 use serde_json::{Map, Value, json};
+
+pub(crate) use self::clients::{ClientEdit, Ending, Operation, Session};
 
 pub(crate) const POLICIES: [&str; 3] = ["A", "B", "C"];
 pub(crate) const FIRST_DAY: Date = date(2090, 3, 20);
@@ -32,7 +36,7 @@ pub(crate) enum User {
     Sam,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Actor(pub(crate) Office, pub(crate) User);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,7 +85,10 @@ pub(crate) enum Step {
         age: usize,
         fields: Fields,
     },
-    /// A publication or write-back that says that it was made this many seconds ago.
+    EditInClient(ClientEdit),
+    /// The user's Automerge client syncs, and starts if it has not yet.
+    SyncClient(Actor),
+    /// A publication, write-back or client's edit that says that it was made this many seconds ago.
     Timed(i64, Box<Step>),
     /// A publication or a decision with a reason.
     WithReason(String, Box<Step>),
@@ -192,6 +199,8 @@ pub(crate) enum Writer {
     Proposal(Actor),
     /// Based on the record that the office's system received this many deliveries ago.
     WriteBack(Office, usize),
+    Client(Session),
+    ClientProposal(Session),
 }
 
 /// A change to one sentence or item. Positions wrap around.
@@ -219,11 +228,18 @@ pub(crate) struct Race {
 #[derive(Clone, Debug)]
 pub(crate) struct TimedWrite {
     pub(crate) by: Actor,
-    /// Whether the office's system sends it, with the base that it had before the race.
-    pub(crate) is_write_back: bool,
+    pub(crate) channel: Channel,
     /// Its time, in seconds after the start of the race.
     pub(crate) offset: i64,
     pub(crate) value: Value,
+}
+
+/// A system or a client edits the copy that it had before the race.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Channel {
+    Publication,
+    WriteBack,
+    Client,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -334,6 +350,8 @@ impl fmt::Display for Writer {
         match self {
             Self::Publication(by) => write!(f, "{by} publishes a revision"),
             Self::Proposal(by) => write!(f, "{by} proposes a revision"),
+            Self::Client(session) => write!(f, "{session} makes a revision"),
+            Self::ClientProposal(session) => write!(f, "{session} proposes a revision"),
             Self::WriteBack(office, age) => {
                 write!(f, "{office}'s system, as of {age} deliveries ago, writes back a revision")
             }
@@ -348,8 +366,12 @@ impl fmt::Display for Race {
             f,
             "With {offline:?} offline for {offline_writes} writes, {field} of {policy} gets"
         )?;
-        for TimedWrite { by, is_write_back, offset, value } in writes {
-            let sender = if *is_write_back { format!("{}'s system", by.0) } else { by.to_string() };
+        for TimedWrite { by, channel, offset, value } in writes {
+            let sender = match channel {
+                Channel::Publication => by.to_string(),
+                Channel::WriteBack => format!("{}'s system", by.0),
+                Channel::Client => format!("the Automerge client of {by}"),
+            };
             write!(f, "\n       {value} from {sender}, with the time {offset:+} s")?;
         }
         Ok(())
@@ -383,6 +405,8 @@ impl fmt::Display for Step {
                 write!(f, "{by} of {field} for {policy}{from}: {revisions:?}")
             }
             Self::Race(race) => write!(f, "{race}"),
+            Self::EditInClient(edit) => write!(f, "{edit}"),
+            Self::SyncClient(by) => write!(f, "The Automerge client of {by} syncs"),
             Self::Reconnect => write!(f, "All links recover"),
             Self::SyncCalendar(office) => write!(f, "{office} syncs its calendar server"),
             Self::RequireApproval(is_on) => write!(f, "Core turns required approval {}", on(is_on)),

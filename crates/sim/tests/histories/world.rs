@@ -33,6 +33,8 @@ pub(crate) struct World {
     pub(crate) systems: Rc<RefCell<Systems>>,
     credentials: BTreeMap<(Office, User), String>,
     pub(crate) feeds: BTreeMap<Office, Vec<String>>,
+    /// The path of each user's secret URL for editing the Automerge document.
+    pub(crate) editing_urls: BTreeMap<Actor, String>,
     /// Tokio advances a paused clock by itself, except while a blocking task runs. Dropping this ends such a task.
     _clock_brake: mpsc::Sender<()>,
     runtime: Runtime,
@@ -66,6 +68,7 @@ impl World {
             systems,
             credentials: BTreeMap::new(),
             feeds: BTreeMap::new(),
+            editing_urls: BTreeMap::new(),
             _clock_brake: brake,
             runtime,
         };
@@ -126,6 +129,31 @@ impl World {
             "start": "beginning", "options": { "calendar": "default", "look_every_s": 1, "zone": ZONE },
         });
         self.expect(office.operator(), "POST /v1/subscriptions", &settings);
+    }
+
+    /// Creates the user's URL on first use.
+    pub(crate) fn editing_url(&mut self, by: Actor) -> String {
+        if !self.editing_urls.contains_key(&by) {
+            let added = self.expect(by, "POST /v1/automerge/urls?edit=true", &Value::Null);
+            self.editing_urls.insert(by, text(&added["path"]).into());
+        }
+        self.editing_urls[&by].clone()
+    }
+
+    /// The `automerge:` URL of the office's current document.
+    pub(crate) fn document_url(&mut self, office: Office) -> String {
+        let response = self.send(office.operator(), "GET /v1/automerge", &Value::Null);
+        assert!(response.is_success(), "{}", response.text());
+        response.headers["fasti-document"].to_str().unwrap().into()
+    }
+
+    /// Lets an office's core answer while its server does some work.
+    pub(crate) fn serve<T>(
+        &mut self,
+        office: Office,
+        work: impl AsyncFnOnce(&InMemoryServer) -> T,
+    ) -> T {
+        self.runtime.block_on(self.network.serve(office, work(&self.servers[&office])))
     }
 
     /// Restores all links and systems, and does what the manual tells operators to do afterward.
@@ -235,13 +263,11 @@ impl World {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        let server = &self.servers[&office];
-        let exchange = async {
+        let (parts, bytes) = self.serve(office, async |server| {
             let (parts, body) =
                 server.respond(request.body(Body::from(body)).unwrap()).await.into_parts();
             (parts, to_bytes(body, usize::MAX).await.unwrap().to_vec())
-        };
-        let (parts, bytes) = self.runtime.block_on(self.network.serve(office, exchange));
+        });
         let json = serde_json::from_slice(&bytes).unwrap_or_default();
         let response =
             Response { status: parts.status.as_u16(), headers: parts.headers, bytes, json };

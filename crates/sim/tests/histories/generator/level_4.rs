@@ -7,8 +7,8 @@ use serde_json::json;
 use super::{Activity, Generator, object};
 use crate::histories::passages::{self, AUDIENCE, LIST, TEXT};
 use crate::histories::step::{
-    Actor, Edit, Fields, Filter, Format, GUEST, Item, Office, Place, Race, Revision, Step,
-    TimedWrite, User, Writer,
+    Actor, Channel, Edit, Fields, Filter, Format, GUEST, Item, Office, Place, Race, Revision,
+    Session, Step, TimedWrite, User, Writer,
 };
 
 pub(super) const ACTIVITIES: &[(u64, Activity)] = &[
@@ -66,6 +66,7 @@ impl Generator {
     pub(super) fn add_reasons(&mut self) {
         for index in 0..self.steps.len() {
             let takes_reason = match &self.steps[index] {
+                Step::Revise { by: Writer::Client(_) | Writer::ClientProposal(_), .. } => false,
                 Step::Publish { .. }
                 | Step::WriteBack { .. }
                 | Step::Revise { .. }
@@ -129,7 +130,7 @@ impl Generator {
         }
     }
 
-    /// A system edits a record that lacks the last change, or a calendar a copy that lacks a pending one.
+    /// A system or a client edits a record that lacks the last change, or a calendar a copy that lacks a pending one.
     fn revise_outdated_copy(&mut self) {
         let (subject, by) = (self.subject(), self.editor());
         if subject.1 == TEXT && self.rng.chance(0.5) {
@@ -144,11 +145,17 @@ impl Generator {
             let office = self.office();
             return self.revise_in_calendar(office, subject.0);
         }
+        let client = self.rng.chance(0.4).then(|| self.client_user());
+        self.steps.extend(client.map(Step::SyncClient));
         self.push_revision(Writer::Publication(by), subject, None);
         let office = self.system();
         for _ in 0..self.pick(&[1, 1, 2]) {
             let age = self.pick(&[1, 1, 2]);
-            self.push_revision(Writer::WriteBack(office, age), subject, None);
+            let writer = match client {
+                Some(by) => Writer::Client(Session { is_stale: true, ..self.session(by) }),
+                None => Writer::WriteBack(office, age),
+            };
+            self.push_revision(writer, subject, None);
         }
         if self.rng.chance(0.3) {
             let (age, step) = (self.pick(&[-120, 3600]), self.steps.pop().unwrap());
@@ -169,7 +176,11 @@ impl Generator {
         let policy = subject.0;
         for from in &days {
             let by = Actor(self.office(), User::Bob);
-            self.push_revision(Writer::Proposal(by), subject, *from);
+            let writer = match self.rng.chance(0.25) {
+                true => Writer::ClientProposal(self.session(by)),
+                false => Writer::Proposal(by),
+            };
+            self.push_revision(writer, subject, *from);
         }
         let (by, choice) = (self.approver(), self.pick(&[0, 0, 1, 2]));
         match self.pick(&days[..days.len() - 1]).filter(|_| self.rng.chance(0.35)) {
@@ -189,8 +200,11 @@ impl Generator {
         let (policy, field) = (self.policy(), self.pick(&["title", "limit", "end_date"]));
         let mut writes = Vec::new();
         for index in 0..self.rng.within([2, 4]) as i64 {
-            let is_write_back = self.rng.chance(0.4);
-            let by = if is_write_back { self.system().operator() } else { self.editor() };
+            let (channel, by) = match self.rng.below(10) {
+                0..3 => (Channel::WriteBack, self.system().operator()),
+                3..5 => (Channel::Client, self.editor()),
+                _ => (Channel::Publication, self.editor()),
+            };
             // All times and values differ. The latest time is just under five minutes ahead.
             let offset = 48 * (self.rng.below(12) as i64 - 5) + index;
             let value = match field {
@@ -199,7 +213,7 @@ impl Generator {
                 ),
                 _ => self.value(field),
             };
-            writes.push(TimedWrite { by, is_write_back, offset, value });
+            writes.push(TimedWrite { by, channel, offset, value });
         }
         let offline = Office::ALL.into_iter().filter(|_| self.rng.chance(0.4)).collect();
         let offline_writes = self.rng.within([2, 4]) as usize;
@@ -231,12 +245,13 @@ impl Generator {
 
     fn revise_at(&mut self, office: Office, subject: Subject, from: Option<Date>) {
         let by = Actor(office, User::Bob);
-        let writer = match self.rng.below(10) {
+        let writer = match self.rng.below(13) {
             0..3 if subject.1 == TEXT && from.is_none() => {
                 return self.revise_in_calendar(office, subject.0);
             }
             3 | 4 => Writer::WriteBack(office, self.pick(&[0, 0, 1])),
             5 => Writer::Proposal(by),
+            6..9 => Writer::Client(self.session(by)),
             _ => Writer::Publication(by),
         };
         self.push_revision(writer, subject, from);
@@ -250,12 +265,17 @@ impl Generator {
         self.steps.push(Step::EditCalendar { place, item: Item::Policy(policy), edit });
     }
 
-    fn push_revision(&mut self, by: Writer, (policy, field): Subject, from: Option<Date>) {
+    pub(super) fn push_revision(
+        &mut self,
+        by: Writer,
+        (policy, field): Subject,
+        from: Option<Date>,
+    ) {
         let revisions = self.revisions(field);
         self.steps.push(Step::Revise { by, policy, field, from, revisions });
     }
 
-    fn revisions(&mut self, name: &str) -> Vec<Revision> {
+    pub(super) fn revisions(&mut self, name: &str) -> Vec<Revision> {
         if name == AUDIENCE {
             return vec![Revision::Toggle(self.office())];
         }

@@ -7,7 +7,7 @@ use jiff::ToSpan as _;
 use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
-use super::{Fault, Findings, Rule};
+use super::{Fault, Findings, Rule, documents};
 use crate::histories::icalendar::LAST_COMPARED;
 use crate::histories::step::{Actor, Format, Office, POLICIES, User, Version, policy_uid};
 use crate::histories::systems::{Record, Webhook};
@@ -46,8 +46,11 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
             Some(snapshot.today),
             day(&document["today"]),
         );
+        let conflicts = world.get(office.operator(), "/v1/conflicts");
         for id in POLICIES {
             let policy = world.find(office.operator(), &format!("/v1/policies/{id}"));
+            let entry = &document["policies"][id];
+            documents::check_lists(entry, &policy, items(&conflicts["conflicts"]), findings);
             let terms = views::terms(world, office, id, snapshot.today);
             let (name, periods) = (format!("{id} at {office}"), Periods::parse(&terms["timeline"]));
             let is_canceled = snapshot
@@ -64,7 +67,7 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
                 today: snapshot.today,
                 is_canceled,
             };
-            subject.check_document(&document["policies"][id], findings);
+            subject.check_document(entry, findings);
             snapshots.iter().for_each(|snapshot| subject.check_report(snapshot, findings));
             subject.check_labels(snapshot, findings);
             if !subject.standing().is_empty() && !subject.is_proposal() {

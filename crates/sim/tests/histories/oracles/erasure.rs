@@ -6,7 +6,7 @@ use fasti_core::Table;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
-use super::{Fault, Findings, Rule};
+use super::{Fault, Findings, Rule, documents};
 use crate::histories::step::{Actor, GUEST, Office, POLICIES, User, policy_uid};
 use crate::histories::views::{self, Periods, plain};
 use crate::histories::world::{World, items, text};
@@ -213,9 +213,9 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
         let bytes = world.send(colleague, &format!("GET {path}"), &Value::Null).bytes;
         all.push((Output::Response, path, bytes));
     }
-    let bytes = world.send(colleague, "GET /v1/automerge", &Value::Null).bytes;
-    let history = automerge::Automerge::load(&bytes).unwrap().save_nocompress();
-    all.push((Output::Response, "the Automerge document's history".into(), history));
+    for (user, history) in documents::histories(world, office) {
+        all.push((Output::Response, format!("the Automerge history for {user:?}"), history));
+    }
     for (path, object) in views::app_calendar(world, colleague) {
         all.push((Output::Response, path, object.to_string().into()));
     }
@@ -241,7 +241,7 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
 }
 
 /// Every `zq<number>qz`, and the guest's name.
-fn markers(bytes: &[u8]) -> BTreeSet<String> {
+pub(crate) fn markers(bytes: &[u8]) -> BTreeSet<String> {
     let text = String::from_utf8_lossy(bytes).replace("\r\n ", "");
     let numbers =
         text.split("zq").skip(1).filter_map(|rest| rest.split_once("qz")?.0.parse::<u32>().ok());

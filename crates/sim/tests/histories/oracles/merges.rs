@@ -144,11 +144,13 @@ pub(crate) struct Save<'a> {
     pub(crate) outcome: &'a str,
     /// Whether the value must merge: at level 4, unless that could put a pending passage in force.
     pub(crate) merges: bool,
+    /// Whether Fasti has another value than the base, which the writer has seen. It loses a clash without a conflict.
+    pub(crate) knows_rival: bool,
 }
 
 impl Save<'_> {
     pub(crate) fn check(&self, [before, after]: [&Field; 2], findings: &mut Findings) {
-        let Self { input, name, base, sent, outcome, merges } = *self;
+        let Self { input, name, base, sent, outcome, merges, knows_rival } = *self;
         let (old, new) = (before.all(), after.all());
         let added = BTreeSet::from_iter(without(sent, base));
         let removed = BTreeSet::from_iter(without(base, sent));
@@ -156,7 +158,7 @@ impl Save<'_> {
         if outcome != "not_applied" {
             wrong.extend(&added - &new);
         }
-        if outcome != "conflict" {
+        if outcome != "conflict" && !knows_rival {
             wrong.extend(&(&old - &new) - &removed);
             wrong.extend(&(&new - &old) - &added);
         }

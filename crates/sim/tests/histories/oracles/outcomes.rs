@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::{Findings, read_back};
 use crate::histories::step::{Actor, FIRST_DAY, Fields, Office, User};
+use crate::histories::stored::{AMENDMENTS, DAYS, STATUS, field_name};
 use crate::histories::world::{Response, items, text};
 
 /// A request that has outcomes.
@@ -17,8 +18,8 @@ pub(crate) struct Sent<'a> {
     pub(crate) fields: &'a Fields,
     pub(crate) time: Option<Timestamp>,
     pub(crate) has_base: bool,
-    /// From level 4, the time of the latest entry in the policy's history before it.
-    pub(crate) last_entry: Option<Timestamp>,
+    /// From level 4, the entries in the policy's history before it.
+    pub(crate) entries: &'a [Value],
 }
 
 /// The times that each user has sent, by policy.
@@ -28,6 +29,8 @@ pub(crate) struct SentTimes(BTreeMap<(Office, User, String), Times>);
 #[derive(Default)]
 struct Times {
     latest: Option<Timestamp>,
+    /// The latest time of each field, in any request.
+    by_field: BTreeMap<String, Timestamp>,
     /// The latest time of each field, in publications without a base or a day.
     fields: BTreeMap<String, Timestamp>,
 }
@@ -47,11 +50,14 @@ impl SentTimes {
         terms: &Value,
         findings: &mut Findings,
     ) {
-        let Sent { by: Actor(office, user), policy, fields, time, has_base, last_entry } = *sent;
+        let Sent { by: Actor(office, user), policy, fields, time, has_base, entries } = *sent;
         if !response.is_success() || time.is_none() && !has_base {
             return;
         }
         let fault = read_back::fault("an outcome");
+        let last_entry = entries.iter().filter_map(|entry| millisecond(&entry["time"])).max();
+        let overtaken =
+            Vec::from_iter(fields.keys().filter(|name| time < self.last_change(sent, name, terms)));
         // From level 4, a newer change from any source holds a publication back.
         let sent_times = self.0.iter().filter(|((.., id), _)| id == policy && last_entry.is_some());
         let newest = sent_times.filter_map(|(_, times)| times.latest).chain(last_entry).max();
@@ -67,7 +73,9 @@ impl SentTimes {
             let outcome = response.outcome(name);
             let is_superseded = is_plain && times.fields.get(name).copied() > time;
             let is_right = match outcome {
-                "not_applied" => !response.is_silent() && (has_base || is_late),
+                "not_applied" => {
+                    !response.is_silent() && (has_base || is_late && overtaken.contains(&name))
+                }
                 _ if is_superseded => false,
                 "pending" => !response.is_silent(),
                 // Beside a pending change, a publication can repeat a term that is in force.
@@ -89,7 +97,34 @@ impl SentTimes {
             }
         }
         times.latest = times.latest.max(time);
+        for (name, time) in fields.keys().filter_map(|name| Some((name, time?))) {
+            let latest = times.by_field.entry(name.clone()).or_insert(time);
+            *latest = time.max(*latest);
+        }
     }
+
+    /// The latest time at which a field was sent or written. A day also yields to the other day, which it may cross.
+    fn last_change(&self, sent: &Sent<'_>, name: &str, terms: &Value) -> Option<Timestamp> {
+        let concerns = |other: &str| {
+            [name, AMENDMENTS].contains(&other) || DAYS.contains(&name) && DAYS.contains(&other)
+        };
+        // A history does not list the fields that an entry removed.
+        let may_be_removed = name == STATUS || terms["payload"][name].is_null();
+        let entries = sent.entries.iter().filter(|entry| {
+            let mut written =
+                items(&entry["fields"]).iter().filter_map(|path| field_name(text(path)));
+            may_be_removed || written.any(concerns)
+        });
+        let written = entries.flat_map(|entry| [&entry["time"], &entry["changed"]]);
+        let senders = self.0.iter().filter(|((.., policy), _)| policy == sent.policy);
+        let times = senders.flat_map(|(_, times)| &times.by_field);
+        let times = times.filter(|(other, _)| concerns(other)).map(|(_, time)| *time);
+        times.chain(written.filter_map(millisecond)).max()
+    }
+}
+
+fn millisecond(value: &Value) -> Option<Timestamp> {
+    Timestamp::from_millisecond(value.as_i64()?).ok()
 }
 
 /// Each text that a user changed in an existing event has an outcome, which reading the event confirms. A warning about

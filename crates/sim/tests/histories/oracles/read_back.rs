@@ -47,7 +47,13 @@ pub(crate) fn terms(input: &'static str, fields: &Fields, terms: &Value, finding
     let (sent, found) = (plain(&json!(fields)), plain(&terms["payload"]));
     let options = ["fasti:from", "fasti:review", "fasti:amendments", "fasti:replaces"];
     for name in fields.keys().filter(|name| !options.contains(&name.as_str())) {
-        if !contains(found.get(name), sent.get(name)) {
+        // Null removes one key of an object, and the others stay.
+        let members = fields[name].as_object().into_iter().flatten();
+        let removed = Vec::from_iter(members.filter(|(_, value)| value.is_null()));
+        let only_removes = !removed.is_empty() && !sent.contains_key(name);
+        if removed.iter().any(|(key, _)| !terms["payload"][name][key].is_null())
+            || !only_removes && !contains(found.get(name), sent.get(name))
+        {
             let (day, sent, found) = (&terms["on"], sent.get(name), found.get(name));
             findings.add(
                 fault(input),

@@ -141,7 +141,7 @@ impl Run {
         } else {
             "an edit in a synced calendar"
         };
-        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges }
+        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges, knows_rival: false }
             .check([before, after], &mut self.findings);
     }
 

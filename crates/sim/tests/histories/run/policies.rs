@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -21,20 +20,29 @@ use crate::histories::views::{self, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
 
 /// A request to change one policy.
-struct Change<'a> {
-    by: Actor,
-    policy: &'a str,
-    input: &'static str,
+pub(super) struct Change<'a> {
+    pub(super) by: Actor,
+    pub(super) policy: &'a str,
+    pub(super) input: &'static str,
     /// Named as in a publication.
-    fields: &'a Fields,
-    /// The delivery that a write-back is based on, and the fields of its previous write-back.
-    base: Option<(&'a Value, &'a Fields)>,
+    pub(super) fields: &'a Fields,
+    pub(super) base: Option<Base<'a>>,
     /// Whether it starts or cancels the policy.
-    sets_status: bool,
+    pub(super) sets_status: bool,
+}
+
+/// The terms that a system or a client edited.
+#[derive(Clone, Copy)]
+pub(super) struct Base<'a> {
+    /// The day on which it got them.
+    pub(super) day: Date,
+    pub(super) payload: &'a Value,
+    /// The fields of the previous write-back of the same delivery.
+    pub(super) earlier: &'a Fields,
 }
 
 /// A change that took effect.
-struct Applied {
+pub(super) struct Applied {
     before: Snapshot,
     after: Snapshot,
     response: Response,
@@ -118,7 +126,8 @@ impl Run {
                 changed.shift_remove(*name);
             }
         }
-        let base = Some((delivery, &earlier));
+        let day = zone().to_datetime(text(&delivery["time"]).parse().unwrap()).date();
+        let base = Some(Base { day, payload: &delivery["payload"], earlier: &earlier });
         let change = Change {
             by,
             policy,
@@ -168,6 +177,7 @@ impl Run {
                     sent: &sent,
                     outcome: response.outcome(name),
                     merges,
+                    knows_rival: false,
                 };
                 save.check(
                     [before, &after].map(|side| side.field(policy, name)),
@@ -391,23 +401,22 @@ impl Run {
     }
 
     /// Tells the oracles about the text that a user is going to send.
-    fn note_sent(&mut self, policy: &str, fields: &Fields) {
+    pub(super) fn note_sent(&mut self, policy: &str, fields: &Fields) {
         let text = json!(fields).to_string();
         self.texts.send(&policy_uid(policy), &text);
         self.rejected.release(&text);
         self.written.add(fields);
     }
 
-    /// From level 4, the time of the latest entry in a policy's history.
-    fn last_entry(&mut self, by: Actor, policy: &str) -> Option<Timestamp> {
-        let history = self.world.find(by, &format!("/v1/events/{}/history", policy_uid(policy)));
-        let time =
-            items(&history["edits"]).iter().filter_map(|edit| edit["time"].as_i64()).max()?;
-        self.world.is_level_4(by.0).then(|| Timestamp::from_millisecond(time).unwrap())
+    /// From level 4, the entries in a policy's history.
+    fn entries(&mut self, by: Actor, policy: &str) -> Vec<Value> {
+        let path = format!("/v1/events/{}/history?limit=1000", policy_uid(policy));
+        let history = self.world.find(by, &path);
+        if self.world.is_level_4(by.0) { items(&history["edits"]).to_vec() } else { Vec::new() }
     }
 
     /// Checks a change, and returns it if it took effect.
-    fn change(
+    pub(super) fn change(
         &mut self,
         change: &Change<'_>,
         send: impl FnOnce(&mut Self) -> Response,
@@ -415,10 +424,7 @@ impl Run {
         let Change { by: Actor(office, _), policy, input, fields, base, .. } = *change;
         let before = Snapshot::take(&mut self.world, office);
         // A write-back corrects the terms that it was delivered.
-        let delivered = base.map(|(delivery, _)| {
-            zone().to_datetime(text(&delivery["time"]).parse().unwrap()).date()
-        });
-        let day = read_back::day_of(fields, delivered.unwrap_or(before.today));
+        let day = read_back::day_of(fields, base.map_or(before.today, |base| base.day));
         let is_dated = fields.contains_key("fasti:from");
         let read = |run: &mut Self| {
             let mut days = surprises::days_around(day, before.today).map(Some);
@@ -428,7 +434,7 @@ impl Run {
             })
         };
         let old = read(self);
-        let last_entry = self.time.and_then(|_| self.last_entry(change.by, policy));
+        let entries = &self.time.map(|_| self.entries(change.by, policy)).unwrap_or_default();
         let (now, response) = (self.world.now(), send(self));
         if !response.is_success() {
             let after = Snapshot::take(&mut self.world, office);
@@ -444,7 +450,7 @@ impl Run {
             fields.extend(change.sets_status.then(|| ("fasti:status".into(), Value::Null)));
             let (time, has_base) =
                 (if is_far_ahead { Some(now) } else { self.time }, base.is_some());
-            let sent = Sent { by: change.by, policy, fields: &fields, time, has_base, last_entry };
+            let sent = Sent { by: change.by, policy, fields: &fields, time, has_base, entries };
             let terms = views::terms(&mut self.world, office, policy, day);
             self.sent_times.check(&sent, &response, &terms, &mut self.findings);
         }
@@ -476,9 +482,9 @@ impl Run {
         let old_terms = &plain(&old[2]["payload"]);
         // A second write-back of a delivery also names the fields that return to their delivered values.
         let mut named = fields.clone();
-        if let Some((delivery, earlier)) = base {
+        if let Some(Base { payload, earlier, .. }) = base {
             for name in earlier.keys() {
-                named.entry(name).or_insert(delivery["payload"][name].clone());
+                named.entry(name).or_insert(payload[name].clone());
             }
         }
         surprises::Write { policy, fields: &named, before: &before, after: &after, old_terms }

@@ -1,0 +1,264 @@
+//! An Automerge client: the stock library and its sync protocol.
+
+use std::collections::BTreeMap;
+
+use automerge::sync::{Message, State, SyncDoc as _};
+use automerge::transaction::{CommitOptions, Transactable as _};
+use automerge::{ActorId, AutoCommit, ObjId, ObjType, Prop, ROOT, ReadDoc as _, ScalarValue};
+use fasti_api::testing::AutomergeConnection;
+use serde_json::{Value, json};
+
+use super::passages::{self, TEXT};
+use super::step::{Actor, Operation, Revision};
+use super::world::World;
+
+const ROUNDS_MAX: usize = 20;
+
+#[derive(Clone)]
+pub(crate) struct Client {
+    by: Actor,
+    url: String,
+    copy: AutoCommit,
+    /// The number of changes that it has made in this document.
+    changes: usize,
+    /// The copy after the last sync.
+    pub(crate) shown: Value,
+    /// The values that its user knows to be their own pending ones, by policy and path.
+    pub(crate) pending: BTreeMap<(String, String), Value>,
+}
+
+/// One Automerge change.
+#[derive(Clone, Debug)]
+pub(crate) struct Change {
+    pub(crate) hash: String,
+    /// Its position among the client's changes, from 1.
+    pub(crate) number: usize,
+    /// The policy's terms before and after it, or null.
+    pub(crate) terms: [Value; 2],
+    /// The paths outside of the terms that it changed.
+    pub(crate) read_only: Vec<String>,
+}
+
+/// A document as JSON.
+#[derive(Clone, Default)]
+pub(crate) struct Content {
+    pub(crate) json: Value,
+    /// The paths that have several values.
+    pub(crate) conflicts: Vec<String>,
+}
+
+impl Client {
+    /// Starts with empty storage, and syncs.
+    pub(crate) fn join(world: &mut World, by: Actor) -> Self {
+        let mut client = Self::empty(by, String::new());
+        client.sync(world);
+        client
+    }
+
+    /// Whether the node still has the document that this is a copy of.
+    pub(crate) fn is_current(&self, world: &mut World) -> bool {
+        world.document_url(self.by.0) == self.url
+    }
+
+    /// Sends its changes, which the node does not answer yet.
+    pub(crate) fn upload(&mut self, world: &mut World) {
+        let path = world.editing_url(self.by);
+        world.serve(self.by.0, async |server| {
+            self.exchange(&mut server.connect(&path).await.unwrap(), &mut State::new()).await;
+        });
+    }
+
+    /// Sends its changes and gets the answers. It first discards a copy of a replaced document.
+    pub(crate) fn sync(&mut self, world: &mut World) {
+        let path = world.editing_url(self.by);
+        world.serve(self.by.0, async |server| {
+            let (mut connection, mut state) = (server.connect(&path).await.unwrap(), State::new());
+            if connection.url() != self.url {
+                *self = Self::empty(self.by, connection.url());
+            }
+            self.exchange(&mut connection, &mut state).await;
+            server.answer_edits().await.unwrap();
+            self.exchange(&mut connection, &mut state).await;
+        });
+        self.shown = self.content().json;
+    }
+
+    pub(crate) fn content(&self) -> Content {
+        Content::of(&self.copy)
+    }
+
+    /// Every value that the copy has ever had, uncompressed.
+    pub(crate) fn history(&mut self) -> Vec<u8> {
+        self.copy.save_nocompress()
+    }
+
+    /// `None` if the operations change nothing. `time` is in Unix seconds.
+    pub(crate) fn change(
+        &mut self,
+        policy: &str,
+        operations: &[Operation],
+        uses_text: bool,
+        time: i64,
+    ) -> Option<Change> {
+        let terms = |copy: &AutoCommit| Content::of(copy).json["policies"][policy]["terms"].clone();
+        let (before, mut read_only) = (terms(&self.copy), Vec::new());
+        let mut editor = Editor { copy: &mut self.copy, uses_text };
+        let in_terms = |path: &str| format!("policies/{policy}/terms/{path}");
+        for operation in operations {
+            let current = terms(editor.copy);
+            match operation {
+                Operation::Add(terms) => {
+                    editor.set(&format!("policies/{policy}"), &json!({ "terms": terms }));
+                }
+                _ if current.is_null() => {}
+                Operation::Set(path, value) => editor.set(&in_terms(path), value),
+                Operation::Revise(name, revisions) => {
+                    editor.revise(&in_terms(name), &current[name], revisions);
+                }
+                Operation::SetReadOnly(path, value) => {
+                    let count = editor.copy.pending_ops();
+                    editor.set(path, value);
+                    read_only.extend((editor.copy.pending_ops() > count).then(|| path.clone()));
+                }
+            }
+        }
+        let hash = self.copy.commit_with(CommitOptions::default().with_time(time))?.to_string();
+        self.changes += 1;
+        Some(Change { hash, number: self.changes, terms: [before, terms(&self.copy)], read_only })
+    }
+
+    fn empty(by: Actor, url: String) -> Self {
+        // Automerge breaks ties by actor, so some sort before the node's and some after it.
+        let actor = ActorId::from([[1, 255][by.0 as usize % 2], by.0 as u8, by.1 as u8]);
+        let copy = AutoCommit::new().with_actor(actor);
+        Self { by, url, copy, changes: 0, shown: Value::Null, pending: BTreeMap::new() }
+    }
+
+    async fn exchange(&mut self, connection: &mut AutomergeConnection, state: &mut State) {
+        for _ in 0..ROUNDS_MAX {
+            let sent = self.copy.sync().generate_sync_message(state).map(Message::encode);
+            match connection.exchange(sent.as_deref()).await.unwrap() {
+                Some(bytes) => {
+                    let message = Message::decode(&bytes).unwrap();
+                    self.copy.sync().receive_sync_message(state, message).unwrap();
+                }
+                None if sent.is_none() => return,
+                None => {}
+            }
+        }
+        panic!("the sync of {} never ends", self.by);
+    }
+}
+
+impl Content {
+    pub(crate) fn of(document: &AutoCommit) -> Self {
+        let mut content = Self::default();
+        content.json = content.object(document, &ROOT, "");
+        content
+    }
+
+    fn object(&mut self, document: &AutoCommit, id: &ObjId, path: &str) -> Value {
+        let mut member = |key: Prop| {
+            let (path, mut all) = (format!("{path}/{key}"), document.get_all(id, key).unwrap());
+            self.conflicts.extend((all.len() > 1).then(|| path.clone()));
+            match all.pop().unwrap() {
+                (automerge::Value::Scalar(scalar), _) => json!(scalar),
+                (_, id) => self.object(document, &id, &path),
+            }
+        };
+        match document.object_type(id).unwrap() {
+            ObjType::Text => json!(document.text(id).unwrap()),
+            ObjType::List => (0..document.length(id)).map(|index| member(index.into())).collect(),
+            _ => document.keys(id).map(|key| (key.clone(), member(key.into()))).collect(),
+        }
+    }
+}
+
+/// Writes JSON values to a copy.
+struct Editor<'a> {
+    copy: &'a mut AutoCommit,
+    uses_text: bool,
+}
+
+impl Editor<'_> {
+    fn set(&mut self, path: &str, value: &Value) {
+        let (parents, key) = path.rsplit_once('/').unwrap_or(("", path));
+        let mut map = ROOT;
+        for key in parents.split_terminator('/') {
+            map = match self.copy.get(&map, key).unwrap() {
+                Some((automerge::Value::Object(ObjType::Map), id)) => id,
+                _ if value.is_null() => return,
+                _ => self.copy.put_object(&map, key, ObjType::Map).unwrap(),
+            };
+        }
+        if !value.is_null() {
+            self.write(&map, key.into(), value);
+        } else if self.copy.get(&map, key).unwrap().is_some() {
+            self.copy.delete(&map, key).unwrap();
+        }
+    }
+
+    /// Splices a list or a Text, and replaces a scalar.
+    fn revise(&mut self, path: &str, value: &Value, revisions: &[Revision]) {
+        let old = passages::split(value);
+        let new = passages::revise(old.clone(), revisions);
+        let name = path.rsplit('/').next().unwrap();
+        let member = |map: ObjId, key| Some(self.copy.get(map, key).ok()??.1);
+        let id = path.split('/').try_fold(ROOT, member).unwrap_or(ROOT);
+        match self.copy.object_type(&id) {
+            _ if new == old => {}
+            Ok(ObjType::List) => {
+                let first = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
+                let ends = old[first..].iter().rev().zip(new[first..].iter().rev());
+                let kept = ends.take_while(|(old, new)| old == new).count();
+                (first..old.len() - kept).for_each(|_| self.copy.delete(&id, first).unwrap());
+                for (index, item) in new[..new.len() - kept].iter().enumerate().skip(first) {
+                    self.write(&id, index.into(), &json!(item));
+                }
+            }
+            Ok(ObjType::Text) => {
+                let (old, new) = (self.copy.text(&id).unwrap(), passages::join(TEXT, &new));
+                let new = new.as_str().unwrap();
+                let same = old.bytes().zip(new.bytes()).take_while(|(old, new)| old == new).count();
+                // A splice within a word could leave another marker in the history.
+                let first = new[..same].rfind(' ').unwrap_or(0);
+                let removed = (old.len() - first).cast_signed();
+                self.copy.splice_text(&id, first, removed, &new[first..]).unwrap();
+            }
+            _ => self.set(path, &passages::join(name, &new)),
+        }
+    }
+
+    /// Sets a key of a map, or inserts an item into a list.
+    fn write(&mut self, parent: &ObjId, key: Prop, value: &Value) {
+        let kind = match value {
+            Value::Object(_) => ObjType::Map,
+            Value::Array(_) => ObjType::List,
+            Value::String(_) if self.uses_text => ObjType::Text,
+            _ => {
+                let scalar = match value {
+                    Value::String(text) => text.as_str().into(),
+                    Value::Number(number) => number.as_i64().unwrap().into(),
+                    _ => value.as_bool().map_or(ScalarValue::Null, ScalarValue::from),
+                };
+                return match key {
+                    Prop::Seq(index) => self.copy.insert(parent, index, scalar).unwrap(),
+                    Prop::Map(key) => self.copy.put(parent, key, scalar).unwrap(),
+                };
+            }
+        };
+        let id = match key {
+            Prop::Seq(index) => self.copy.insert_object(parent, index, kind).unwrap(),
+            Prop::Map(key) => self.copy.put_object(parent, key, kind).unwrap(),
+        };
+        match value {
+            Value::Object(all) => {
+                all.iter().for_each(|(key, member)| self.write(&id, key.into(), member));
+            }
+            Value::Array(all) => {
+                all.iter().enumerate().for_each(|(at, item)| self.write(&id, at.into(), item));
+            }
+            _ => self.copy.splice_text(&id, 0, 0, value.as_str().unwrap()).unwrap(),
+        }
+    }
+}

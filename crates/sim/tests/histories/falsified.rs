@@ -1,0 +1,183 @@
+//! Each oracle for Automerge clients accepts a node's real output, and finds a fault in a falsified copy of it.
+
+use serde_json::{Value, json};
+
+use super::client::{Client, Content};
+use super::oracles::answers::{self, Answered, Policy, Upload};
+use super::oracles::documents::{self, Unadopted, Urls};
+use super::oracles::erasure::Texts;
+use super::oracles::outcomes::{Sent, SentTimes};
+use super::oracles::{Fault, Findings, Rule, read_back};
+use super::step::Office::Core;
+use super::step::{Actor, Operation, User};
+use super::world::{Response, World, items};
+
+const BOB: Actor = Actor(Core, User::Bob);
+
+type Falsification = fn(&mut Upload, &mut Answered);
+
+#[test]
+fn false_answers_are_found() {
+    let (mut world, mut client) = start();
+    publish(&mut world, &json!({ "limit": 2 }));
+    let (upload, answered) = edit(&mut world, &mut client, &[Operation::set("limit", 3)]);
+    assert_eq!(answered.answers[0]["outcomes"][0]["outcome"], "conflict");
+    fn outcome(answered: &mut Answered) -> &mut Value {
+        &mut answered.answers[0]["outcomes"][0]
+    }
+    let cases: [(Fault, Falsification); 12] = [
+        (answers::INCOMPLETE, |_, real| real.answers[0] = Value::Null),
+        (answers::INCOMPLETE, |_, real| real.answers[0]["outcomes"] = json!([])),
+        (answers::INCOMPLETE, |_, real| outcome(real)["folded_into"] = json!("00")),
+        (answers::UNTRUE, |_, real| outcome(real)["outcome"] = json!("not_applied")),
+        (answers::UNTRUE, |_, real| outcome(real)["value"] = json!(2)),
+        (answers::UNTRUE, |_, real| real.after.event = real.before.event.clone()),
+        (answers::UNLISTED, |_, real| real.after.conflicts.clear()),
+        (answers::NO_RIVAL, |sent, _| {
+            _ = sent.pending.insert(("A".into(), "limit".into()), json!(2))
+        }),
+        (answers::NOT_REFUSED, |sent, _| sent.is_demoted = true),
+        (answers::NOT_REFUSED, |sent, _| sent.shown["policies"] = json!({})),
+        (answers::NOT_REFUSED, |_, real| real.before.event = Value::Null),
+        (answers::AUTHOR, |sent, _| sent.by.1 = User::Ann),
+    ];
+    for (fault, falsify) in cases {
+        let mut falsified = (upload.clone(), answered.clone());
+        falsify(&mut falsified.0, &mut falsified.1);
+        assert_finds(
+            fault,
+            [(upload.clone(), answered.clone()), falsified],
+            |(sent, real), findings| {
+                sent.check(&real, findings);
+            },
+        );
+    }
+}
+
+#[test]
+fn the_refusal_of_a_valid_edit_is_found() {
+    let (mut world, mut client) = start();
+    let invalid = Operation::set("end_date", answers::INVALID_DAY);
+    let (upload, answered) = edit(&mut world, &mut client, &[invalid]);
+    let dry_runs = [answers::INVALID_DAY, "2091-01-01"].map(|day| {
+        let body =
+            json!({ "type": "policy_update", "payload": { "policy_id": "A", "end_date": day } });
+        world.send(BOB, "POST /v1/publish?dry_run=true", &body)
+    });
+    assert_finds(answers::REFUSED, dry_runs, |dry_run, findings| {
+        upload.check_refusal(&answered, &dry_run, findings);
+    });
+}
+
+#[test]
+fn false_documents_are_found() {
+    let (mut world, mut client) = start();
+    publish(&mut world, &json!({ "limit": 2 }));
+    edit(&mut world, &mut client, &[Operation::set("limit", 3)]);
+    let proposal = [Operation::set("title", "zq1qz"), Operation::set(answers::REVIEW, "proposal")];
+    let (upload, answered) = edit(&mut world, &mut client, &proposal);
+    let shared = Content::of(&documents::shared(&mut world, Core)).json;
+
+    let [mut stale, mut conflicted] = [client.content(), client.content()];
+    stale.json["policies"]["A"]["terms"]["title"] = json!("zq1qz");
+    conflicted.conflicts.push("/today".into());
+    for copy in [stale, conflicted] {
+        assert_finds(documents::COPY, [client.content(), copy], |copy, findings| {
+            documents::check_copy(BOB, copy, &shared, findings);
+        });
+    }
+
+    let (entry, policy) = (&shared["policies"]["A"], world.get(BOB, "/v1/policies/A"));
+    for (fault, list) in [(documents::PENDING, "pending"), (documents::CONFLICTS, "conflicts")] {
+        let mut falsified = entry.clone();
+        falsified[list] = json!([]);
+        assert_finds(fault, [entry, &falsified], |entry, findings| {
+            documents::check_lists(entry, &policy, &answered.after.conflicts, findings);
+        });
+    }
+
+    let mut unadopted = Unadopted::default();
+    unadopted.add(BOB, "A", &upload.changes[0].terms);
+    unadopted.update(&mut world);
+    let ann = Actor(Core, User::Ann);
+    let histories = [Client::join(&mut world, ann).history(), client.history()];
+    assert_finds(documents::LEAK, histories, |history, findings| {
+        unadopted.check(Some(ann), &history, findings);
+    });
+
+    let (urls, mut replaced) = (Urls::read(&mut world), Urls::read(&mut world));
+    replaced.0[1].push('x');
+    assert_finds(documents::REPLACED, [Urls::read(&mut world), replaced], |after, findings| {
+        urls.check(&after, findings);
+    });
+}
+
+#[test]
+fn erased_text_in_a_branch_is_found() {
+    let (mut world, mut client) = start();
+    edit(&mut world, &mut client, &[Operation::SetReadOnly("notes".into(), json!("zq1qz"))]);
+    let fault = Fault(Rule::HiddenTextStaysHidden, "erased text in a response");
+    assert_finds(fault, ["zq2qz", "zq1qz"], |marker, findings| {
+        let mut texts = Texts::default();
+        texts.send("policy-A", marker);
+        texts.erase("policy-A", "");
+        texts.check(&mut world, findings);
+    });
+}
+
+#[test]
+fn a_newer_change_of_one_field_excuses_no_other() {
+    let (mut world, _) = start();
+    let time = Some(world.now());
+    world.wait(2);
+    publish(&mut world, &json!({ "limit": 2 }));
+    let history = world.get(BOB, "/v1/events/policy-A/history");
+    let (entries, terms) = (items(&history["edits"]), world.get(BOB, "/v1/policies/A/terms"));
+    assert_finds(read_back::fault("an outcome"), ["limit", "title"], |name, findings| {
+        let fields = &[(name.to_owned(), json!("3"))].into_iter().collect();
+        let json = json!({ "outcomes": [{ "field": name, "outcome": "not_applied" }], "warnings": [name] });
+        let response =
+            Response { status: 200, headers: Default::default(), bytes: Vec::new(), json };
+        let sent = Sent { by: BOB, policy: "A", fields, time, has_base: false, entries };
+        SentTimes::default().check(&sent, &response, &terms, findings);
+    });
+}
+
+#[track_caller]
+fn assert_finds<T>(fault: Fault, outputs: [T; 2], mut check: impl FnMut(T, &mut Findings)) {
+    let [real, falsified] = outputs.map(|output| {
+        let mut findings = Findings::default();
+        check(output, &mut findings);
+        findings
+    });
+    assert_eq!(real.found, [], "for the real output");
+    assert!(falsified.get(fault).is_some(), "expected \"{fault}\", found {:#?}", falsified.found);
+}
+
+/// The operator has published policy A at level 4, and Bob's client has it.
+fn start() -> (World, Client) {
+    let mut world = World::new();
+    world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 4, "force": true }));
+    let payload =
+        json!({ "policy_id": "A", "title": "Travel", "start_date": "2090-03-01", "limit": 1 });
+    let body = json!({ "type": "policy_start", "payload": payload });
+    world.expect(Core.operator(), "POST /v1/publish", &body);
+    world.settle();
+    let client = Client::join(&mut world, BOB);
+    (world, client)
+}
+
+fn publish(world: &mut World, fields: &Value) {
+    let mut body = json!({ "type": "policy_update", "payload": fields });
+    body["payload"]["policy_id"] = json!("A");
+    world.expect(Core.operator(), "POST /v1/publish", &body);
+}
+
+fn edit(world: &mut World, client: &mut Client, operations: &[Operation]) -> (Upload, Answered) {
+    let change = client.change("A", operations, false, 0).unwrap();
+    let upload = Upload::new(BOB, "A", client, vec![change]);
+    let before = Policy::read(world, BOB, "A");
+    client.sync(world);
+    let answered = Answered::read(world, &upload, client, before);
+    (upload, answered)
+}
