@@ -2,6 +2,7 @@
 //! feeds, wrong attempts, places for connections, and room for large requests.
 
 pub(crate) mod attempts;
+pub(crate) mod automerge_clients;
 pub(crate) mod chosen;
 pub(crate) mod feeds;
 pub(crate) mod identity;

@@ -104,6 +104,7 @@ impl DocumentKeeper {
             return Err(unavailable("internal error"));
         }
         if content.document.has_unstored() || content.stale.is_some() {
+            // The update must know of new changes, or it would replace a document that they have filled.
             content.schedule_answers();
             self.update();
         }

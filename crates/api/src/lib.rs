@@ -17,7 +17,7 @@
 //! | `http`, `listing`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
 //! | `client`, `handle`, `readers`, `state` | the way to the node |
 //! | `document`, `document_keeper`, `editing` | the policy calendar as an Automerge document, and the writes of its editors |
-//! | `files`, `inventory` | the files that policies name as their documents |
+//! | `files`, `inventory`, `named_documents` | the files that policies name as their documents |
 //! | `conflict` | a conflict with its passages, for all responses |
 //! | `duties` | the items that each user must act on |
 //! | [`services`] | the traits that the node implements, one per job |
@@ -40,6 +40,7 @@ mod handle;
 mod http;
 mod inventory;
 mod listing;
+mod named_documents;
 mod openapi;
 mod overdue;
 mod page;
@@ -62,7 +63,7 @@ pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
-pub use editing::AppliedChanges;
+pub use editing::{AppliedChanges, apply_automerge};
 pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::{CoreEnd, Handle, Request};

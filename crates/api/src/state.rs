@@ -16,6 +16,7 @@ use tokio::sync::{Mutex, watch};
 use tokio_rustls::rustls::ServerConfig;
 
 use crate::access::attempts::Attempts;
+use crate::access::automerge_clients::AutomergeClients;
 use crate::access::chosen::Hasher;
 use crate::access::feeds::Feeds;
 use crate::access::large::Large;
@@ -32,8 +33,6 @@ use crate::duties::Duties;
 use crate::http::operation::Input;
 use crate::http::problem::Problem;
 use crate::overdue::OverdueCounts;
-use crate::v1::automerge::editors::EditorAddresses;
-use crate::v1::automerge::health::StrayEdits;
 use crate::{Client, Handle};
 
 /// Who may ask, and how much.
@@ -139,8 +138,7 @@ pub(crate) struct Shared {
     pub(crate) tokens: Tokens,
     pub(crate) token_reads: TokenReads,
     pub(crate) sockets: Sockets,
-    pub(crate) editor_addresses: EditorAddresses,
-    pub(crate) stray_edits: StrayEdits,
+    pub(crate) automerge_clients: AutomergeClients,
     pub(crate) streams: Streams,
     pub(crate) sessions: Arc<Sessions>,
     pub(crate) refusals: Arc<Refusals>,
@@ -186,8 +184,7 @@ impl ServerState {
             tokens: Tokens::load(&handle)?,
             token_reads: TokenReads::default(),
             sockets: Sockets::default(),
-            editor_addresses: EditorAddresses::default(),
-            stray_edits: StrayEdits::default(),
+            automerge_clients: AutomergeClients::default(),
             streams: Streams::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),

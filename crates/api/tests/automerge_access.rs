@@ -1,7 +1,9 @@
 //! Who can edit the Automerge document, and what keeps or ends their edits.
 
+use async_tungstenite::tungstenite::Message;
 use fasti_api::testing::TestNode;
 use fasti_core::CommandError;
+use fasti_core::command::EditTerms;
 use serde_json::{Value, json};
 
 use crate::automerge_edits::{office, terms};
@@ -31,7 +33,6 @@ fn an_edit_runs_as_its_user_with_their_current_role_and_is_audited() {
     office.ok("PATCH /v1/users/kim", json!({ "role": "reader" }));
     assert_eq!(editor.edit(json!({ "limit": 2 })), json!({ "limit": "not_applied" }));
     assert_eq!([&terms(&office, "")["limit"], &editor.policy()["terms"]["limit"]], [1, 1]);
-    // The first record precedes the second edit's write.
     let record =
         node.audited().into_iter().find(|record| record.request == "GET /automerge").unwrap();
     assert_eq!((record.person.as_deref(), &*record.from), (Some("kim"), "127.0.0.1"));
@@ -121,4 +122,49 @@ fn only_an_erasure_that_may_concern_the_document_replaces_it() {
     office.ok("POST /v1/erasures/people", json!({ "person": "Kim Lee" }));
     assert_ne!(document_url(&office), second);
     assert!(!Editor::new(&office).history_has("Kim Lee"));
+}
+
+#[test]
+fn a_written_edit_keeps_its_outcome_if_its_user_loses_their_role_before_the_answer() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut editor = Editor::new(&office.add("kim", "editor"));
+    let changes = [1, 2].map(|limit| {
+        editor.clock += 10;
+        editor.set(json!({ "limit": limit }))
+    });
+    node.fail_write_after(1, CommandError::Unavailable("the disk is full".into()));
+    editor.send();
+    while !node.audited().iter().any(|record| record.request == "GET /automerge") {}
+    office.ok("PATCH /v1/users/kim", json!({ "role": "reader" }));
+    let [first, second] = changes.map(|change| editor.outcomes(change)["limit"].take());
+    assert_eq!(first, "applied");
+    // The retry can precede the demotion.
+    assert_eq!(terms(&office, "")["limit"], if second == "applied" { 2 } else { 1 });
+}
+
+#[test]
+fn an_edit_that_was_read_before_an_erasure_is_not_written() {
+    let node = TestNode::start();
+    let mut request = EditTerms::default();
+    (request.policy, request.is_new, request.erasures) = ("A".into(), true, Some(0));
+    request.terms.insert("start_date".into(), json!("2020-01-01"));
+    node.ask(request.clone()).unwrap();
+    User::office(&node).ok("POST /v1/erasures", json!({ "events": ["policy-A"] }));
+    assert!(matches!(node.ask(request), Err(CommandError::Unavailable(_))));
+}
+
+#[test]
+fn a_client_whose_backlog_exceeds_a_message_is_told_and_keeps_following() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut editor = Editor::new(&office);
+    editor.set(json!({ "limit": 1 }));
+    // The node may close the connection before the whole message is sent.
+    let _ = editor.client.socket.send(Message::binary(vec![0; 5 << 20]));
+    while editor.client.socket.read().is_ok_and(|message| !message.is_close()) {}
+    office.publish("A", json!({ "title": "Trips" }));
+    editor.reconnect(&office);
+    let document = editor.wait(|document| document["policies"]["A"]["terms"]["title"] == "Trips");
+    assert_eq!(document["edits"]["stopped"]["reason"], "the unsent changes exceed 4194304 bytes");
 }

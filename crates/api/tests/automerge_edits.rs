@@ -213,10 +213,7 @@ fn a_refused_write_says_why_and_its_correction_is_no_conflict() {
     let correction = editor.set(json!({ "start_date": "2020-12-01" }));
     for outcome in editor.answer(typo)["outcomes"].as_array().unwrap() {
         assert_eq!(outcome["outcome"], "not_applied");
-        assert!(
-            outcome["reason"].as_str().unwrap().contains("expected a valid date"),
-            "{outcome}"
-        );
+        assert!(outcome["reason"].as_str().unwrap().contains("expected a valid date"), "{outcome}");
     }
     assert_eq!(editor.outcomes(correction), json!({ "start_date": "applied" }));
     assert_eq!((&editor.policy()["terms"]["limit"], conflicts(&office)), (&json!(100), 0));
@@ -325,5 +322,57 @@ fn an_edit_gets_the_warnings_of_any_write() {
     assert!(
         warnings.contains("Did you mean") && warnings.contains("ahead of this node's clock"),
         "{warnings}"
+    );
+}
+
+#[test]
+fn an_edit_of_a_value_that_an_answer_has_hidden_is_no_conflict() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut editor = Editor::new(&office);
+    let first = editor.set(json!({ "title": "T" }));
+    editor.send();
+    while terms(&office, "")["title"] != "T" {}
+    // The user types on while the answer is on its way.
+    editor.set(json!({ "title": "Tr" }));
+    while editor.policy()["terms"]["title"] != "T" {
+        editor.receive();
+    }
+    assert_eq!(editor.edit(json!({ "title": "Trips" })), json!({ "title": "applied" }));
+    assert_eq!((editor.outcomes(first), conflicts(&office)), (json!({ "title": "applied" }), 0));
+}
+
+#[test]
+fn a_merge_with_another_users_pending_passage_does_not_count_as_seen() {
+    let node = TestNode::start();
+    let office = office(&node);
+    office.ok("PATCH /v1/policy-settings", json!({ "require_approval": true }));
+    office.publish("A", json!({ "description": TEXT.replace("Taxis", "Buses") }));
+    let mut editor = Editor::new(&office.add("kim", "editor"));
+    for (old, new, outcome) in [("Meals", "Lunches", "pending"), ("Taxis", "Trains", "conflict")] {
+        assert_eq!(
+            editor.edit(json!({ "description": TEXT.replace(old, new) })),
+            json!({ "description": outcome })
+        );
+    }
+}
+
+#[test]
+fn a_valid_change_applies_beside_an_invalid_one_of_the_same_second() {
+    let node = TestNode::start();
+    let mut editor = Editor::new(&office(&node));
+    let changes = [json!({ "description": "Good." }), json!({ "end_date": "31/12/2027" })]
+        .map(|terms| editor.set(terms));
+    assert_eq!(
+        changes.map(|change| editor.outcomes(change)),
+        [json!({ "description": "applied" }), json!({ "end_date": "not_applied" })]
+    );
+
+    // Neither day would be valid alone.
+    let changes = [json!({ "start_date": "2095-01-01" }), json!({ "end_date": "2096-01-01" })]
+        .map(|terms| editor.set(terms));
+    assert_eq!(
+        changes.map(|change| editor.outcomes(change)),
+        [json!({ "start_date": "applied" }), json!({ "end_date": "applied" })]
     );
 }

@@ -13,6 +13,9 @@ const CHANGES_MAX: usize = 20_000;
 /// Automerge's memory grows with the product of actors and changes.
 const ACTORS_MAX: usize = 1024;
 
+/// The limit on unanswered changes. The document keeps at least as many answers.
+pub(crate) const UNANSWERED_MAX: usize = 1000;
+
 /// The message of a node's change that sets `edits.stopped` starts with this.
 pub(crate) const STOPPED: &str = "stopped: ";
 /// The message of the change that removes it.
@@ -48,6 +51,8 @@ pub(crate) struct Link {
     pub(crate) change: Change,
     /// The number of shared changes that it descends from.
     pub(crate) shared: usize,
+    /// The number of the node's changes in the branch that it is or descends from.
+    pub(crate) replies: usize,
     parents: Vec<usize>,
 }
 
@@ -91,7 +96,18 @@ impl Branch {
         } else {
             self.edits.push(at);
         }
-        self.changes.push(Link { change, shared: length, parents });
+        let replies = parents.iter().map(|parent| self.changes[*parent].replies).max().unwrap_or(0);
+        let replies = replies + usize::from(is_node(change.actor_id()));
+        self.changes.push(Link { change, shared: length, replies, parents });
+    }
+
+    pub(crate) fn change(&self, hash: &ChangeHash) -> Option<&Change> {
+        self.positions.get(hash).map(|at| &self.changes[*at].change)
+    }
+
+    /// Whether it takes another change from a client.
+    pub(crate) fn has_room(&self) -> bool {
+        !self.is_sealed && self.unanswered().len() < UNANSWERED_MAX
     }
 
     pub(crate) fn unanswered(&self) -> &[usize] {

@@ -8,10 +8,10 @@ use automerge::{Change, ExpandedChange, ObjType, ScalarValue};
 
 use crate::branch::{Ancestors, History};
 use crate::error::Refusal::{self, Invalid, Malformed, TooManyOperations, Unsupported};
-use crate::error::require;
+use crate::error::{ROWS_MAX, require};
 use crate::operations::{Found, Operations, Position};
 use crate::shared::is_node;
-use crate::wire::{ROWS_MAX, Scanned};
+use crate::wire::Scanned;
 
 /// Reading a value is recursive.
 const DEPTH_MAX: usize = 24;

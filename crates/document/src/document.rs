@@ -8,17 +8,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use automerge::sync::{ChunkList, Message, State, SyncDoc as _};
 use automerge::transaction::{CommitOptions, Transaction};
 use automerge::{Automerge, AutomergeError, Change, ChangeHash, PatchLog, ReadDoc as _};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::answers::{self, Answer, WriteResult};
+use crate::answers;
 use crate::branch::{Branch, History};
 use crate::edits::Batch;
-use crate::error::Error;
+use crate::error::{Error, Refusal};
 use crate::json::Size;
-use crate::operations::EDITS;
+use crate::outcomes::{Answer, WriteResult};
+use crate::paths::EDITS;
 use crate::shared::{Shared, node_actor};
 use crate::views::Views;
 
@@ -33,8 +35,8 @@ const BRANCH_TAG: u8 = b'B';
 pub struct Document {
     pub(crate) shared: Shared,
     pub(crate) branches: BTreeMap<String, Branch>,
-    pub(crate) views: Views,
-    pub(crate) unstored: Vec<Vec<u8>>,
+    views: Views,
+    unstored: Vec<Vec<u8>>,
 }
 
 /// Rebuilds a [`Document`] from its chunks.
@@ -152,12 +154,15 @@ impl Document {
         if self.branches.get(user).and_then(next) != batch.hashes.first().copied() {
             return Ok(BTreeSet::new());
         }
-        batch.record(results);
-        let branch = self.reply(user, &batch.hashes, None, |tx, branch| batch.write(tx, branch))?;
+        answers::record(&mut batch, results);
+        let branch =
+            self.reply(user, &batch.hashes, None, |tx, branch| answers::write(tx, &batch, branch))?;
         branch.is_sealed = false;
         let counter = branch.max_op;
-        self.unstored.extend(self.shared.skip_counters(counter)?);
         batch.touched.retain(|path| &*path[0] != EDITS);
+        if !batch.touched.is_empty() {
+            self.unstored.extend(self.shared.skip_counters(counter)?);
+        }
         Ok(self.shared.mark_stale(batch.touched))
     }
 
@@ -171,6 +176,69 @@ impl Document {
         self.views.with(user, history, |view| {
             Ok(changes.iter().filter_map(|hash| answers::find(view, hash)).collect())
         })
+    }
+
+    /// Takes a read-only client's message, and ignores its changes. The [shared document](Self::shared) generates the responses.
+    ///
+    /// # Errors
+    /// If the message is invalid.
+    pub fn receive_from_reader(
+        &mut self,
+        state: &mut State,
+        mut message: Message,
+    ) -> Result<(), Error> {
+        message.changes = ChunkList::empty();
+        // Automerge would send a change once for each time that it is named.
+        message.need.sort_unstable();
+        message.need.dedup();
+        Ok(self.shared.document.receive_sync_message(state, message)?)
+    }
+
+    /// The encoded changes that a copy with these heads lacks.
+    pub fn changes_after(&mut self, user: &str, heads: &[ChangeHash]) -> Vec<Vec<u8>> {
+        self.missing(user, heads, false)
+    }
+
+    /// With `takes_documents`, a copy that has nothing gets the saved shared document instead of its changes.
+    pub(crate) fn missing(
+        &mut self,
+        user: &str,
+        heads: &[ChangeHash],
+        takes_documents: bool,
+    ) -> Vec<Vec<u8>> {
+        let history = self.history(user);
+        let known = history.ancestors(heads);
+        let own =
+            Vec::from_iter(history.branch_after(&known).map(|change| change.raw_bytes().to_vec()));
+        let mut changes = match takes_documents && known.shared == 0 {
+            true => vec![self.shared.save().to_vec()],
+            false => self.shared.changes_from(known.shared),
+        };
+        changes.extend(own);
+        changes
+    }
+
+    /// The shared document with a user's branch.
+    pub(crate) fn history(&mut self, user: &str) -> History<'_> {
+        History { shared: &self.shared, branch: self.branches.entry(user.to_owned()).or_default() }
+    }
+
+    /// Stores a branch's changes from `first` on if Automerge can apply them, and otherwise removes them.
+    pub(crate) fn keep_applicable(&mut self, user: &str, first: usize) -> Result<(), Refusal> {
+        let Some(branch) =
+            self.branches.get_mut(user).filter(|branch| branch.changes.len() > first)
+        else {
+            return Ok(());
+        };
+        if self.views.with(user, History { shared: &self.shared, branch }, |_| Ok(())).is_err() {
+            for link in std::mem::take(branch).changes.into_iter().take(first) {
+                branch.push(&self.shared, link.change);
+            }
+            return Err(Refusal::Inapplicable);
+        }
+        self.unstored
+            .extend(branch.changes[first..].iter().map(|link| branch_chunk(user, &link.change)));
+        Ok(())
     }
 
     /// Adds a change of the node to a branch. It descends from the shared document, the earlier replies and `answered`,
@@ -241,7 +309,7 @@ impl Loader {
     }
 }
 
-pub(crate) fn branch_chunk(user: &str, change: &Change) -> Vec<u8> {
+fn branch_chunk(user: &str, change: &Change) -> Vec<u8> {
     let mut chunk = vec![BRANCH_TAG];
     // Writing to a vector cannot fail.
     let _ = leb128::write::unsigned(&mut chunk, user.len() as u64);

@@ -1,6 +1,11 @@
-//! Failures of the document, and the reasons for refusing a client's change.
+//! Failures of the document, and the limits and reasons for refusing a client's change.
 
-use crate::wire::{CHANGE_BYTES_MAX, ROWS_MAX};
+/// The limit on one change.
+pub(crate) const CHANGE_BYTES_MAX: u64 = 256 << 10;
+/// The limit on the rows in each of its columns.
+pub(crate) const ROWS_MAX: u64 = 1 << 17;
+/// The limit on an editor's message, and on a connection's changes that wait for their turn.
+pub const MESSAGE_BYTES_MAX: usize = 4 << 20;
 
 /// A failure that is not the fault of one change.
 #[derive(Debug, thiserror::Error)]
@@ -45,6 +50,12 @@ pub enum Refusal {
     /// The change uses a part of Automerge that has no JSON form.
     #[error("{0} are not supported")]
     Unsupported(&'static str),
+    /// The client's changes do not fit into one message.
+    #[error("the unsent changes exceed {MESSAGE_BYTES_MAX} bytes")]
+    Backlog,
+    /// The same client was refused for this reason on an earlier connection.
+    #[error("{0}")]
+    Earlier(String),
     /// The change passed the checks, and Automerge failed on it.
     #[error("Automerge cannot apply a change")]
     Inapplicable,

@@ -73,13 +73,34 @@ pub(crate) fn member(
     key: &str,
     heads: &[ChangeHash],
 ) -> Option<Result<Json, NotJson>> {
-    Some(match document.get_at(map, key, heads).ok()?? {
+    Some(value_at(document, document.get_at(map, key, heads).ok()??, heads))
+}
+
+/// Like [`member`], with the concurrent values that lose. The winner comes first.
+pub(crate) fn members(
+    document: &Automerge,
+    map: &ObjId,
+    key: &str,
+    heads: &[ChangeHash],
+) -> impl Iterator<Item = Result<Json, NotJson>> {
+    let all = document.get_all_at(map, key, heads).unwrap_or_default();
+    all.into_iter().rev().map(|value| value_at(document, value, heads))
+}
+
+fn value_at(
+    document: &Automerge,
+    value: (automerge::Value<'_>, ObjId),
+    heads: &[ChangeHash],
+) -> Result<Json, NotJson> {
+    match value {
         (automerge::Value::Scalar(scalar), _) => to_json(&Value::Scalar(scalar.into_owned())),
         (automerge::Value::Object(ObjType::Text), text) => {
-            Ok(document.text_at(text, heads).ok()?.into())
+            Ok(document.text_at(text, heads).map_err(|_| NotJson)?.into())
         }
-        (_, object) => to_json(&ReadDoc::hydrate(document, object, Some(heads)).ok()?),
-    })
+        (_, object) => {
+            to_json(&ReadDoc::hydrate(document, object, Some(heads)).map_err(|_| NotJson)?)
+        }
+    }
 }
 
 /// A key as a part of a JSON Pointer (RFC 6901).

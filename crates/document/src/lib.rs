@@ -4,7 +4,7 @@
 //! the node's answers. An editor syncs with both, and everyone else with the shared document alone. An edit takes four
 //! steps:
 //!
-//! 1. [`Document::exchange`] checks a client's change and adds it to the branch.
+//! 1. [`Connection::exchange`] checks a client's change and adds it to the branch.
 //! 2. [`Document::unanswered`] interprets the branch's new changes as [`Edit`]s.
 //! 3. The caller writes each edit to the log, like any other write.
 //! 4. [`Document::answer`] removes the client's values in the branch and adds the outcomes. The next
@@ -27,8 +27,9 @@
 //! | `views` | Automerge documents with one branch, for reading and answering it |
 //! | `wire`, `check`, `operations` | Validate a change's bytes, and then its references |
 //! | `sync` | The node's side of the sync protocol, for editors |
-//! | `edits`, `answers` | From changes to writes, and from the writes' results to `edits[hash]` |
-//! | `json` | Conversion between JSON and Automerge values |
+//! | `edits`, `versions` | From changes to writes |
+//! | `outcomes`, `answers` | From the writes' results to `edits[hash]` |
+//! | `json`, `paths` | The document's values as JSON, and its keys |
 
 mod answers;
 mod branch;
@@ -38,15 +39,19 @@ mod edits;
 mod error;
 mod json;
 mod operations;
+mod outcomes;
+mod paths;
 mod shared;
 mod sync;
+mod versions;
 mod views;
 mod wire;
 
-pub use answers::{Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
 pub use document::{Document, Loader};
-pub use edits::{Batch, Edit};
-pub use error::{Error, Refusal};
+pub use edits::Batch;
+pub use error::{Error, MESSAGE_BYTES_MAX, Refusal};
 pub use json::Size;
+pub use outcomes::{Answer, EditOutcome, FieldResult, OutcomeKind, WriteResult};
 pub use shared::NODE_ACTOR_PREFIX;
-pub use sync::{Connection, MESSAGE_BYTES_MAX};
+pub use sync::Connection;
+pub use versions::Edit;

@@ -8,13 +8,7 @@ use automerge::legacy::{Key, ObjectId, Op, OpId, OpType};
 use automerge::{ExpandedChange, ObjType};
 
 use crate::branch::History;
-use crate::shared::POLICIES;
-
-pub(crate) const TERMS: &str = "terms";
-pub(crate) const EDITS: &str = "edits";
-
-/// The keys from the root to a field of the terms, or to a value that is read-only as a whole.
-pub(crate) type Path = Vec<Arc<str>>;
+use crate::paths::{EDITS, POLICIES, Path, TERMS};
 
 /// Where a change is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

@@ -13,13 +13,10 @@ use serde_json::{Value, json};
 
 use crate::error::Error;
 use crate::json::{self, Size};
-use crate::operations::Path;
+use crate::paths::{POLICIES, Path, TODAY};
 
 /// Every actor ID of a node starts with these bytes.
 pub const NODE_ACTOR_PREFIX: [u8; 4] = [0xfa, 0x57, 0x10, 0x0d];
-
-pub(crate) const POLICIES: &str = "policies";
-pub(crate) const TODAY: &str = "today";
 
 /// Each change counts as this much history.
 pub(crate) const CHANGE_BYTES: usize = 256;

@@ -7,21 +7,18 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use automerge::ChangeHash;
-use automerge::sync::{BloomFilter, ChunkList, Have, Message, MessageVersion, State, SyncDoc as _};
+use automerge::sync::{BloomFilter, ChunkList, Have, Message, MessageVersion};
+use automerge::{Change, ChangeHash};
 use serde_json::json;
 
 use crate::answers::set_stopped;
-use crate::branch::{Branch, History, RESUMED, STOPPED};
+use crate::branch::{History, RESUMED, STOPPED};
 use crate::check::check;
-use crate::document::{Document, branch_chunk};
-use crate::edits::BATCH_CHANGES_MAX;
-use crate::error::{Error, Refusal};
+use crate::document::Document;
+use crate::error::{Error, MESSAGE_BYTES_MAX, Refusal};
 use crate::operations::Operations;
 use crate::wire::{Scanned, scan};
 
-/// The limit on an editor's message, and on a connection's changes that wait for their turn.
-pub const MESSAGE_BYTES_MAX: usize = 4 << 20;
 /// One step ends with the change that brings it to this many decoded operations, so that other clients get their turn.
 const STEP_OPERATIONS: usize = 200_000;
 /// The limit on the hashes that one message requests.
@@ -68,7 +65,7 @@ impl Connection {
         !self.held.is_empty()
     }
 
-    /// Takes encoded changes for [`Document::admit`], and returns their hashes.
+    /// Takes encoded changes for [`Self::admit`], and returns their hashes.
     ///
     /// # Errors
     /// If the bytes are not changes. The earlier ones are held.
@@ -80,11 +77,160 @@ impl Connection {
         Ok(self.held[first..].iter().map(|change| change.hash).collect())
     }
 
+    /// One step of the protocol: takes the client's message, if any, and returns the next one for it. Call it again
+    /// after each change of the document.
+    ///
+    /// # Errors
+    /// [`Error::Backlog`] or [`Error::View`]. End the connection.
+    pub fn exchange(
+        &mut self,
+        document: &mut Document,
+        message: Option<Message>,
+    ) -> Result<Option<Message>, Error> {
+        let mut unreadable = None;
+        if let Some(mut message) = message {
+            let changes = std::mem::replace(&mut message.changes, ChunkList::empty());
+            self.note(document, message)?;
+            if self.refusal.is_none() {
+                unreadable = changes.iter().find_map(|bytes| self.hold(bytes).err());
+            }
+        }
+        // Another client of the user may have removed the notice.
+        let unannounced =
+            self.refusal.clone().filter(|_| document.history(&self.user).branch.stopped.is_none());
+        if let Some(refusal) = self.admit(document).err().or(unreadable).or(unannounced) {
+            self.stop(document, refusal)?;
+        }
+        if self.held.iter().map(|change| change.bytes.len()).sum::<usize>() > MESSAGE_BYTES_MAX {
+            return Err(Error::Backlog);
+        }
+        Ok(self.respond(document))
+    }
+
+    /// Checks the held changes that are ready, and adds them to the branch. Returns how many are ready and still wait:
+    /// for an answer to earlier ones, for the next step, or for the document's replacement.
+    ///
+    /// # Errors
+    /// The first refusal. The changes before it are added, unless it is [`Refusal::Inapplicable`].
+    pub fn admit(&mut self, document: &mut Document) -> Result<usize, Refusal> {
+        if self.held.is_empty() {
+            return Ok(0);
+        }
+        let history = document.history(&self.user);
+        let (first, mut ready) =
+            (history.branch.changes.len(), self.take_ready(history).into_iter());
+        let (mut operations, mut refusal) = (Operations::default(), None);
+        while refusal.is_none() && operations.decoded < STEP_OPERATIONS && !document.is_full() {
+            let (shared, branch) = (&document.shared, document.branches.get_mut(&self.user));
+            let Some(branch) = branch.filter(|branch| branch.has_room()) else { break };
+            let Some(scanned) = ready.next() else { break };
+            let checked =
+                AssertUnwindSafe(|| check(History { shared, branch }, &mut operations, &scanned));
+            match catch_unwind(checked).unwrap_or(Err(Refusal::Inapplicable)) {
+                Ok(change) => branch.push(shared, change),
+                Err(reason) => refusal = Some(reason),
+            }
+        }
+        let waiting = ready.len();
+        self.held.extend(ready);
+        document.keep_applicable(&self.user, first)?;
+        refusal.map_or(Ok(waiting), Err)
+    }
+
+    /// Makes it read-only, and tells its client why. The same client's next connection is read-only too.
+    ///
+    /// # Errors
+    /// [`Error::View`].
+    pub fn stop(&mut self, document: &mut Document, refusal: Refusal) -> Result<(), Error> {
+        let value = json!({ "peer": self.peer, "reason": refusal.to_string() });
+        let message = Some(format!("{}{refusal}", self.stop_prefix()));
+        self.their_heads
+            .extend(std::mem::take(&mut self.held).into_iter().flat_map(|change| change.deps));
+        self.refusal = Some(refusal);
+        document.reply(&self.user, &[], message, |tx, _| set_stopped(tx, Some(&value))).map(drop)
+    }
+
+    /// The start of the message of the change that stops this client.
+    fn stop_prefix(&self) -> String {
+        format!("{STOPPED}{:?} ", self.peer)
+    }
+
+    /// Notes what a message says about its sender's copy.
+    fn note(&mut self, document: &mut Document, message: Message) -> Result<(), Error> {
+        // Only a client that sends flags can load a whole document from a message.
+        self.takes_documents |= message.flags.is_some();
+        if message.heads.is_empty() || !message.need.is_empty() {
+            self.sent.clear();
+        }
+        match document
+            .history(&self.user)
+            .branch
+            .stopped
+            .clone()
+            .filter(|_| self.announced.is_none())
+        {
+            Some(_) if message.heads.is_empty() => {
+                document
+                    .reply(&self.user, &[], Some(RESUMED.into()), |tx, _| set_stopped(tx, None))?;
+            }
+            Some(notice) => {
+                self.refusal = notice
+                    .strip_prefix(&self.stop_prefix())
+                    .map(|reason| Refusal::Earlier(reason.into()))
+            }
+            None => {}
+        }
+        self.their_heads = message.heads;
+        self.their_heads.extend(message.have.into_iter().flat_map(|have| have.last_sync));
+        Ok(())
+    }
+
+    fn respond(&mut self, document: &mut Document) -> Option<Message> {
+        let history = document.history(&self.user);
+        let (heads, need) = (history.heads(), self.need(history));
+        let known = self.named().chain(&self.sent).copied().filter(|hash| history.has(hash));
+        let common = Vec::from_iter(BTreeSet::from_iter(known));
+        // Until a client's unknown changes arrive, nothing says which of the node's it has.
+        let (have, changes) = if self.sent.is_empty() && !need.is_empty() {
+            let known = history.ancestors(&common);
+            let rest = history
+                .shared
+                .hashes_from(known.shared)
+                .chain(history.branch_after(&known).map(Change::hash));
+            (
+                Have {
+                    bloom: BloomFilter::from_hashes(Vec::from_iter(rest).iter()),
+                    last_sync: common,
+                },
+                Vec::new(),
+            )
+        } else {
+            self.sent.clone_from(&heads);
+            let changes = document.missing(&self.user, &common, self.takes_documents);
+            (Have { last_sync: heads.clone(), bloom: BloomFilter::default() }, changes)
+        };
+        let announced = Some((heads.clone(), need.clone()));
+        if std::mem::replace(&mut self.announced, announced) == self.announced && changes.is_empty()
+        {
+            return None;
+        }
+        // Without a summary of the node's changes, a client sends none of its own.
+        let have = Vec::from_iter(self.refusal.is_none().then_some(have));
+        let version = if self.takes_documents { MessageVersion::V2 } else { MessageVersion::V1 };
+        // Flags would let the client send a compressed document instead of its changes.
+        Some(Message { heads, need, have, changes: changes.into(), flags: None, version })
+    }
+
+    /// The changes that its messages show it to have.
+    fn named(&self) -> impl Iterator<Item = &ChangeHash> {
+        self.their_heads.iter().chain(self.held.iter().flat_map(|change| &change.deps))
+    }
+
     /// The changes that it has and the history lacks, without the held ones.
     fn need(&self, history: History<'_>) -> Vec<ChangeHash> {
         let held = HashSet::<&ChangeHash>::from_iter(self.held.iter().map(|change| &change.hash));
-        let named = self.their_heads.iter().chain(self.held.iter().flat_map(|change| &change.deps));
-        let missing = named
+        let missing = self
+            .named()
             .filter(|hash| self.refusal.is_none() && !history.has(hash) && !held.contains(hash));
         BTreeSet::from_iter(missing.copied()).into_iter().take(NEED_MAX).collect()
     }
@@ -111,201 +257,5 @@ impl Connection {
         }
         self.held.extend(blocked.into_values().flatten().map(|(change, _)| change));
         ready
-    }
-}
-
-impl Document {
-    /// One step of the protocol: takes the client's message, if any, and returns the next one for it. Call it again
-    /// after each change of the document.
-    ///
-    /// # Errors
-    /// [`Error::Backlog`] or [`Error::View`]. End the connection.
-    pub fn exchange(
-        &mut self,
-        connection: &mut Connection,
-        message: Option<Message>,
-    ) -> Result<Option<Message>, Error> {
-        let mut unreadable = None;
-        if let Some(message) = message {
-            if connection.refusal.is_none() {
-                unreadable = message.changes.iter().find_map(|bytes| connection.hold(bytes).err());
-            }
-            self.note(connection, message)?;
-        }
-        if let Some(refusal) = self.admit(connection).err().or(unreadable) {
-            self.stop(connection, refusal)?;
-        }
-        if connection.held.iter().map(|change| change.bytes.len()).sum::<usize>()
-            > MESSAGE_BYTES_MAX
-        {
-            return Err(Error::Backlog);
-        }
-        Ok(self.respond(connection))
-    }
-
-    /// Takes a read-only client's message, and ignores its changes. The [shared document](Self::shared) generates the responses.
-    ///
-    /// # Errors
-    /// If the message is invalid.
-    pub fn receive_from_reader(
-        &mut self,
-        state: &mut State,
-        mut message: Message,
-    ) -> Result<(), Error> {
-        message.changes = ChunkList::empty();
-        // Automerge would send a change once for each time that it is named.
-        message.need.sort_unstable();
-        message.need.dedup();
-        Ok(self.shared.document.receive_sync_message(state, message)?)
-    }
-
-    /// Checks the held changes that are ready, and adds them to the branch. Returns how many are ready and still wait:
-    /// for an answer to earlier ones, for the next step, or for the document's replacement.
-    ///
-    /// # Errors
-    /// The first refusal. The changes before it are added.
-    pub fn admit(&mut self, connection: &mut Connection) -> Result<usize, Refusal> {
-        if connection.held.is_empty() {
-            return Ok(0);
-        }
-        let user = connection.user.clone();
-        let branch = self.branches.entry(user.clone()).or_default();
-        let (first, mut operations) = (branch.changes.len(), Operations::default());
-        let mut ready = connection.take_ready(History { shared: &self.shared, branch }).into_iter();
-        let mut refusal = None;
-        while refusal.is_none() && operations.decoded < STEP_OPERATIONS && !self.is_full() {
-            let has_room = |branch: &&mut Branch| {
-                !branch.is_sealed && branch.unanswered().len() < BATCH_CHANGES_MAX
-            };
-            let Some(branch) = self.branches.get_mut(&user).filter(has_room) else { break };
-            let Some(scanned) = ready.next() else { break };
-            let checked = AssertUnwindSafe(|| {
-                check(History { shared: &self.shared, branch }, &mut operations, &scanned)
-            });
-            match catch_unwind(checked).unwrap_or(Err(Refusal::Inapplicable)) {
-                Ok(change) => branch.push(&self.shared, change),
-                Err(reason) => refusal = Some(reason),
-            }
-        }
-        let waiting = ready.len();
-        connection.held.extend(ready);
-        self.keep_applicable(&user, first)?;
-        refusal.map_or(Ok(waiting), Err)
-    }
-
-    /// The encoded changes that a copy with these heads lacks.
-    pub fn changes_after(&mut self, user: &str, heads: &[ChangeHash]) -> Vec<Vec<u8>> {
-        self.missing(user, heads, false)
-    }
-
-    /// Stores a branch's changes from `first` on if Automerge can apply them, and otherwise removes them.
-    fn keep_applicable(&mut self, user: &str, first: usize) -> Result<(), Refusal> {
-        let Some(branch) =
-            self.branches.get_mut(user).filter(|branch| branch.changes.len() > first)
-        else {
-            return Ok(());
-        };
-        if self.views.with(user, History { shared: &self.shared, branch }, |_| Ok(())).is_err() {
-            for link in std::mem::take(branch).changes.into_iter().take(first) {
-                branch.push(&self.shared, link.change);
-            }
-            return Err(Refusal::Inapplicable);
-        }
-        self.unstored
-            .extend(branch.changes[first..].iter().map(|link| branch_chunk(user, &link.change)));
-        Ok(())
-    }
-
-    /// Notes what a message says about its sender's copy.
-    fn note(&mut self, connection: &mut Connection, message: Message) -> Result<(), Error> {
-        // Only a client that sends flags can load a whole document from a message.
-        connection.takes_documents |= message.flags.is_some();
-        if message.heads.is_empty() || !message.need.is_empty() {
-            connection.sent.clear();
-        }
-        let is_stopped =
-            self.branches.get(&connection.user).is_some_and(|branch| branch.stopped.is_some());
-        if message.heads.is_empty() && is_stopped {
-            self.reply(&connection.user, &[], Some(RESUMED.into()), |tx, _| set_stopped(tx, None))?;
-        }
-        connection.their_heads = message.heads;
-        connection.their_heads.extend(message.have.into_iter().flat_map(|have| have.last_sync));
-        Ok(())
-    }
-
-    /// Makes a connection read-only, and tells its client why.
-    fn stop(&mut self, connection: &mut Connection, refusal: Refusal) -> Result<(), Error> {
-        let value = json!({ "peer": connection.peer, "reason": refusal.to_string() });
-        let held = std::mem::take(&mut connection.held);
-        connection.their_heads.extend(held.into_iter().flat_map(|change| change.deps));
-        connection.refusal = Some(refusal);
-        let message = Some(format!("{STOPPED}{value}"));
-        self.reply(&connection.user, &[], message, |tx, _| set_stopped(tx, Some(&value))).map(drop)
-    }
-
-    fn respond(&mut self, connection: &mut Connection) -> Option<Message> {
-        let branch = self.branches.entry(connection.user.clone()).or_default();
-        let history = History { shared: &self.shared, branch };
-        let (heads, need) = (history.heads(), connection.need(history));
-        let theirs = connection
-            .their_heads
-            .iter()
-            .chain(connection.held.iter().flat_map(|change| &change.deps));
-        let common = Vec::from_iter(BTreeSet::from_iter(
-            theirs.chain(&connection.sent).copied().filter(|hash| history.has(hash)),
-        ));
-        // Until a client's unknown changes arrive, nothing says which of the node's it has.
-        let (have, changes) = if connection.sent.is_empty() && !need.is_empty() {
-            let known = history.ancestors(&common);
-            let rest = history
-                .shared
-                .hashes_from(known.shared)
-                .chain(history.branch_after(&known).map(automerge::Change::hash));
-            (
-                Have {
-                    bloom: BloomFilter::from_hashes(Vec::from_iter(rest).iter()),
-                    last_sync: common,
-                },
-                Vec::new(),
-            )
-        } else {
-            connection.sent.clone_from(&heads);
-            let changes = self.missing(&connection.user, &common, connection.takes_documents);
-            (Have { last_sync: heads.clone(), bloom: BloomFilter::default() }, changes)
-        };
-        let announced = Some((heads.clone(), need.clone()));
-        if std::mem::replace(&mut connection.announced, announced) == connection.announced
-            && changes.is_empty()
-        {
-            return None;
-        }
-        let version =
-            if connection.takes_documents { MessageVersion::V2 } else { MessageVersion::V1 };
-        // Flags would let the client send a compressed document instead of its changes.
-        Some(Message {
-            heads,
-            need,
-            have: vec![have],
-            changes: changes.into(),
-            flags: None,
-            version,
-        })
-    }
-
-    /// With `takes_documents`, a copy that has nothing gets the saved shared document instead of its changes.
-    fn missing(&mut self, user: &str, heads: &[ChangeHash], takes_documents: bool) -> Vec<Vec<u8>> {
-        let history = History {
-            shared: &self.shared,
-            branch: self.branches.entry(user.to_owned()).or_default(),
-        };
-        let known = history.ancestors(heads);
-        let own =
-            Vec::from_iter(history.branch_after(&known).map(|change| change.raw_bytes().to_vec()));
-        let mut changes = match takes_documents && known.shared == 0 {
-            true => vec![self.shared.save().to_vec()],
-            false => self.shared.changes_from(known.shared),
-        };
-        changes.extend(own);
-        changes
     }
 }

@@ -12,11 +12,8 @@ use automerge::ChangeHash;
 use sha2::{Digest as _, Sha256};
 
 use crate::error::Refusal::{self, Malformed, TooLarge, TooManyOperations};
-use crate::error::require;
+use crate::error::{CHANGE_BYTES_MAX, ROWS_MAX, require};
 
-pub(crate) const CHANGE_BYTES_MAX: u64 = 256 << 10;
-/// The limit on each column's rows.
-pub(crate) const ROWS_MAX: u64 = 1 << 17;
 /// The limit on the expanded size of a change's keys, and on that of its values.
 const EXPANDED_BYTES_MAX: u64 = 1 << 20;
 /// Each decoded operation has copies of actor IDs. Automerge's own have 16 bytes, or 21 after `changeAt`.

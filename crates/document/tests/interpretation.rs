@@ -2,6 +2,7 @@
 
 use automerge::transaction::Transactable as _;
 use automerge::{ObjType, ROOT, ReadDoc as _, ScalarValue};
+use fasti_document::{FieldResult, OutcomeKind, WriteResult};
 use serde_json::{Value, json};
 
 use crate::support::{Client, Node, object, put_text};
@@ -140,7 +141,8 @@ fn a_client_may_delete_its_answers() {
     let tidy = client
         .edit(2, |tx, _| tx.delete(object(tx, &["edits"]).unwrap(), first.to_string()).unwrap());
     client.settle(&mut node);
-    assert_eq!([client.outcomes(first), client.outcomes(tidy)], [Value::Null, json!([])]);
+    assert_eq!([client.outcomes(first), client.outcomes(tidy)], [Value::Null, Value::Null]);
+    assert_eq!(client.json()["edits"], json!({}));
     client.edit(3, |tx, _| drop(tx.put_object(ROOT, "edits", ObjType::List)));
     let last = client.set(3, "title", "Tours");
     client.settle(&mut node);
@@ -192,4 +194,48 @@ fn branches_count_as_history_and_a_full_document_takes_no_changes() {
     assert!(node.document.is_full() && client.connection.holds_changes());
     let answered = hashes.iter().filter(|hash| !client.outcomes(**hash).is_null()).count();
     assert_eq!(answered, 11, "2 MiB are 10.5 changes");
+}
+
+#[test]
+fn the_outcomes_of_a_run_grow_with_its_changes_and_not_with_their_square() {
+    let (mut node, mut client) = start();
+    let add = |number: usize| {
+        client.edit(1, |tx, terms| {
+            tx.put(tx.get(terms, "limits").unwrap().unwrap().1, number.to_string(), 1).unwrap()
+        })
+    };
+    let hashes = Vec::from_iter((0..200).map(add));
+    client.sync(&mut node);
+    let batch = node.document.unanswered("kim").unwrap().unwrap();
+    let result = |number| FieldResult {
+        field: format!("limits/{number}"),
+        outcome: if number == 7 { OutcomeKind::Conflict } else { OutcomeKind::Applied },
+        reason: None,
+    };
+    let written = WriteResult::Written {
+        fields: (0..200).map(result).collect(),
+        is_pending: false,
+        warnings: Vec::new(),
+    };
+    node.document.answer("kim", batch, vec![written]).unwrap();
+    node.update();
+    client.sync(&mut node);
+    let folded = json!([{ "policy": "A", "field": "limits", "outcome": "conflict", "folded_into": hashes[199].to_string() }]);
+    assert_eq!(client.outcomes(hashes[0]), folded);
+    assert_eq!(client.outcomes(hashes[199]).as_array().unwrap().len(), 200);
+}
+
+#[test]
+fn a_refused_change_takes_along_only_the_changes_of_its_own_fields() {
+    let (mut node, mut client) = start();
+    let title = client.set(1, "title", "Trips");
+    let both = client.edit(1, |tx, terms| {
+        ["note", "owner"].iter().for_each(|name| tx.put(terms, *name, "Kim").unwrap())
+    });
+    client.set(1, "note", "refused");
+    let date = client.edit(1, |tx, terms| tx.put(terms, "due", ScalarValue::Timestamp(1)).unwrap());
+    client.settle(&mut node);
+    assert_eq!(writes(&node), json!([[{ "title": "Meals" }, { "title": "Trips" }, 1]]));
+    let outcomes = [title, both, date].map(|hash| client.outcomes(hash)[0]["outcome"].take());
+    assert_eq!(outcomes, ["applied", "not_applied", "not_applied"]);
 }

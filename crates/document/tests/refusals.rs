@@ -25,7 +25,7 @@ fn reason(spoil: impl FnOnce(&mut Client, ExpandedChange) -> Vec<u8>) -> String 
     sender.receive(response);
     assert_ne!(sender.connection.refusal(), Some(&Refusal::Inapplicable));
     let stopped = sender.json()["edits"]["stopped"].take();
-    assert_eq!(stopped["peer"], "peer");
+    assert_eq!(stopped["peer"], sender.peer());
 
     // It goes on reading, and writes nothing more.
     sender.set(2, "note", "Ignored");
@@ -155,4 +155,28 @@ fn one_users_copy_is_never_published_under_another_name() {
     lee.settle(&mut node);
     assert_eq!(lee.connection.refusal(), Some(&Refusal::Foreign));
     assert!(node.log.is_empty());
+}
+
+#[test]
+fn a_stopped_client_keeps_its_notice_and_its_updates_on_later_connections() {
+    let mut node = Node::new();
+    let mut client = Client::new("kim", &mut node);
+    client.set(1, "title", "Unsent");
+    client.connection.stop(&mut node.document, Refusal::Backlog).unwrap();
+    client.reconnect();
+    client.settle(&mut node);
+    assert!(node.log.is_empty());
+
+    // The user's new device removes the notice.
+    let mut other = Client::new("kim", &mut node);
+    other.set(2, "note", "Later");
+    other.settle(&mut node);
+    client.sync(&mut node);
+    assert_eq!(
+        client.json()["edits"]["stopped"]["reason"],
+        "the unsent changes exceed 4194304 bytes"
+    );
+    assert_eq!(client.json()["policies"]["A"]["terms"]["note"], "Later");
+    client.set(3, "title", "Never sent");
+    assert!(client.generate().unwrap().changes.is_empty());
 }

@@ -73,8 +73,13 @@ impl Node {
     }
 
     fn write_once(&mut self, edit: &Edit) -> WriteResult {
-        if json!(edit.terms).to_string().contains(REFUSED) {
-            return WriteResult::Refused("no".into());
+        let is_refused = json!(edit.terms).to_string().contains(REFUSED);
+        match (edit.problem().or(is_refused.then(|| "no".into())), &edit.parts()[..]) {
+            (Some(reason), []) => return WriteResult::Refused(reason),
+            (Some(_), parts) => {
+                return WriteResult::Parts(parts.iter().map(|part| self.write_once(part)).collect());
+            }
+            (None, _) => {}
         }
         let write = || {
             let (terms, mut fields) =
@@ -103,7 +108,7 @@ impl Node {
         connection: &mut Connection,
         message: Option<Message>,
     ) -> Option<Message> {
-        let response = self.document.exchange(connection, message).unwrap();
+        let response = connection.exchange(&mut self.document, message).unwrap();
         self.chunks.extend(self.document.take_unstored());
         response.map(|message| Message::decode(&message.encode()).unwrap())
     }
@@ -115,9 +120,10 @@ impl Node {
 
 impl Client {
     pub(crate) fn new(user: &'static str, node: &mut Node) -> Self {
+        let copy = Automerge::new();
         let mut client = Self {
-            copy: Automerge::new(),
-            connection: Connection::new(user, "peer"),
+            connection: Connection::new(user, &copy.get_actor().to_string()),
+            copy,
             state: State::new(),
             user,
         };
@@ -125,8 +131,12 @@ impl Client {
         client
     }
 
+    pub(crate) fn peer(&self) -> String {
+        self.copy.get_actor().to_string()
+    }
+
     pub(crate) fn reconnect(&mut self) {
-        (self.connection, self.state) = (Connection::new(self.user, "peer"), State::new());
+        (self.connection, self.state) = (Connection::new(self.user, &self.peer()), State::new());
     }
 
     pub(crate) fn generate(&mut self) -> Option<Message> {

@@ -13,7 +13,7 @@ use automerge::{
     ActorId, AutoSerde, Automerge, Change, ExpandedChange, ObjId, ObjType, Prop, ROOT,
     ReadDoc as _, ScalarValue, Value,
 };
-use fasti_document::{Connection, Document, Loader, Refusal, WriteResult};
+use fasti_document::{Connection, Document, Edit, Loader, Refusal, WriteResult};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
@@ -102,7 +102,7 @@ impl Run {
     fn send(&mut self, client: usize, bytes: &[u8]) -> std::result::Result<(), Refusal> {
         let (mut connection, shared) = (Connection::new(USER, ""), self.node.shared().get_heads());
         let hashes = connection.hold(bytes)?;
-        let result = self.node.admit(&mut connection);
+        let result = connection.admit(&mut self.node);
         assert_ne!(result, Err(Refusal::Inapplicable));
         assert_eq!(self.node.shared().get_heads(), shared);
         if result.is_ok() && !connection.holds_changes() && hashes.len() == 1 {
@@ -131,7 +131,12 @@ impl Run {
 
     fn answer(&mut self) {
         while let Some(batch) = self.node.unanswered(USER).unwrap() {
-            let results = vec![WriteResult::Refused("no".into()); batch.edits().len()];
+            let refused = WriteResult::Refused("no".into());
+            let result = |edit: &Edit| match edit.parts().len() {
+                0 => refused.clone(),
+                parts => WriteResult::Parts(vec![refused.clone(); parts]),
+            };
+            let results = batch.edits().iter().map(result).collect();
             self.node.answer(USER, batch, results).unwrap();
             self.update();
         }

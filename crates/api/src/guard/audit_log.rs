@@ -9,8 +9,8 @@ use axum::http::StatusCode;
 use axum::http::header::AUTHORIZATION;
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use fasti_core::UserRole;
 use fasti_core::command::Person;
+use fasti_core::{Requester, UserRole};
 use jiff::Timestamp;
 
 use crate::access::attempts::Source;
@@ -56,18 +56,18 @@ pub(crate) async fn write_internal(app: ServerState, did: String) {
     append(app, record).await;
 }
 
-/// Records an action of a user's Automerge client. The node's token has an empty name, and a user without access no role.
+/// Records an action of a user's Automerge client.
 pub(crate) async fn write_for_socket(
     app: ServerState,
-    (user, role): (&str, Option<UserRole>),
+    Requester { name, role }: Requester,
     from: Option<Source>,
     did: String,
 ) {
     let record = Record {
         time: now(),
-        person: Some(user.to_owned()).filter(|name| !name.is_empty()),
-        role: role.map(Into::into),
-        user_role: role,
+        person: Some(name).filter(|name| !name.is_empty()),
+        role: Some(role.into()),
+        user_role: Some(role),
         from: from.map_or_else(|| "unknown".into(), |source| source.to_string()),
         request: "GET /automerge".into(),
         did,

@@ -1,6 +1,5 @@
 //! Uploads, downloads and lists policies' documents. No request holds a whole document in memory.
 
-pub(crate) mod published;
 pub(super) mod status;
 
 use std::collections::BTreeSet;
@@ -28,6 +27,7 @@ use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Created, Disposition, Length};
+use crate::named_documents;
 use crate::state::AppState;
 
 const FEATURE: Feature = Feature { name: "uploading documents", level: Level(3) };
@@ -118,7 +118,7 @@ async fn receive(
     app.handle.aside(move || inventory.files().store_upload(incoming)).await?.map_err(storage)?;
     let document = Document { name, sha256, size };
     // The copy of a published document gets no grace period, which would outlast an erasure.
-    published::finish(&app.handle, vec![document.clone()]).await;
+    named_documents::finish(&app.handle, vec![document.clone()]).await;
     Ok(document)
 }
 

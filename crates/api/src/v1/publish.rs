@@ -21,9 +21,9 @@ use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, responses};
+use crate::named_documents;
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
-use crate::v1::documents::published;
 use crate::v1::effects::{self, Mode, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 
@@ -102,7 +102,7 @@ pub(crate) async fn publish(
                 let named = Vec::from_iter(
                     item.iter().flat_map(|item| Document::in_publication(&item.request.request)),
                 );
-                match published::check(&app.handle, named.clone()).await {
+                match named_documents::check(&app.handle, named.clone()).await {
                     Ok(()) => documents.extend(named),
                     Err(problem) => *item = Err(problem),
                 }
@@ -110,15 +110,15 @@ pub(crate) async fn publish(
             let uids: Vec<_> =
                 items.iter().flatten().map(|item| item.request.request.uid()).collect();
             let results = batch::write(&app, mode, key, items, Problem::from).await?;
-            published::finish(&app.handle, documents).await;
+            named_documents::finish(&app.handle, documents).await;
             Ok((done(&uids), PublishResponse::Batch(results)))
         }
         value => {
             let request = publication(value, condition, &mut budget)?;
             let documents = Document::in_publication(&request.request.request);
-            published::check(&app.handle, documents.clone()).await?;
+            named_documents::check(&app.handle, documents.clone()).await?;
             let outcome = mode.write(&app, Once { key, request }).await?;
-            published::finish(&app.handle, documents).await;
+            named_documents::finish(&app.handle, documents).await;
             Ok((
                 done(std::slice::from_ref(&outcome.answer.uid)),
                 PublishResponse::One(Created(mode.result(outcome)?)),

@@ -92,9 +92,19 @@ impl Editor {
             if test(&document) {
                 return document;
             }
-            let message = sync::Message::decode(&self.client.receive().unwrap().data).unwrap();
-            self.copy.receive_sync_message(&mut self.state, message).unwrap();
+            self.receive();
         }
+    }
+
+    pub(crate) fn receive(&mut self) {
+        let message = sync::Message::decode(&self.client.receive().unwrap().data).unwrap();
+        self.copy.receive_sync_message(&mut self.state, message).unwrap();
+    }
+
+    /// Connects again with the same copy and peer ID.
+    pub(crate) fn reconnect(&mut self, user: &User<'_>) {
+        (self.client, self.state) =
+            (Client::join(user.node, &self.url).unwrap(), sync::State::new());
     }
 
     pub(crate) fn history_has(&self, text: &str) -> bool {

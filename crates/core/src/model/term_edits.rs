@@ -32,4 +32,7 @@ pub struct EditTerms {
     pub is_new: bool,
     /// The author's time, as Unix time in seconds.
     pub time: Option<i64>,
+    /// The number of erasures and of requests to erase a person when these values were read. After another one, the
+    /// request fails as unavailable, because it could bring erased text back.
+    pub erasures: Option<u64>,
 }

@@ -132,7 +132,7 @@ impl Node {
         url: &str,
         changes: &[u8],
     ) -> Result<AppliedChanges, CommandError> {
-        self.0.handle.apply_automerge(url, changes).await
+        fasti_api::apply_automerge(&self.0.handle, url, changes).await
     }
 
     /// Sends any request in [`command`](super::command) to the node, with the operator's permissions.

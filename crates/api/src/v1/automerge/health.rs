@@ -1,28 +1,15 @@
 //! Reports failed updates of the Automerge document, and edits through read-only URLs. There are no checks or metrics if
 //! the document is disabled.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
-
 use crate::access::attempts::Source;
 use crate::access::feeds::Feed;
 use crate::doctor::{self, Check};
 use crate::services::Metric;
 use crate::state::{AppState, ServerState};
 
-/// How long a read-only URL is reported after a client with edits last used it.
-const STRAY_EDITS_REPORTED: Duration = Duration::from_secs(24 * 3600);
-
-/// The time and the address at which each read-only URL last had a client with edits, by the URL's hash.
-#[derive(Default)]
-pub(crate) struct StrayEdits(Mutex<BTreeMap<String, (Instant, Source)>>);
-
 /// Logs a client that has edited through a read-only URL, unless that URL is reported already.
 pub(super) fn note_stray_edits(app: &ServerState, feed: &Feed, source: Source) {
-    let mut all = app.stray_edits.0.lock().unwrap_or_else(PoisonError::into_inner);
-    all.retain(|_, (time, _)| time.elapsed() < STRAY_EDITS_REPORTED);
-    if all.insert(feed.hash.clone(), (Instant::now(), source)).is_none() {
+    if app.automerge_clients.note_stray_edits(&feed.hash, source) {
         let url = app
             .feeds
             .list()
@@ -36,10 +23,8 @@ pub(super) fn note_stray_edits(app: &ServerState, feed: &Feed, source: Source) {
 pub(crate) fn check_stray_edits(app: &AppState) -> Option<Check> {
     const ID: &str = "automerge_edits";
     app.node.document().ok()?;
-    let seen = app.stray_edits.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
     let describe = |(id, feed): (String, Feed)| {
-        let (_, source) =
-            seen.get(&feed.hash).filter(|(time, _)| time.elapsed() < STRAY_EDITS_REPORTED)?;
+        let source = app.automerge_clients.stray_edits(&feed.hash)?;
         let user = feed.user.map(|author| format!(" of {}", app.people.name_of(&author)));
         Some(format!("{id}{} (from {source})", user.unwrap_or_default()))
     };

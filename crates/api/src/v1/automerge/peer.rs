@@ -2,7 +2,7 @@
 
 use automerge::sync::{self, SyncDoc as _};
 use fasti_core::CommandError;
-use fasti_document::{Connection, Error};
+use fasti_document::{Connection, Error, Refusal};
 
 use crate::access::attempts::Source;
 use crate::access::feeds::Feed;
@@ -62,7 +62,7 @@ impl Peer {
             None => State::Reader(sync::State::new_read_only()),
         };
         if feed.edit && message.as_ref().is_some_and(|message| !message.changes.is_empty()) {
-            app.editor_addresses.set(user, *source);
+            app.automerge_clients.note_editor(user, *source);
         }
         let was_stopped = state.refusal().is_some();
         let step = move |content: &mut Content| (state.exchange(content, message), state);
@@ -79,6 +79,22 @@ impl Peer {
         self.state = Some(state);
         Ok(response)
     }
+
+    /// Stops an editor whose message was too large. It would otherwise send it again on each connection.
+    pub(crate) async fn refuse_backlog(self) {
+        let (Some(State::Editor(mut connection)), Ok(document)) =
+            (self.state, self.access.app.node.document())
+        else {
+            return;
+        };
+        tracing::warn!(reason = %Refusal::Backlog, user = self.access.feed.user, "refused an Automerge client's changes");
+        // After a failure, the next connection tries again.
+        let _ = document
+            .run_on(&self.id, move |content| {
+                connection.stop(&mut content.document, Refusal::Backlog)
+            })
+            .await;
+    }
 }
 
 struct Step {
@@ -88,7 +104,7 @@ struct Step {
 }
 
 impl State {
-    fn refusal(&self) -> Option<&fasti_document::Refusal> {
+    fn refusal(&self) -> Option<&Refusal> {
         match self {
             Self::Reader(_) => None,
             Self::Editor(connection) => connection.refusal(),
@@ -114,7 +130,7 @@ impl State {
                 }
                 (content.document.shared().generate_sync_message(state), has_stray_edits)
             }
-            Self::Editor(connection) => match content.document.exchange(connection, message) {
+            Self::Editor(connection) => match connection.exchange(&mut content.document, message) {
                 Ok(response) => (response, false),
                 Err(Error::Backlog) => return Err(SyncError::Backlog),
                 Err(error) => {

@@ -111,7 +111,13 @@ async fn follow(
     socket.next_read = Instant::now();
     loop {
         let incoming = tokio::select! {
-            incoming = socket.receive() => Some(incoming?),
+            incoming = socket.receive() => match incoming {
+                Err(End(CloseCode::Size, _)) => {
+                    peer.refuse_backlog().await;
+                    return Err(TOO_LARGE);
+                }
+                incoming => Some(incoming?),
+            },
             _ = updates.changed() => None,
             () = sleep_until(next_ping) => {
                 socket.ping().await?;

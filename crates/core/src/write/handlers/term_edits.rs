@@ -1,5 +1,7 @@
 //! Applies an edit of a policy's terms that states the values which its author saw.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::earlier_values::Earlier;
@@ -12,16 +14,29 @@ use crate::policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use crate::policy::sender_time::{Sender, Sent};
 use crate::policy::term_edits::{Edited, shown_amendments, value_within};
 use crate::policy::write_back::{Base, History as _, Salt};
-use crate::policy::{self, FieldOutcome, PolicyEvent, PolicyKind, paths};
+use crate::policy::{self, FieldOutcome, PolicyEvent, PolicyKind, amendments, paths};
+use crate::replication::log::graph::Index;
+use crate::replication::statement::annotation::Annotation;
+use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;
 use crate::write::transaction::Transaction;
+
+/// The limit on the latest edits in which merges of seen values are found.
+const MERGES_MAX: usize = 32;
 
 const TAKEN: &str = "another policy already has this ID. It may be a draft, await approval, or apply only to other offices";
 const RESPELLED: &str = "this is another spelling of the field's value, so it changes nothing";
 const ALONE: &str = "it applies to no changed field; set it in the same change as the fields";
 
 pub(crate) fn edit(tx: &mut Transaction<'_>, request: EditTerms) -> Result<Written, CommandError> {
+    let erasures =
+        || tx.log().erasures().all().len() + tx.calendars().retention().person_requests().count();
+    if request.erasures.is_some_and(|known| known != erasures() as u64) {
+        return Err(CommandError::Unavailable(
+            "an erasure has arrived since the edit was read".into(),
+        ));
+    }
     let uid = policy::uid(&request.policy);
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let edited = Edited::between(&request.policy, request.base.clone(), request.terms.clone())?;
@@ -78,6 +93,7 @@ fn change(
     base.seen = shown_amendments(record.content(), &request.timeline);
     drop(record);
     base.seen.extend(seen_values(tx, &publication, request, edited));
+    base.seen.extend(merges_of_seen(tx, &publication.uid(), &base.seen));
     let origin = write_back::Origin { salt, bases: [&base; 2], values: &edited.base, sender };
     let write_back::Applied { written, outcomes, .. } =
         write_back::apply(tx, &publication, origin)?;
@@ -102,6 +118,43 @@ fn seen_values(
         }
     }
     all
+}
+
+/// The latest values that only merge seen values with each other, by the path of those.
+fn merges_of_seen(
+    tx: &Transaction<'_>,
+    uid: &str,
+    seen: &[(String, Value)],
+) -> Vec<(String, Value)> {
+    let (log, mut writes) = (tx.log(), BTreeMap::<String, Vec<_>>::new());
+    for at in history::edits(log, tx.calendars(), uid).into_iter().rev().take(MERGES_MAX) {
+        let mut notes = Annotation::read(log.graph(), at).fields;
+        for (path, leaf) in edit_of(log.graph(), at).into_iter().flat_map(|edit| edit.fields) {
+            let sent = notes.remove(&path).and_then(|note| note.own);
+            writes.entry(path).or_default().push((at, leaf, sent));
+        }
+    }
+    let merge = |(path, writes): (&String, &Vec<(Index, Option<Leaf>, Option<Leaf>)>)| {
+        let (name, latest) =
+            (amendments::locate(path)?.1, writes[0].1.as_ref().filter(|_| writes[0].2.is_some())?);
+        let target = |leaf: &Option<Leaf>| {
+            let value = leaf.as_ref()?.to_json();
+            seen.iter()
+                .find(|(target, seen)| paths::split(target).1 == name && *seen == value)
+                .map(|(target, _)| target)
+        };
+        let first = writes
+            .iter()
+            .position(|(_, leaf, sent)| target(leaf).is_some() || target(sent).is_none())?;
+        // Another office's concurrent value may be a part of the merge.
+        let is_linear = writes
+            .windows(2)
+            .take(first + 1)
+            .all(|pair| !log.is_concurrent(pair[0].0, &[pair[1].0]));
+        target(&writes[first].1).filter(|_| is_linear)?;
+        Some((target(&writes[0].2)?.clone(), latest.to_json()))
+    };
+    writes.iter().filter_map(merge).collect()
 }
 
 /// The base says what the author has seen, so the time counts only against changes that it lacks.

@@ -1,0 +1,221 @@
+//! Reads the values of one write from a view: those before it, those after it, and the others that its author had.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use automerge::{Automerge, ChangeHash, ReadDoc as _};
+use serde_json::{Map, Value};
+
+use crate::json::{self, NotJson};
+use crate::outcomes::Answer;
+use crate::paths::{DIRECTIVES, EDITS, POLICIES, TERMS, TODAY};
+
+/// The limit on the author's own versions and concurrent values that count as seen in one field.
+const OWN_VALUES_MAX: usize = 4;
+/// The limit on the latest pending values that count as seen in one policy.
+const PENDING_VALUES_MAX: usize = 256;
+
+/// The limit on the parts of a refused write. Each has a copy of the timeline.
+const PARTS_MAX: usize = 64;
+
+/// The paths and values that answers have reported as pending, by policy.
+pub(crate) type PendingValues = BTreeMap<String, Vec<(String, Value)>>;
+
+/// One write to one policy.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Edit {
+    /// Identifies the write across restarts.
+    pub key: String,
+    /// The policy ID.
+    pub policy: String,
+    /// The touched fields as their author saw them, or all fields of a new policy.
+    pub base: Map<String, Value>,
+    /// The same fields afterward, and the directives in the terms.
+    pub terms: Map<String, Value>,
+    /// Other values that the author had, by path: the node's, and the author's own pending or unanswered ones.
+    pub seen: Vec<(String, Value)>,
+    /// The timeline that the author had, if the edit has a field of Fasti's.
+    pub timeline: Value,
+    /// The day of the author's copy.
+    pub today: Option<String>,
+    /// Whether the node's document lacked the policy, as far as the author had it.
+    pub is_new: bool,
+    /// The author's time, as Unix time in seconds.
+    pub time: Option<i64>,
+    /// The fields that separate changes touched.
+    pub(crate) groups: Vec<BTreeSet<String>>,
+    /// The fields whose new values are not JSON. `terms` lacks them.
+    not_json: BTreeSet<String>,
+}
+
+impl Edit {
+    /// Why it must be refused without an attempt to write it.
+    pub fn problem(&self) -> Option<String> {
+        let name = self.not_json.first()?;
+        Some(format!(
+            "{name}: expected a JSON value, and not a date, counter, byte array or infinite number"
+        ))
+    }
+
+    /// The writes to try if it is refused, so that one change's mistake does not refuse the changes that were folded with
+    /// it. Empty if it cannot be divided.
+    pub fn parts(&self) -> Vec<Self> {
+        let part = |(index, group): (usize, &BTreeSet<String>)| {
+            let names = || group.iter().map(String::as_str).chain(DIRECTIVES);
+            let select = |values: &Map<_, _>| {
+                names()
+                    .filter_map(|name| Some((name.to_owned(), values.get(name).cloned()?)))
+                    .collect()
+            };
+            Self {
+                key: format!("{} {index}", self.key),
+                policy: self.policy.clone(),
+                base: select(&self.base),
+                terms: select(&self.terms),
+                seen: self
+                    .seen
+                    .iter()
+                    .filter(|(path, _)| group.contains(&json::first_key(path)))
+                    .cloned()
+                    .collect(),
+                timeline: self.timeline.clone(),
+                today: self.today.clone(),
+                groups: Vec::new(),
+                not_json: names()
+                    .filter(|name| self.not_json.contains(*name))
+                    .map(String::from)
+                    .collect(),
+                ..*self
+            }
+        };
+        self.groups
+            .iter()
+            .enumerate()
+            .filter(|_| (2..=PARTS_MAX).contains(&self.groups.len()))
+            .map(part)
+            .collect()
+    }
+
+    /// The names of the fields whose values differ, without the directives unless nothing else differs.
+    pub(crate) fn changed_fields(&self) -> impl Iterator<Item = &str> {
+        let names =
+            BTreeSet::from_iter(self.base.keys().chain(self.terms.keys()).map(String::as_str));
+        let changed = names.into_iter().filter(|name| {
+            self.base.get(*name) != self.terms.get(*name) && !self.not_json.contains(*name)
+        });
+        let (directives, fields): (Vec<_>, Vec<_>) =
+            changed.partition(|name| DIRECTIVES.contains(name));
+        let names = if fields.is_empty() && self.not_json.is_empty() { directives } else { fields };
+        self.not_json.iter().map(String::as_str).chain(names)
+    }
+
+    /// The user's value at a path, or null for a removal. `None` if it is not JSON.
+    pub(crate) fn value(&self, path: &str) -> Option<Value> {
+        let (name, rest) = (json::first_key(path), path.find('/').map_or("", |at| &path[at..]));
+        let value = self.terms.get(&name).and_then(|value| value.pointer(rest));
+        (!self.not_json.contains(&name)).then(|| value.cloned().unwrap_or_default())
+    }
+
+    /// The approximate memory for its values.
+    pub(crate) fn size(&self) -> usize {
+        let seen = self.seen.iter().map(|(_, value)| value);
+        self.base
+            .values()
+            .chain(self.terms.values())
+            .chain(seen)
+            .chain([&self.timeline])
+            .map(json::size)
+            .sum()
+    }
+}
+
+/// The heads of the versions that a run of changes involves.
+pub(crate) struct Versions<'a> {
+    pub(crate) view: &'a Automerge,
+    pub(crate) before: &'a [ChangeHash],
+    pub(crate) after: &'a [ChangeHash],
+    /// The node's document, as far as the author had it.
+    pub(crate) node: &'a [ChangeHash],
+    /// The clients' changes among `before`. The node's answer to an earlier change can hide their values.
+    pub(crate) own: &'a [ChangeHash],
+}
+
+impl Versions<'_> {
+    /// Reads the `touched` fields, or all if the run replaced the terms.
+    pub(crate) fn edit<'n>(
+        &self,
+        id: &str,
+        touched: impl Iterator<Item = &'n String>,
+        is_replaced: bool,
+    ) -> Edit {
+        let Self { view, before, after, node, .. } = *self;
+        let terms = |heads| json::map_at(view, &[POLICIES, id, TERMS], Some(heads));
+        let (old, new, adopted) = (terms(before), terms(after), terms(node));
+        let mut edit = Edit { policy: id.to_owned(), is_new: adopted.is_none(), ..Edit::default() };
+        let mut names = BTreeSet::from_iter(touched.cloned().chain(DIRECTIVES.map(String::from)));
+        if edit.is_new || is_replaced {
+            names.extend(old.iter().flat_map(|map| view.keys_at(map, before)));
+            names.extend(new.iter().flat_map(|map| view.keys_at(map, after)));
+        }
+        for name in names {
+            let read = |map: &Option<_>, heads| json::member(view, map.as_ref()?, &name, heads);
+            if !DIRECTIVES.contains(&name.as_str()) {
+                let base = read(&old, before).and_then(Result::ok);
+                let mut seen = vec![read(&adopted, node).and_then(Result::ok).unwrap_or_default()];
+                let hidden = old.iter().flat_map(|map| json::members(view, map, &name, before));
+                let own = self
+                    .own
+                    .iter()
+                    .filter_map(|hash| json::read(view, &[POLICIES, id, TERMS, &name], &[*hash]));
+                for value in hidden.take(OWN_VALUES_MAX).chain(own.take(OWN_VALUES_MAX)).flatten() {
+                    seen.extend(
+                        Some(value)
+                            .filter(|value| !seen.contains(value) && base.as_ref() != Some(value)),
+                    );
+                }
+                edit.seen.extend(seen.into_iter().map(|value| (json::escape(&name), value)));
+                edit.base.extend(base.map(|value| (name.clone(), value)));
+            }
+            match read(&new, after) {
+                Some(Ok(value)) => drop(edit.terms.insert(name, value)),
+                Some(Err(NotJson)) => _ = edit.not_json.insert(name),
+                None => {}
+            }
+        }
+        let read =
+            |path: &[&str]| json::read(view, path, node).and_then(Result::ok).unwrap_or_default();
+        if edit.terms.keys().any(|name| name.starts_with("fasti:")) {
+            edit.timeline = read(&[POLICIES, id, "timeline"]);
+        }
+        edit.today = read(&[TODAY]).as_str().map(String::from);
+        edit
+    }
+
+    pub(crate) fn has_pending(&self, id: &str) -> bool {
+        let names = json::read(self.view, &[POLICIES, id, "pending"], self.node);
+        matches!(names, Some(Ok(Value::Array(names))) if !names.is_empty())
+    }
+
+    /// The values that the author saw reported as pending, and the size of all answers.
+    pub(crate) fn pending_values(&self) -> (PendingValues, usize) {
+        let all =
+            json::read(self.view, &[EDITS], self.before).and_then(Result::ok).unwrap_or_default();
+        let entries = all.as_object().into_iter().flat_map(Map::values);
+        let mut answers =
+            Vec::from_iter(entries.filter_map(|entry| serde::Deserialize::deserialize(entry).ok()));
+        answers.sort_by_key(|answer: &Answer| std::cmp::Reverse(answer.number));
+        let mut values = PendingValues::new();
+        for outcome in
+            answers.into_iter().flat_map(|answer| answer.outcomes).filter(|outcome| outcome.pending)
+        {
+            let known = values.entry(outcome.policy.unwrap_or_default()).or_default();
+            known.extend(
+                outcome
+                    .value
+                    .filter(|_| known.len() < PENDING_VALUES_MAX)
+                    .map(|value| (outcome.field, value)),
+            );
+        }
+        (values, json::size(&all))
+    }
+}
