@@ -7,7 +7,7 @@ use super::passages::TEXT;
 use super::run::{ANSWERED, run};
 use super::sample::{bob, replace, start, update};
 use super::step::Office::{Boston, Core, Denver};
-use super::step::{Ending, Operation, Revision, Session, Step, Writer};
+use super::step::{ClientEdit, Ending, Operation, Revision, Session, Step, Writer};
 
 #[test]
 fn a_time_counts_only_where_both_sides_changed_a_field() {
@@ -38,6 +38,19 @@ fn editing_an_amendment_that_the_timeline_shows_is_no_conflict() {
         &[amendment, amend(reword(2, "Mine.")), amend(reword(0, "Too."))],
         &["applied"; 2],
     );
+}
+
+#[test]
+fn an_invalid_change_spares_an_earlier_change_of_another_field() {
+    let changes = [("title", "New"), ("end_date", INVALID_DAY)]
+        .map(|(name, value)| vec![Operation::set(name, value)]);
+    let edit = ClientEdit {
+        session: Session::new(bob(Boston)),
+        policy: "A",
+        changes: changes.into(),
+        pause: 1,
+    };
+    assert_outcomes(&[Step::EditInClient(edit)], &["applied, not_applied"]);
 }
 
 #[test]

@@ -143,7 +143,11 @@ impl Generator {
         let read_only =
             |path: &str, value| Operation::SetReadOnly(path.replace("ID", policy), value);
         match self.rng.below(10) {
-            0 | 1 => operations.push(Operation::set("end_date", INVALID_DAY)),
+            0 => operations.push(Operation::set("end_date", INVALID_DAY)),
+            1 => {
+                let changes = vec![operations, vec![Operation::set("end_date", INVALID_DAY)]];
+                return self.push_edit(ClientEdit { session, policy, changes, pause: 1 });
+            }
             2 | 3 => {
                 session.by = Actor(self.pick(&Office::ALL), User::Bob);
                 session.ending = Ending::Demoted;

@@ -286,9 +286,13 @@ impl Upload {
 
     fn cause_to_refuse(&self, before: &Policy) -> Option<&'static str> {
         let is_stranger = !before.entries.iter().any(|entry| self.is_author(entry));
+        let is_invalid = |change: &Change| {
+            let [old, new] = &change.terms;
+            changed_paths(old, new).iter().any(|path| at(new, path) == INVALID_DAY)
+        };
         let causes = [
             (self.is_demoted, "The user is a reader"),
-            (self.fields().values().any(|value| value == INVALID_DAY), "A field is invalid"),
+            (self.changes.iter().all(is_invalid), "Each change has an invalid field"),
             (self.is_new() && !before.event.is_null() && is_stranger, "The ID is another user's"),
             (!self.is_new() && before.event.is_null(), "The policy was erased"),
         ];
@@ -310,9 +314,9 @@ impl Upload {
         let is_later = |hash: &Value| {
             self.changes.iter().any(|later| later.number > change.number && *hash == later.hash)
         };
-        let is_malformed = |outcome: &&Value| {
-            outcome["outcome"] == "not_applied" && text(&outcome["reason"]).is_empty()
-                || outcome.get("folded_into").is_some_and(|hash| !is_later(hash))
+        let is_malformed = |outcome: &&Value| match outcome.get("folded_into") {
+            Some(hash) => !is_later(hash),
+            None => outcome["outcome"] == "not_applied" && text(&outcome["reason"]).is_empty(),
         };
         if let Some(outcome) = outcomes.iter().find(is_malformed) {
             return Some(format!("{outcome} lacks its reason or its later change"));
