@@ -6,6 +6,7 @@ pub(crate) mod capacity;
 pub(crate) mod codec;
 pub mod disk;
 pub(crate) mod error;
+pub(crate) mod field;
 pub mod ids;
 pub mod level;
 #[cfg(not(feature = "mutations"))]
@@ -13,5 +14,7 @@ pub mod level;
 pub(crate) mod mutation;
 #[cfg(feature = "mutations")]
 pub mod mutation;
+pub(crate) mod names;
 pub(crate) mod person;
+mod schema;
 pub mod time;

@@ -31,10 +31,11 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+pub use self::claim::BookingState;
 pub(crate) use self::claim::{Key, Span, State, Why};
 pub(crate) use self::flag::{EXCHANGE_LEVEL, Flag};
 pub(crate) use self::held::OPEN_MAX;
-pub(crate) use self::register::ResourceBookings;
+pub(crate) use self::register::{ResourceBookings, state};
 use self::rows::{Kind, Rows};
 use self::summary::Summary;
 use crate::base::disk::Pages;

@@ -9,7 +9,6 @@ pub(crate) mod edit_note;
 pub mod event;
 pub(crate) mod meeting;
 pub(crate) mod merge;
-pub(crate) mod names;
 pub(crate) mod origin;
 pub(crate) mod overrides;
 pub(crate) mod overwrite;

@@ -55,7 +55,6 @@ use crate::base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
 pub use crate::model::systems::receipt::{ERASED, IDENTITY, SplitReceipt, feed_identity};
-pub(crate) use crate::model::systems::status::name_of;
 pub use crate::model::systems::{
     Agreed, Attempt, Backlog, Capabilities, CommonOptions, Confirmed, Delivery, DeliveryState,
     Direction, Filter, Format, NewSubscription, Outcome, Owed, Pause, RoomTaken, SUBSCRIPTIONS_MAX,
@@ -64,6 +63,7 @@ pub use crate::model::systems::{
 };
 use crate::replication::gossip::Gossip;
 use crate::replication::log::graph::Index;
+pub(crate) use crate::replication::notice::systems::name_of;
 use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 pub use crate::state::calendars::copies::edit_notes;

@@ -24,6 +24,7 @@ pub(crate) mod parts;
 pub(crate) mod paths;
 mod payload;
 pub(crate) mod readable;
+pub(crate) mod schemas;
 pub(crate) mod selection;
 pub(crate) mod sender_time;
 mod succession;
@@ -56,7 +57,7 @@ pub(crate) use self::payload::{amended_fields, name_in_payload, payload, publish
 pub(crate) use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;
 use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::level::{Feature, Level};
+pub(crate) use crate::base::level::TIMELINES;
 use crate::base::mutation::{Mutation, is};
 use crate::events::event::Flat;
 use crate::events::place::NAME;
@@ -68,10 +69,6 @@ pub const POLICIES: &str = "policies";
 
 /// The payload field in which deliveries say why a policy does not simply apply. It is never stored.
 pub(crate) const STATUS: &str = "fasti:status";
-
-/// Release 0.2 would store these changes, but apply them on the wrong days.
-pub(crate) const TIMELINES: Feature =
-    Feature { name: "amendments, stays, drafts and policy settings", level: Level(3) };
 
 /// The payload field that names the delivery which a publication edits. It is never stored.
 pub(crate) const BASE: &str = "fasti:base";

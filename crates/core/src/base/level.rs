@@ -98,3 +98,7 @@ pub struct OfficeLevel {
 }
 
 const TAG: &str = "+level.";
+
+/// Release 0.2 would store these changes, but apply them on the wrong days.
+pub(crate) const TIMELINES: Feature =
+    Feature { name: "amendments, stays, drafts and policy settings", level: Level(3) };

@@ -55,6 +55,8 @@ pub enum Mutation {
     DeliverEntryTime,
     /// An entry lacks the reason that its writer gave.
     DropReason,
+    /// Automerge panics on an edit of a description.
+    PanicOnDescription,
 }
 
 #[cfg(any(test, feature = "mutations"))]

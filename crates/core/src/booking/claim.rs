@@ -1,9 +1,32 @@
 //! The identity, the time and the state of a claim.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use crate::model::Key;
 use crate::replication::bodies::resource::Slot;
+
+/// A claim: the local index of its booking's entry, and one of that booking's slots.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Key {
+    pub(crate) book: u32,
+    pub(crate) slot: u32,
+}
+
+/// The state of a booking at this node.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum BookingState {
+    /// Waiting for the resource's owner to grant it.
+    Tentative,
+    /// Granted.
+    Settled,
+    /// Another booking holds the time, or a former owner granted it.
+    Displaced,
+    /// Released.
+    Cancelled,
+}
 
 /// Seconds from the first to the one after the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

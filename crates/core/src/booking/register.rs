@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::claim::BookingState;
 use super::claim::{Key, Span, State};
 use super::flag::Flag;
 use super::fold::GRANTED_CLAIMS_MAX;
@@ -284,5 +285,19 @@ impl<'a> ResourceBookings<'a> {
         self.books(uid).map(move |book| self.book(book)).filter(move |booked| {
             booked.author == *office || booked.author == self.owner() && booked.has(Flag::Abandon)
         })
+    }
+}
+
+/// A claim's state, as users see it.
+pub(crate) fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
+    if register.is_given_up(key) {
+        return BookingState::Cancelled;
+    }
+    match register.state(key) {
+        Some(State::Held) => BookingState::Settled,
+        Some(State::Waits | State::Out(_)) => BookingState::Displaced,
+        Some(State::Released) => BookingState::Cancelled,
+        None if register.is_lapsed(key.book) => BookingState::Displaced,
+        None => BookingState::Tentative,
     }
 }

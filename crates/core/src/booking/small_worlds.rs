@@ -8,17 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use Op::*;
 
+use super::{BookingState, state};
 use super::{Bookings, People};
 use crate::base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
 use crate::base::mutation::{Mutation, make};
 use crate::base::time::Rng;
-use crate::model::BookingState;
 use crate::replication::bodies::resource::{
     Assign, Book, ClaimId, Define, Describe, Description, Reservation, ResourceKind, Slot, Terms,
 };
 use crate::replication::log::graph::{Graph, Index};
 use crate::replication::log::row::Header;
-use crate::state::rules::bookings::state;
 
 /// A set of entries, by their place in the world.
 type Mask = u32;

@@ -240,8 +240,9 @@ impl Document {
         let change = change(&edit.by, 1, first, None, operations);
         self.left = self.left.saturating_sub(1);
         caught(|| {
-            #[cfg(test)]
-            crate::machine::faults::strike(edit.fields);
+            let fails = is(Mutation::PanicOnDescription)
+                && edit.fields.iter().any(|(path, _)| path == "description");
+            assert!(!fails, "a fault in descriptions");
             doc.apply_changes([change])
         })?;
         if self.left == 0 { self.begin_anew() } else { Ok(()) }

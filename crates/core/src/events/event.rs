@@ -8,20 +8,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Kind;
 use fasti_calendar::three_way::normalized;
 use jiff::civil::DateTime;
-use serde::{Deserialize, Serialize, Serializer};
-use serde_json::{Number, Value};
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::base::capacity::Capacity;
 use crate::base::error::{CommandError, Object, invalid};
+pub(crate) use crate::base::field::is_path;
+use crate::base::field::{DEPTH_MAX, SortedObject};
+pub use crate::base::field::{
+    Leaf, PATH_BYTES_MAX, UID_BYTES_MAX, canonical, is_uid, keys, unflatten,
+};
 use crate::events::property;
 use crate::events::schedule::Schedule;
 use crate::events::status::Status;
 
-/// Longest uid in bytes: the recommendation of RFC 7986 for UIDs.
-pub const UID_BYTES_MAX: usize = 255;
-/// Longest path of a field in bytes.
-pub const PATH_BYTES_MAX: usize = 1024;
 /// The most fields of an event at feature level 1.
 pub const FIELDS_MAX: usize = 4096;
 /// The limit on an event's stored size in bytes. Such an event fits into one entry from feature level 2 on.
@@ -30,67 +30,26 @@ pub const EVENT_BYTES_MAX: usize = 3_000_000;
 pub const ICALENDAR_BYTES_MAX: usize = 2 << 20;
 /// The limit on [`repeated_bytes`].
 const REPEATED_BYTES_MAX: usize = 16 << 20;
-/// How deep objects and arrays may be nested.
-const DEPTH_MAX: usize = 32;
 
 /// The prefix of the fields of a policy's amendments. Like overrides, they store nulls.
 pub(crate) const AMENDMENTS: &str = "fasti:policy/amendments/";
 
-/// The value of a field.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Leaf {
-    /// A boolean.
-    Bool(bool),
-    /// A number without a fraction.
-    Int(i64),
-    /// A finite number that is written with a fraction or an exponent.
-    Float(f64),
-    /// A string.
-    Text(String),
-    /// An array, an empty object, or null in a PatchObject, as canonical JSON: no spaces, keys sorted.
-    Json(#[serde(with = "serde_bytes")] Vec<u8>),
+/// The operations on a [`Leaf`] that need the rules for events.
+pub(crate) trait LeafExt: Sized {
+    /// The leaf that stores a value. `None` for an object with members, which is several fields.
+    fn of(value: &Value) -> Option<Self>;
+
+    /// Whether both values have the same meaning.
+    fn means(&self, other: &Self) -> bool;
 }
 
-impl Leaf {
-    /// As JSON.
-    pub fn to_json(&self) -> Value {
-        match self {
-            Self::Bool(value) => Value::Bool(*value),
-            Self::Int(value) => Value::from(*value),
-            Self::Float(value) => Number::from_f64(*value).map_or(Value::Null, Value::Number),
-            Self::Text(value) => Value::String(value.clone()),
-            Self::Json(bytes) => serde_json::from_slice(bytes).unwrap_or(Value::Null),
-        }
-    }
-
-    /// The leaf that stores a value. `None` for an object with members, which is several fields.
-    pub(crate) fn of(value: &Value) -> Option<Self> {
+impl LeafExt for Leaf {
+    fn of(value: &Value) -> Option<Self> {
         flatten_patch(&Object::from_iter([("v".to_owned(), value.clone())])).ok()?.remove("v")
     }
 
-    /// Whether both values have the same meaning.
-    pub(crate) fn means(&self, other: &Self) -> bool {
+    fn means(&self, other: &Self) -> bool {
         normalized(&self.to_json()) == normalized(&other.to_json())
-    }
-
-    pub(crate) fn as_str(&self) -> Option<&str> {
-        if let Self::Text(text) = self { Some(text) } else { None }
-    }
-
-    /// Whether it is one of the values that [`flatten`] gives.
-    pub(crate) fn is_sound(&self) -> bool {
-        match self {
-            Self::Bool(_) | Self::Int(_) | Self::Text(_) => true,
-            Self::Float(value) => value.is_finite(),
-            Self::Json(bytes) => serde_json::from_slice::<Value>(bytes).is_ok_and(|value| {
-                let is_leaf = match &value {
-                    Value::Array(_) | Value::Null => true,
-                    Value::Object(object) => object.is_empty(),
-                    _ => false,
-                };
-                is_leaf && canonical(&value) == *bytes
-            }),
-        }
     }
 }
 
@@ -111,41 +70,6 @@ pub(crate) fn join(prefix: &str, key: &str) -> String {
         false => path.push_str(key),
     }
     path
-}
-
-/// The keys of a path.
-pub fn keys(path: &str) -> impl DoubleEndedIterator<Item = String> {
-    path.split('/').map(|part| match part.contains('~') {
-        true => part.replace("~1", "/").replace("~0", "~"),
-        false => part.to_owned(),
-    })
-}
-
-/// Canonical JSON: no spaces, keys sorted, arrays in their order.
-pub fn canonical(value: &Value) -> Vec<u8> {
-    serde_json::to_vec(&Sorted(value)).unwrap_or_default()
-}
-
-struct Sorted<'a>(&'a Value);
-
-impl Serialize for Sorted<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match self.0 {
-            Value::Object(object) => SortedObject(object).serialize(to),
-            Value::Array(items) => to.collect_seq(items.iter().map(Sorted)),
-            other => other.serialize(to),
-        }
-    }
-}
-
-struct SortedObject<'a>(&'a Object);
-
-impl Serialize for SortedObject<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let mut members: Vec<(&String, &Value)> = self.0.iter().collect();
-        members.sort_unstable_by_key(|it| it.0);
-        to.collect_map(members.into_iter().map(|(name, value)| (name, Sorted(value))))
-    }
 }
 
 fn leaf(path: &str, value: Value) -> Result<Leaf, CommandError> {
@@ -298,54 +222,9 @@ fn check_depth(path: &str, value: &Value, depth: usize) -> Result<(), CommandErr
     }
 }
 
-/// Whether a text can name a field.
-pub(crate) fn is_path(path: &str) -> bool {
-    let is_plain = path.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-    (1..=PATH_BYTES_MAX).contains(&path.len())
-        && path.bytes().filter(|byte| *byte == b'/').count() < DEPTH_MAX
-        && !(path.starts_with('/') || path.ends_with('/') || path.contains("//"))
-        && (is_plain || !path.chars().any(char::is_control))
-}
-
 /// Whether a field only says how the event was written in another program.
 pub(crate) fn is_kept(path: &str) -> bool {
     path.starts_with("fasti:icalendar/")
-}
-
-/// Whether a text can name an event.
-pub fn is_uid(uid: &str) -> bool {
-    (1..=UID_BYTES_MAX).contains(&uid.len())
-        && !uid.chars().any(char::is_control)
-        && uid.trim() == uid
-        && uid != "."
-        && uid != ".."
-}
-
-/// The object again. Where one side made a member a leaf and the other put something into it, what is
-/// inside shows: it says more.
-pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -> Object {
-    // Most events fit, and growing the map costs more than filling it.
-    let mut object = Object::with_capacity(14);
-    for (path, leaf) in fields {
-        let mut at = &mut object;
-        let mut keys = keys(path);
-        let Some(mut key) = keys.next() else { continue };
-        for next in keys {
-            let slot = at.entry(key).or_insert(Value::Null);
-            if !slot.is_object() {
-                *slot = Value::Object(Object::new());
-            }
-            let Value::Object(inner) = slot else { unreachable!("made an object above") };
-            at = inner;
-            key = next;
-        }
-        let slot = at.entry(key).or_insert(Value::Null);
-        // Sorted order brings a leaf before what lies under it, with few exceptions.
-        if slot.as_object().is_none_or(|inner| inner.is_empty()) {
-            *slot = leaf.to_json();
-        }
-    }
-    object
 }
 
 /// An event's entity tag: equal exactly where the same is shown.

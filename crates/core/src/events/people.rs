@@ -4,8 +4,8 @@ use fasti_calendar::ical::KEPT;
 use serde_json::Value;
 
 use super::event::{self, Flat};
-use super::names::Names;
 use crate::base::error::{CommandError, Object};
+use crate::base::names::Names;
 
 /// Precedes a resource's ID where a search for a person lists it among events.
 pub(crate) const RESOURCE_UIDS: &str = "fasti:resource/";

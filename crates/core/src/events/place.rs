@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::base::error::{CommandError, Object};
-use crate::events::event::{self, UID_BYTES_MAX};
+pub use crate::base::field::{NAME_BYTES_MAX, is_name};
+use crate::events::event::{self};
 use crate::events::origin::INVITE;
 use crate::events::schedule::ZONE;
 use crate::events::status::Status;
@@ -55,9 +56,6 @@ pub const COMPONENTS: &str = "fasti:components";
 
 /// Uids of calendars begin so.
 pub(crate) const CALENDAR_UIDS: &str = "fasti:calendar/";
-
-/// Longest name of a calendar, or of an event in one, in bytes.
-pub const NAME_BYTES_MAX: usize = UID_BYTES_MAX + ".ics".len();
 
 /// Where an event is found.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -113,14 +111,6 @@ impl Place {
             (REMOVED.to_owned(), Value::Null),
         ])
     }
-}
-
-/// Whether a text can name a calendar, or an event in one.
-pub fn is_name(name: &str) -> bool {
-    (1..=NAME_BYTES_MAX).contains(&name.len())
-        && !name.chars().any(char::is_control)
-        && name != "."
-        && name != ".."
 }
 
 /// Whether a uid is a calendar's.

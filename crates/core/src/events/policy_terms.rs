@@ -116,3 +116,9 @@ pub(crate) fn office_keys(list: &Value) -> Option<Vec<OfficeId>> {
     let list = list.as_array().filter(|list| !list.is_empty())?;
     list.iter().map(|office| office.get("office")?.as_str()?.parse().ok()).collect()
 }
+
+crate::schema!("PolicyType" for PolicyKind = policy_type);
+
+fn policy_type(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({ "type": "string", "enum": PolicyKind::ALL.map(PolicyKind::as_str) })
+}

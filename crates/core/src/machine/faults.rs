@@ -1,29 +1,17 @@
 //! A fault of Automerge's, made on purpose: what a panic in it does to a node.
 
-use std::cell::Cell;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use crate::base::disk::{DiskError, Memory, Table, Write};
 use crate::base::error::{Condition, Object, Written};
-use crate::events::event::Leaf;
+use crate::base::mutation::{self, Mutation};
 use crate::machine::step::Effect;
 use crate::model::command::compat::Request;
 use crate::model::command::{Event, Patch, Put};
 use crate::replication::log::entry::Signer;
 use crate::{CommandError, Config, Core, Input, NetworkId, Now};
-
-thread_local! {
-    /// Whether edits of descriptions fail.
-    static FAILS: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Is called wherever Automerge takes an edit.
-pub(crate) fn strike(fields: &[(String, Option<Leaf>)]) {
-    let fails = FAILS.get() && fields.iter().any(|it| it.0 == "description");
-    assert!(!fails, "a fault in descriptions");
-}
 
 struct Node {
     core: Core,
@@ -86,9 +74,9 @@ fn an_event_that_can_not_be_merged_stays_as_it_was_and_no_other_one_notices() {
         node.ask(Put { uid: uid.into(), event, condition: Condition::Always }).unwrap();
     }
     let before = node.event("a");
-    FAILS.set(true);
+    mutation::make(Some(Mutation::PanicOnDescription));
     node.patch("a", &json!({ "title": "new", "description": "new" })).unwrap();
-    FAILS.set(false);
+    mutation::make(None);
     node.patch("b", &json!({ "description": "new" })).unwrap();
     // So it is after a restart, as long as it is the same release.
     for _ in 0..2 {

@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::error::Object;
 use crate::base::ids::{EntryHash, OfficeId, ResourceId};
+pub use crate::booking::BookingState;
+pub(crate) use crate::booking::Key;
 use crate::model::Act;
 use crate::replication::bodies::resource::{Description, ResourceKind, Slot};
 
@@ -113,22 +115,6 @@ impl BookingView {
     pub fn cursor(&self) -> String {
         format!("{}.{}", self.entry, self.id)
     }
-}
-
-/// The state of a booking at this node.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize, JsonSchema,
-)]
-#[serde(rename_all = "lowercase")]
-pub enum BookingState {
-    /// Waiting for the resource's owner to grant it.
-    Tentative,
-    /// Granted.
-    Settled,
-    /// Another booking holds the time, or a former owner granted it.
-    Displaced,
-    /// Released.
-    Cancelled,
 }
 
 /// A bookable resource.
@@ -265,11 +251,4 @@ pub enum Attendance {
     Partly,
     /// It doesn't.
     Declined,
-}
-
-/// A claim: the local index of its booking's entry, and one of that booking's slots.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Key {
-    pub(crate) book: u32,
-    pub(crate) slot: u32,
 }

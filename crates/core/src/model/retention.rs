@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use crate::base::error::Object;
 use crate::base::ids::{EntryHash, OfficeId};
+use crate::base::names::{NAMES_MAX, account_term};
 use crate::base::person::Tag;
-use crate::events::names::{NAMES_MAX, account_term};
 use crate::model::SignatureView;
 use crate::replication::bodies::retention::Kept;
 

@@ -6,13 +6,12 @@ pub(crate) mod delivery;
 mod kind;
 pub(crate) mod owed;
 pub(crate) mod receipt;
-pub(crate) mod status;
 pub(crate) mod subscription;
 
+pub use crate::replication::notice::systems::{System, SystemState, Systems};
 pub use delivery::{Attempt, Delivery, RoomTaken, Tried};
 pub use kind::{Capabilities, Direction, TargetKind};
 pub use owed::{Agreed, Confirmed, DeliveryState, Outcome, Owed};
-pub use status::{System, SystemState, Systems};
 pub use subscription::{
     Backlog, CommonOptions, Filter, Format, NewSubscription, Pause, SUBSCRIPTIONS_MAX, Secret,
     Start, Subscription, SubscriptionEdit, SubscriptionId, Target,

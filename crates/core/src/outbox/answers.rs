@@ -13,6 +13,7 @@ use crate::base::error::{CommandError, invalid};
 use crate::base::time::{MILLISECOND, Now};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
+use crate::model::systems::subscription::filter_with_defaults;
 use crate::model::systems::subscription::{
     self, Backlog, NewSubscription, Pause, SubscriptionEdit, Target,
 };
@@ -96,7 +97,7 @@ impl Outbox {
         // Whatever is different, it is worth a new try.
         let anew = edit.target.is_some() || edit.paused == Some(false);
         let target = edit.target.unwrap_or_else(|| before.target.clone());
-        let filter = filter.with_defaults_for(&target);
+        let filter = filter_with_defaults(filter, &target);
         let mode = |target: &Target| {
             let version = (target.shows_effective(), target.omits_proposals());
             (version, target.format(), target.is_import_only())

@@ -8,6 +8,7 @@ use super::current::Current;
 use super::finality;
 use super::interest::Interest;
 use crate::base::ids::OfficeId;
+use crate::model::systems::Target;
 use crate::model::systems::{DeliveryState, System};
 use crate::replication::bodies::receipts::Claim;
 use crate::replication::log::graph::Index;
@@ -81,7 +82,7 @@ impl<'a> Concern<'a> {
         let tips: Vec<Index> = log.graph().tips().chain([self.entry]).collect();
         if !current.applies_to(&log.roster().origin(log.graph(), *office, &tips))
             || system.mails_attendees_since().is_some()
-            || system.is_mail() && self.is_over
+            || is_mail(system) && self.is_over
         {
             return Coverage::None;
         }
@@ -112,4 +113,8 @@ impl<'a> Concern<'a> {
                 .any(|at| log.roster().is_same_office(&log.graph().author(at), office))
         })
     }
+}
+
+fn is_mail(system: &System) -> bool {
+    Target { url: format!("{}:", system.scheme()), options: String::new() }.is_mail()
 }

@@ -15,6 +15,7 @@ use crate::base::mutation::{Mutation, is};
 use crate::events::parsed::Event;
 use crate::model::PolicyView;
 use crate::model::systems::subscription::Facts;
+use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{DeliveryState, Filter};
 use crate::policy::timeline::Timeline;
 use crate::policy::{self, PolicyKind, amendments, parts};

@@ -7,6 +7,7 @@ use super::interest::Interest;
 use super::revision::revision;
 use super::row::Sent;
 use crate::model::systems::subscription::Facts;
+use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Filter, Subscription};
 use crate::policy::{self, PolicyKind, parts};
 use crate::replication::log::graph::Index;

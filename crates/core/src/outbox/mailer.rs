@@ -21,6 +21,7 @@ use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
 use crate::events::privacy::Privacy;
 use crate::model::command::PutObject;
 use crate::model::systems::subscription::Facts;
+use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
 use crate::query::views::systems::said;
 use crate::replication::gossip::Gossip;

@@ -10,6 +10,7 @@ use crate::base::disk::Pages;
 use crate::events::event::unflatten;
 use crate::model::systems::Subscription;
 use crate::model::systems::subscription::Facts;
+use crate::model::systems::subscription::Matches as _;
 use crate::policy::fields::{OFFICES, Term};
 use crate::policy::timeline::Timeline;
 use crate::policy::{self, PolicyKind, parts};

@@ -3,10 +3,10 @@
 
 use super::{Line, Outbox, progress};
 use crate::base::disk::Pages;
-use crate::model::systems::status::name_of;
 use crate::model::systems::{Pause, System, SystemState, Systems};
 use crate::policy::parts;
 use crate::replication::notice::ACK_HEADS_MAX;
+use crate::replication::notice::systems::name_of;
 use crate::replication::replica::Replica;
 
 /// Largest statement in bytes: what doesn't fit is counted.
@@ -36,7 +36,7 @@ impl Line {
         unconfirmed.sort_unstable();
         System {
             name: it.name.clone(),
-            kind: System::kind_of(it),
+            kind: it.announced_kind(),
             filter: it.filter.clone(),
             // Other offices take every matching change since this time as confirmed.
             since: match it.target.is_import_only() {

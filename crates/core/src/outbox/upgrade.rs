@@ -11,6 +11,7 @@ use super::row::{Row, split};
 use super::{Current, DeliveryState, Outbox, StepContext, SubscriptionId, revision};
 use crate::base::disk::Table;
 use crate::base::time::Now;
+use crate::model::systems::subscription::Matches as _;
 use crate::policy::text;
 use crate::replication::log::graph::Index;
 use crate::state::rules::policies;

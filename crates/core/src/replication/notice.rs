@@ -2,6 +2,8 @@
 //! calendar: an acknowledgement of everything costs a few hundred bytes, however many entries and
 //! offices there are.
 
+pub(crate) mod systems;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -26,7 +28,7 @@ pub enum Topic {
     Acknowledgement,
     /// [`Presence`].
     Presence,
-    /// [`Systems`](crate::outbox::Systems).
+    /// [`Systems`](systems::Systems).
     Systems,
     /// [`Users`]. Only in networks whose members all support feature level 2.
     Users,
@@ -180,7 +182,7 @@ pub struct SignedNotice {
     pub topic: Topic,
     /// Rises with each notice of the office on the topic; the highest counts.
     pub counter: u64,
-    /// The encoded [`Acknowledgement`], [`Presence`], [`Systems`](crate::outbox::Systems) or [`Users`].
+    /// The encoded [`Acknowledgement`], [`Presence`], [`Systems`](systems::Systems) or [`Users`].
     #[serde(with = "serde_bytes")]
     pub body: Vec<u8>,
     /// By the office, over all of the above.

@@ -14,10 +14,10 @@ pub(crate) use self::amend::MEMBER_EDITS;
 use self::annotation::Annotation;
 pub(crate) use self::replace::KEY_REPLACEMENT;
 pub use self::replace::{KeyRequest, Replace};
+use crate::base::field::{self, Leaf};
 use crate::base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
+use crate::base::level::TIMELINES;
 use crate::base::level::{Activate, Feature};
-use crate::events::event::{self, Leaf};
-use crate::policy::TIMELINES;
 use crate::replication::bodies::approval::{Approval, FourEyes, REJECTIONS};
 use crate::replication::bodies::receipts::{RECEIPTS, Receipt, SIGN_OFFS, SignOff};
 use crate::replication::bodies::resource::Reservation;
@@ -182,13 +182,13 @@ pub struct EventEdit {
 }
 
 impl EventEdit {
-    /// Whether it is as [`crate::events::event`] has events, in its one order.
+    /// Whether it is a valid list of fields, in its one order.
     pub(crate) fn is_sound(&self) -> bool {
-        event::is_uid(&self.uid)
+        field::is_uid(&self.uid)
             && (1..=Capacity::LARGE.fields as usize).contains(&self.fields.len())
             && self.fields.is_sorted_by(|a, b| a.0 < b.0)
             && self.fields.iter().all(|(path, leaf)| {
-                event::is_path(path) && leaf.as_ref().is_none_or(Leaf::is_sound)
+                field::is_path(path) && leaf.as_ref().is_none_or(Leaf::is_sound)
             })
     }
 }

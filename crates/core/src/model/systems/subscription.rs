@@ -1,7 +1,6 @@
 //! Subscriptions: which external system wants which changes, and how it is reached. Local to the node: what others
 //! hear of it is in its status, and never the secret.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +10,8 @@ use crate::base::error::CommandError;
 use crate::base::ids::{OfficeId, ResourceId};
 use crate::policy::PolicyKind;
 use crate::replication::membership::roster::Roster;
+use crate::replication::notice::systems::ATTENDEES_TAG;
+pub use crate::replication::notice::systems::Filter;
 
 /// Most subscriptions of a node: as many as its status has room to tell of.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
@@ -192,23 +193,6 @@ impl Target {
     }
 }
 
-/// The changes that a subscription receives. An empty list matches everything.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct Filter {
-    /// Change types, such as `policy_start`.
-    pub types: BTreeSet<String>,
-    /// Calendar IDs.
-    pub calendars: BTreeSet<String>,
-    /// The offices that made the change, each by any of its current or earlier keys.
-    pub offices: BTreeSet<OfficeId>,
-    /// Whether to deliver only approved versions of policies.
-    pub approved: bool,
-    /// The resource whose calendar this system is. It receives the resource's bookings, and its own events book the
-    /// resource.
-    pub room: Option<ResourceId>,
-}
-
 /// What changes there are, as far as filters ask.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Facts<'a> {
@@ -224,20 +208,13 @@ pub(crate) struct Facts<'a> {
     pub(crate) rooms: &'a [ResourceId],
 }
 
-impl Filter {
-    /// Plain callbacks expect a policy's payload, so they get other events only on request.
-    pub(crate) fn with_defaults_for(mut self, target: &Target) -> Self {
-        if self.types.is_empty() && target.format() == Format::Plain {
-            self.types = PolicyKind::ALL.map(|kind| kind.as_str().to_owned()).into();
-        }
-        self
-    }
+/// Applies a [`Filter`] to changes.
+pub(crate) trait Matches {
+    fn matches(&self, facts: &Facts<'_>) -> bool;
+}
 
-    pub(crate) fn accepts(&self, kind: &str) -> bool {
-        self.types.is_empty() || self.types.contains(kind)
-    }
-
-    pub(crate) fn matches(&self, facts: &Facts<'_>) -> bool {
+impl Matches for Filter {
+    fn matches(&self, facts: &Facts<'_>) -> bool {
         let Self { calendars, offices, approved, room, .. } = self;
         // Who was told of what is gone must hear that, and nobody knows any more what it was.
         let is_wanted = self.accepts(facts.kind)
@@ -247,23 +224,31 @@ impl Filter {
             && (!approved || facts.approved);
         room.is_none_or(|it| facts.rooms.contains(&it)) && (facts.gone || is_wanted)
     }
+}
 
-    fn check(&self) -> Result<(), CommandError> {
-        for (name, values) in [("types", &self.types), ("calendars", &self.calendars)] {
-            let bytes: usize = values.iter().map(String::len).sum();
-            if values.len() > FILTER_VALUES_MAX || bytes > FILTER_BYTES_MAX {
-                let problem = format!(
-                    "expected at most {FILTER_VALUES_MAX} values of {FILTER_BYTES_MAX} bytes in total"
-                );
-                return Err(CommandError::Invalid { path: name.into(), problem });
-            }
-        }
-        if self.offices.len() > FILTER_VALUES_MAX {
-            let problem = format!("expected at most {FILTER_VALUES_MAX} values");
-            return Err(CommandError::Invalid { path: "offices".into(), problem });
-        }
-        Ok(())
+/// Plain callbacks expect a policy's payload, so they get other events only on request.
+pub(crate) fn filter_with_defaults(mut filter: Filter, target: &Target) -> Filter {
+    if filter.types.is_empty() && target.format() == Format::Plain {
+        filter.types = PolicyKind::ALL.map(|kind| kind.as_str().to_owned()).into();
     }
+    filter
+}
+
+fn check_filter(filter: &Filter) -> Result<(), CommandError> {
+    for (name, values) in [("types", &filter.types), ("calendars", &filter.calendars)] {
+        let bytes: usize = values.iter().map(String::len).sum();
+        if values.len() > FILTER_VALUES_MAX || bytes > FILTER_BYTES_MAX {
+            let problem = format!(
+                "expected at most {FILTER_VALUES_MAX} values of {FILTER_BYTES_MAX} bytes in total"
+            );
+            return Err(CommandError::Invalid { path: name.into(), problem });
+        }
+    }
+    if filter.offices.len() > FILTER_VALUES_MAX {
+        let problem = format!("expected at most {FILTER_VALUES_MAX} values");
+        return Err(CommandError::Invalid { path: "offices".into(), problem });
+    }
+    Ok(())
 }
 
 /// From where on a system wants changes.
@@ -322,6 +307,15 @@ pub struct Subscription {
 }
 
 impl Subscription {
+    /// The value of [`System::kind`](super::System::kind) for it.
+    pub(crate) fn announced_kind(&self) -> String {
+        let Self { target, created, .. } = self;
+        match target.mails_attendees() {
+            true => format!("{}{ATTENDEES_TAG}{created}", target.scheme()),
+            false => target.scheme().to_owned(),
+        }
+    }
+
     /// The secrets that are good now, the newest first.
     pub fn secrets(&self, wall: i64) -> &[Secret] {
         let good = if wall < self.rotation_ends { 2 } else { 1 };
@@ -367,7 +361,7 @@ impl NewSubscription {
         Subscription {
             id,
             name: self.name,
-            filter: self.filter.with_defaults_for(&self.target),
+            filter: filter_with_defaults(self.filter, &self.target),
             target: self.target,
             secrets: vec![self.secret],
             rotation_ends: 0,
@@ -404,5 +398,5 @@ pub(crate) fn check(name: &str, filter: &Filter) -> Result<(), CommandError> {
         );
         return Err(CommandError::Invalid { path: "name".into(), problem });
     }
-    filter.check()
+    check_filter(filter)
 }

@@ -7,6 +7,7 @@ use super::base::{Base, record_of};
 use super::fingerprint::Salt;
 use crate::base::error::Object;
 use crate::events::event::Leaf;
+use crate::events::event::LeafExt as _;
 use crate::events::merge::{Shape, merge};
 use crate::policy::{amendments, carry, paths};
 

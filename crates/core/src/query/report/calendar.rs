@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::base::disk::Disk;
 use crate::base::error::CommandError;
+use crate::events::event::LeafExt as _;
 use crate::events::status::Status;
 use crate::model::read_plan::PolicyCalendarPlan;
 use crate::policy::fields::AMENDMENTS;

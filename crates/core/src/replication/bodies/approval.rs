@@ -5,8 +5,8 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use crate::base::error::Object;
+use crate::base::field;
 use crate::base::level::{Feature, Level};
-use crate::events::event;
 
 /// Most policies that an approval may supersede.
 pub(crate) const SUPERSEDED_MAX: usize = 64;
@@ -73,14 +73,14 @@ impl Approval {
             matches!(serde_json::from_slice(content),
                 Ok(Value::Object(event)) if self::content(&event) == content)
         };
-        event::is_uid(self.uid())
+        field::is_uid(self.uid())
             && match self {
                 Self::Propose(it) => is_content(&it.content),
                 Self::Approve(it) => {
                     is_content(&it.content)
                         && it.supersedes.len() <= SUPERSEDED_MAX
                         && it.supersedes.is_sorted_by(|a, b| a < b)
-                        && it.supersedes.iter().all(|uid| event::is_uid(uid) && *uid != it.uid)
+                        && it.supersedes.iter().all(|uid| field::is_uid(uid) && *uid != it.uid)
                 }
                 Self::Reject(reject) => {
                     is_content(&reject.content) && reject.reason.len() <= REASON_BYTES_MAX
@@ -146,7 +146,7 @@ pub fn content(event: &Object) -> Vec<u8> {
     for name in UNSIGNED {
         content.shift_remove(name);
     }
-    event::canonical(&Value::Object(content))
+    field::canonical(&Value::Object(content))
 }
 
 pub(crate) fn object(content: &[u8]) -> Object {

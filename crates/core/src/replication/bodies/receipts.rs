@@ -4,9 +4,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::field;
 use crate::base::ids::EntryHash;
 use crate::base::level::{Feature, Level};
-use crate::events::event;
 
 /// The maximum number of hashes in each list of a [`Receipt`].
 pub const RECEIPT_ENTRIES_MAX: usize = 1024;
@@ -66,7 +66,7 @@ impl Receipt {
 
 impl SignOff {
     pub(crate) fn is_well_formed(&self) -> bool {
-        event::is_uid(&self.uid)
+        field::is_uid(&self.uid)
             && !self.entries.is_empty()
             && is_hash_set(&self.entries, SIGN_OFF_ENTRIES_MAX)
             && self.note.len() <= NOTE_BYTES_MAX

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::field;
 use crate::base::ids::{EntryHash, OfficeId, ResourceId, is_name};
-use crate::events::event;
 
 /// Most bookings side by side: seats of the largest hall.
 pub const CAPACITY_MAX: u32 = 1000;
@@ -175,7 +175,7 @@ impl Reservation {
             Self::Define(it) => it.description.is_sound(),
             Self::Describe(it) => it.description.is_sound(),
             Self::Book(Book { uid, claims, releases, .. }) => {
-                event::is_uid(uid)
+                field::is_uid(uid)
                     && !(claims.is_empty() && releases.is_empty())
                     && claims.len() <= CLAIMS_MAX
                     && releases.len() <= CLAIMS_MAX

@@ -4,9 +4,9 @@ pub mod cleanup;
 
 use serde::{Deserialize, Serialize};
 
-use crate::events::event::is_uid;
-pub use crate::events::names::HashedNames;
-use crate::events::place::is_name;
+use crate::base::field::is_name;
+use crate::base::field::is_uid;
+pub use crate::base::names::HashedNames;
 
 /// The longest time, in months.
 pub(crate) const MONTHS_MAX: u16 = 1200;

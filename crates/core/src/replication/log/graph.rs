@@ -12,7 +12,9 @@
 pub(crate) mod bodies;
 mod branch;
 #[cfg(test)]
-pub(crate) mod tests;
+pub(crate) mod generated;
+#[cfg(test)]
+mod tests;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};

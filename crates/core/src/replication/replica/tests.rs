@@ -4,15 +4,19 @@ use std::sync::Arc;
 
 use super::state_machine::{StateMachine, Update};
 use super::{Draft, Limits, Replica};
-use crate::base::disk::Memory;
+use crate::base::disk::{Memory, Pages, Table};
 use crate::base::error::CommandError;
-use crate::base::ids::EntryHash;
+use crate::base::ids::{EntryHash, Incarnation, LogId, NetworkId};
 use crate::base::level::{Activate, Feature, Level};
-use crate::replication::log::entry::{About, Ed25519, Signer};
+use crate::replication::log::entry::{
+    About, Body, Ed25519, Entry, Link, RULES, Signer, first_prev,
+};
+use crate::replication::log::graph::bodies::Said;
 use crate::replication::log::graph::{Graph, Index};
-use crate::replication::log::row::{Rejection, Verdict};
+use crate::replication::log::row::{Header, Rejection, Verdict};
+use crate::replication::log::writer::INCARNATION;
 use crate::replication::membership::roster::{Proposal, Roster};
-use crate::replication::statement::{ACTIVATE, GATED_KINDS, Review, Statement, Unreadable};
+use crate::replication::statement::{ACTIVATE, Found, GATED_KINDS, Review, Statement, Unreadable};
 
 /// Gates an existing kind, so that the tests do not depend on the features of a release.
 const GATED: &[(u16, Feature)] = &[(14, Feature { name: "reviews", level: Level(2) })];
@@ -61,12 +65,30 @@ struct Node {
     state: Recorder,
 }
 
+/// Writes a network's first entry.
+fn found(signer: &Signer, disk: &Memory) -> NetworkId {
+    let (kind, statement) =
+        Statement::Found(Found { name: "Core".into(), nonce: [7; 16] }).encode();
+    let body = Ok(Body { salt: [7; 16], person: "".into(), statement });
+    let (parents, about) = (Vec::new(), About::NOTHING);
+    let link = Link { rules: RULES, parents, time: 0, kind, about, counter: 0, body };
+    let log = LogId { author: signer.office(), incarnation: Incarnation(7) };
+    let entry = Entry { log, seq: 1, prev: first_prev(None), link };
+    let (hash, mut graph) = (entry.hash(), Graph::default());
+    let at = graph.append(&Header::of(hash, &entry, Verdict::Accepted), Box::default());
+    graph.say(at, &Said { signature: Some(signer.sign(&hash.0)), about, body: entry.link.body });
+    let mut pages = Pages::new(Arc::new(Memory::default()));
+    pages.put(Table::Statements, &at.to_be_bytes(), Vec::new());
+    pages.put_as(Table::Meta, INCARNATION.as_bytes(), &log.incarnation);
+    disk.commit(&[graph.save().unwrap(), pages.take().unwrap()].concat());
+    NetworkId(hash.0)
+}
+
 impl Node {
     /// Every node has the founder's key, and writes a log of its own.
     fn new(seed: u8, gated_kinds: &'static [(u16, Feature)]) -> Self {
         let (signer, disk) = (Signer::from_seed(&[1; 32]), Arc::new(Memory::default()));
-        let (network, writes) = crate::found(&signer, "Core", [7; 16], 0).unwrap();
-        disk.commit(&writes);
+        let network = found(&signer, &disk);
         let limits = Limits { gated_kinds, ..Limits::default() };
         let mut log = Replica::new(network, signer, Arc::new(Ed25519), disk, [seed; 32], limits);
         let mut state = Recorder::default();

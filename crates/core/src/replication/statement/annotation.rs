@@ -9,8 +9,8 @@ use serde_json::Value;
 use super::{EDIT, Statement};
 use crate::base::codec;
 use crate::base::error::Object;
+use crate::base::field::{self, Leaf};
 use crate::base::level::{Feature, Level};
-use crate::events::event::{self, Leaf};
 use crate::replication::bodies::approval::REASON_BYTES_MAX;
 use crate::replication::log::graph::{Graph, Index};
 
@@ -73,7 +73,7 @@ impl Annotation {
         let values = |of: fn(&FieldNote) -> &Option<Leaf>| {
             let leaves =
                 self.fields.iter().filter_map(|(path, note)| Some((path, of(note).as_ref()?)));
-            Some(event::unflatten(leaves)).filter(|values| !values.is_empty()).map(Value::Object)
+            Some(field::unflatten(leaves)).filter(|values| !values.is_empty()).map(Value::Object)
         };
         let members = [
             ("reason", (!self.reason.is_empty()).then(|| self.reason.as_str().into())),

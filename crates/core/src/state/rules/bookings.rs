@@ -9,11 +9,11 @@ use jiff::civil::DateTime;
 use super::effective;
 use crate::base::error::{CommandError, invalid};
 use crate::base::ids::ResourceId;
-use crate::booking::{Key, ResourceBookings, State};
+pub(crate) use crate::booking::state;
+use crate::booking::{Key, ResourceBookings};
 use crate::events::overrides::OVERRIDES;
 use crate::events::parsed::Event;
 use crate::events::status::Status;
-use crate::model::BookingState;
 use crate::policy::parts;
 use crate::replication::bodies::resource::{CLAIMS_MAX, Slot};
 use crate::replication::replica::Replica;
@@ -50,20 +50,6 @@ pub(crate) fn register<'a>(
     id: &ResourceId,
 ) -> Result<ResourceBookings<'a>, CommandError> {
     calendars.bookings().register(id).ok_or_else(|| CommandError::UnknownResource(id.to_string()))
-}
-
-/// A claim's state, as users see it.
-pub(crate) fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
-    if register.is_given_up(key) {
-        return BookingState::Cancelled;
-    }
-    match register.state(key) {
-        Some(State::Held) => BookingState::Settled,
-        Some(State::Waits | State::Out(_)) => BookingState::Displaced,
-        Some(State::Released) => BookingState::Cancelled,
-        None if register.is_lapsed(key.book) => BookingState::Displaced,
-        None => BookingState::Tentative,
-    }
 }
 
 /// The events that may need rebooking at this Unix time, and all policies' meetings.

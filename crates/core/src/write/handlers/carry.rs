@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::base::error::{CommandError, Condition};
 use crate::base::ids::EntryHash;
 use crate::base::mutation::{Mutation, is};
+use crate::events::event::LeafExt as _;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::merge::Shape;
 use crate::events::overwrite;

@@ -5,11 +5,11 @@ use serde_json::{Value, json};
 
 use super::events;
 use crate::base::error::{CommandError, Condition};
+use crate::base::names::Names;
 use crate::base::person::User;
 use crate::events::address;
 use crate::events::event::{self, FieldEdits, Flat};
 use crate::events::meeting::Meeting;
-use crate::events::names::Names;
 use crate::events::origin::is_external_meeting;
 use crate::events::overrides::OVERRIDES;
 use crate::events::participant::PARTICIPANTS;

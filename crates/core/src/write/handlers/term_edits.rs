@@ -8,6 +8,7 @@ use super::earlier_values::Earlier;
 use super::{events, sender, write_back};
 use crate::base::error::{CommandError, Object, Written, invalid};
 use crate::events::event::Leaf;
+use crate::events::event::LeafExt as _;
 use crate::model::EditTerms;
 use crate::policy::fields::{FROM, ID, REVIEW};
 use crate::policy::outcomes::OutcomeKind::{Applied, NotApplied};

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::target::Target;
 use super::terms;
 use crate::base::error::{CommandError, Object, invalid};
+use crate::events::event::LeafExt as _;
 use crate::events::event::{self, FieldEdits, Leaf};
 use crate::events::policy_terms::Policy;
 use crate::policy::amendments::{self, is_substantive, path_in};

@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::target::Target;
 use crate::base::error::{CommandError, Object};
+use crate::events::event::LeafExt as _;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::events::merge::{Shape, merge};
 use crate::events::overwrite;

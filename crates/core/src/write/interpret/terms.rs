@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::target::Target;
 use crate::base::error::{CommandError, Object, invalid};
 use crate::base::level::{Feature, Level};
+use crate::events::event::LeafExt as _;
 use crate::events::event::{self, FieldEdits, Flat, Leaf};
 use crate::policy::amendments::{self, AMENDMENTS_MAX};
 use crate::policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Scope, Term};

@@ -4,6 +4,7 @@ use super::target::Target;
 use super::{publication, seen};
 use crate::base::error::CommandError;
 use crate::events::event::FieldEdits;
+use crate::events::event::LeafExt as _;
 use crate::events::overwrite;
 use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::policy::write_back::{MergedValue, WriteBack};

@@ -10,7 +10,7 @@ use super::said;
 use super::word_filter::{WordFilter, Words};
 use crate::base::disk::DiskError;
 use crate::base::ids::OfficeId;
-use crate::events::names::{Names, normalize};
+use crate::base::names::{Names, normalize};
 use crate::events::people::{identifiers, participants};
 use crate::query::reader::Reader;
 use crate::replication::log::{self, Entries};

@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use serde_json::Value;
 
 use crate::base::error::Object;
-use crate::events::names::Names;
+use crate::base::names::Names;
 use crate::events::people::{Search, participants};
 use crate::events::policy_terms::Policy;
 use crate::policy::fields::AMENDMENTS;

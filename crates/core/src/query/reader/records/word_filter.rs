@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde_json::Value;
 
-use crate::events::names::{compose, normalize, tokens};
+use crate::base::names::{compose, normalize, tokens};
 
 /// With these, an absent word passes for about 0.1% of filters.
 const BYTES_PER_WORD: usize = 2;

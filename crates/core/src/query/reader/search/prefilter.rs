@@ -1,6 +1,6 @@
 //! Rules out events that cannot match a search, from their JSON text and without parsing it.
 
-use crate::events::names::compose;
+use crate::base::names::compose;
 
 /// Maps ASCII letters to lowercase, keeps digits, and maps other bytes to zero.
 const FOLDED: [u8; 256] = {

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use crate::events::names::compose;
+use crate::base::names::compose;
 use crate::events::people::identifiers;
 
 #[derive(Default, Deserialize)]

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::EntryHash;
 use crate::base::level::{Feature, Level};
-pub use crate::events::names::HashedNames;
+pub use crate::base::names::HashedNames;
 use crate::replication::log::entry::About;
 
 /// A request between offices, or its result.

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::ranking::Rules;
 use crate::events::event::Leaf;
+use crate::events::event::LeafExt as _;
 use crate::events::merge::{self, SIDES_MAX, Shape};
 use crate::policy::amendments::{ORIGINAL, locate, path_in};
 use crate::policy::{marks, text};

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ancestry::Ancestry;
 use super::ranking::Rules;
 use crate::events::document::{self, Written};
+use crate::events::event::LeafExt as _;
 use crate::events::event::{self, Flat, Leaf};
 use crate::events::merge::Shape;
 use crate::events::privacy::Privacy;

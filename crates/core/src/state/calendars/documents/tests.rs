@@ -10,7 +10,7 @@ use crate::base::time::Rng;
 use crate::events::event::Leaf;
 use crate::replication::log::entry::{Body, COUNTER_STEP_MAX};
 use crate::replication::log::graph::bodies::Said;
-use crate::replication::log::graph::tests::{History, places, roll};
+use crate::replication::log::graph::generated::{History, places, roll};
 use crate::replication::log::row::{Header, Rejection};
 use crate::replication::replica::validation::operations;
 

@@ -1,15 +1,16 @@
 //! What an office says of its external systems.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use super::subscription::{Filter, Subscription, Target};
 use crate::base::codec::exactly;
-use crate::base::ids::EntryHash;
+use crate::base::ids::{EntryHash, OfficeId, ResourceId};
 use crate::replication::notice::{SignedNotice, Topic};
 
 /// Fasti 0.1 cannot decode additional fields in a notice, but accepts any text as a system's kind.
-const ATTENDEES_TAG: &str = "+attendees.";
+pub(crate) const ATTENDEES_TAG: &str = "+attendees.";
 
 /// "Of all that lies under these heads my systems have confirmed what they want, apart from what is named."
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +43,29 @@ pub struct System {
     /// Some of both, the oldest first: the first 8 bytes of SHA-256 over an event's uid, and since when it is owed
     /// (milliseconds since 1970, the office's clock).
     pub unconfirmed: Vec<(u64, i64)>,
+}
+
+/// The changes that a subscription receives. An empty list matches everything.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Filter {
+    /// Change types, such as `policy_start`.
+    pub types: BTreeSet<String>,
+    /// Calendar IDs.
+    pub calendars: BTreeSet<String>,
+    /// The offices that made the change, each by any of its current or earlier keys.
+    pub offices: BTreeSet<OfficeId>,
+    /// Whether to deliver only approved versions of policies.
+    pub approved: bool,
+    /// The resource whose calendar this system is. It receives the resource's bookings, and its own events book the
+    /// resource.
+    pub room: Option<ResourceId>,
+}
+
+impl Filter {
+    pub(crate) fn accepts(&self, kind: &str) -> bool {
+        self.types.is_empty() || self.types.contains(kind)
+    }
 }
 
 /// The health of an external system.
@@ -82,22 +106,9 @@ impl Systems {
 }
 
 impl System {
-    /// The value of [`System::kind`] for a subscription.
-    pub(crate) fn kind_of(subscription: &Subscription) -> String {
-        let Subscription { target, created, .. } = subscription;
-        match target.mails_attendees() {
-            true => format!("{}{ATTENDEES_TAG}{created}", target.scheme()),
-            false => target.scheme().to_owned(),
-        }
-    }
-
     /// The scheme of its URL.
     pub(crate) fn scheme(&self) -> &str {
         self.kind.split_once(ATTENDEES_TAG).map_or(&self.kind, |(scheme, _)| scheme)
-    }
-
-    pub(crate) fn is_mail(&self) -> bool {
-        Target { url: format!("{}:", self.scheme()), options: String::new() }.is_mail()
     }
 
     /// If it mails attendees, its creation time in milliseconds since 1970.
