@@ -79,24 +79,8 @@ const LAYERS: &[(&str, &[&str])] = &[
             "compat",
         ],
     ),
-    (
-        "core",
-        &[
-            "base",
-            "events",
-            "policy",
-            "replication",
-            "booking",
-            "model",
-            "state",
-            "query",
-            "write",
-            "outbox",
-            "machine",
-            "compat",
-        ],
-    ),
-    ("core/replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
+    ("core", &["model", "state", "query", "write", "outbox", "machine", "compat"]),
+    ("replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
     (
         "core/state",
         &["approvals retention settings", "present", "calendars", "rules", "derive snapshot"],
@@ -213,17 +197,37 @@ fn the_core_does_not_use_its_root_exports() {
 /// Only `statement` and `bodies` name the calendar's types, because they define the wire format.
 #[test]
 fn replication_knows_nothing_about_calendars() {
-    let core = Crate::open("core");
-    let calendar = ["events", "policy", "replication/bodies"];
-    for (name, module) in &core.0 {
-        let [folder, part, ..] = &name[..] else { continue };
-        if folder != "replication" || part == "statement" || part == "bodies" {
+    let replication = Crate::open("replication");
+    for (name, module) in &replication.0 {
+        if name.first().is_none_or(|part| part == "statement" || part == "bodies") {
             continue;
         }
         for path in &module.paths {
-            let used = core.named(name, path).join("/");
-            let is_calendar = calendar.iter().any(|folder| used.starts_with(folder));
-            assert!(!is_calendar && path[0] != "fasti_calendar", "{name:?} uses {path:?}");
+            let is_body =
+                replication.named(name, path).first().is_some_and(|used| used == "bodies");
+            let is_field = path.join("::").starts_with("fasti_base::field");
+            assert!(!is_body && !is_field, "{name:?} uses {path:?}");
         }
+    }
+}
+
+#[test]
+fn the_lower_crates_depend_only_on_what_their_design_allows() {
+    for (name, ours, uses_automerge) in [
+        ("base", &[][..], false),
+        ("replication", &["base"], false),
+        ("booking", &["base", "replication"], false),
+        ("events", &["base", "calendar"], true),
+        ("policy", &["base", "calendar", "events"], false),
+        ("document", &[], true),
+    ] {
+        let manifest = fasti_tests::tests_dir().join(format!("../crates/{name}/Cargo.toml"));
+        let manifest = std::fs::read_to_string(manifest).unwrap();
+        let section = manifest.split("\n[").find(|section| section.starts_with("dependencies]"));
+        let names = Vec::from_iter(
+            section.unwrap().lines().filter_map(|line| line.split(['.', ' ']).next()),
+        );
+        let found = Vec::from_iter(names.iter().filter_map(|name| name.strip_prefix("fasti-")));
+        assert_eq!((&found[..], names.contains(&"automerge")), (ours, uses_automerge), "{name}");
     }
 }

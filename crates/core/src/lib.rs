@@ -16,16 +16,14 @@
 //! group commit. [`Core::next_due`] says when a [`Input::Tick`] is due if nothing else comes.
 //!
 //! # Code map
+//! The core joins the crates [`fasti_base`], [`fasti_replication`], [`fasti_events`], [`fasti_policy`] and
+//! [`fasti_booking`], and re-exports their released items.
+//!
 //! Each folder uses only those in earlier rows. The `layers` test enforces that.
 //!
 //! | Folder | Content |
 //! |---|---|
-//! | `base` | IDs, time, errors, actors, feature levels and the storage interface |
-//! | `events` | Flattened JSCalendar, its Automerge documents and its typed views |
-//! | `policy` | Pure rules for policies, with no access to the log or the state |
-//! | `replication` | The signed log, its statements, membership, validation and gossip |
 //! | `model` | Request and response types, one file per subject |
-//! | `booking` | The owners and bookings of resources |
 //! | `state` | The state that entries produce, the rules that read it, and the version that each audience sees |
 //! | `query` | Lists, snapshot reads, reports and proofs |
 //! | `write` | Command handlers, the meaning of a change, and the transaction that records it |
@@ -35,32 +33,27 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod base;
-mod booking;
 mod compat;
-mod events;
 mod machine;
 mod model;
 pub mod outbox;
-pub mod policy;
 pub mod query;
-mod replication;
 mod state;
 mod write;
 
-pub use base::disk::{Disk, DiskError, Memory, Table, Write};
-pub use base::error::Who;
-pub use base::ids::{
-    Digest, EntryHash, Incarnation, LogId, NetworkId, OfficeId, ResourceId, TicketId,
-};
-pub use base::person::{Requester, UserRole};
-pub use base::time::{Instant, Now};
 pub use compat::command::{Answer, Command, CommandError, Reply};
 pub use compat::*;
+pub use fasti_base::disk::{Disk, DiskError, Memory, Table, Write};
+pub use fasti_base::error::Who;
+pub use fasti_base::ids::{
+    Digest, EntryHash, Incarnation, LogId, NetworkId, OfficeId, ResourceId, TicketId,
+};
+pub use fasti_base::person::{Requester, UserRole};
+pub use fasti_base::time::{Instant, Now};
+pub use fasti_replication::gossip::Load;
 pub use machine::repair;
 pub use machine::step::{Effect, RequestId, Step};
 pub use machine::{Config, Core, Input, OpenError};
-pub use replication::gossip::Load;
 pub use state::calendars::cleanup::destroyed;
 pub use state::rules::names;
 pub use write::handlers::found::{check_name, found, found_at_level};

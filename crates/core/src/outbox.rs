@@ -40,6 +40,15 @@ mod upgrade;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fasti_base::codec::exactly;
+use fasti_base::disk::{Disk, DiskError, Pages, Table, key_text, read};
+use fasti_base::ids::LogId;
+use fasti_base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::log::graph::Index;
+pub(crate) use fasti_replication::notice::systems::name_of;
+use fasti_replication::replica::Replica;
+
 use self::current::Current;
 pub use self::delivered::confirmed_deliveries;
 use self::line::{Line, Slot};
@@ -48,10 +57,6 @@ pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
 use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
-use crate::base::codec::exactly;
-use crate::base::disk::{Disk, DiskError, Pages, Table, key_text, read};
-use crate::base::ids::LogId;
-use crate::base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
 pub use crate::model::systems::receipt::{ERASED, IDENTITY, SplitReceipt, feed_identity};
@@ -61,10 +66,6 @@ pub use crate::model::systems::{
     Secret, Start, Subscription, SubscriptionEdit, SubscriptionId, System, SystemState, Systems,
     Target, TargetKind, Tried,
 };
-use crate::replication::gossip::Gossip;
-use crate::replication::log::graph::Index;
-pub(crate) use crate::replication::notice::systems::name_of;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 pub use crate::state::calendars::copies::edit_notes;
 

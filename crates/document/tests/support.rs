@@ -77,7 +77,9 @@ impl Node {
         match (edit.problem().or(is_refused.then(|| "no".into())), &edit.parts()[..]) {
             (Some(reason), []) => return WriteResult::Refused(reason),
             (Some(_), parts) => {
-                return WriteResult::Parts(parts.iter().map(|part| self.write_once(part)).collect());
+                return WriteResult::Parts(
+                    parts.iter().map(|part| self.write_once(part)).collect(),
+                );
             }
             (None, _) => {}
         }

@@ -1,5 +1,5 @@
 //! Statements about the approval of policies.
 
-pub use crate::replication::bodies::approval::{
+pub use fasti_replication::bodies::approval::{
     Approval, Approve, Propose, REASON_BYTES_MAX, Reject, Withdraw, content,
 };

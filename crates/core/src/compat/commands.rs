@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::base::disk::Disk;
-use crate::base::error::CommandError;
-use crate::base::person::UserRole;
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_base::person::UserRole;
+use fasti_replication::gossip::Gossip;
+
 use crate::model::command::{
     BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictRef, ConflictSlice, Contents,
     NodeSummary, POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply,
@@ -16,7 +18,6 @@ use crate::model::lists::{
 use crate::query::reader::Snapshot;
 use crate::query::viewer::Context;
 use crate::query::views::{self, bookings, conflicts, erasures};
-use crate::replication::gossip::Gossip;
 use crate::state::rules::meetings;
 
 impl Context<'_> {

@@ -19,11 +19,11 @@
 //! # Ok::<(), serde_json::Error>(())
 //! ```
 
-pub use crate::events::origin::{is_external_meeting, is_invited_elsewhere};
-pub use crate::events::parsed::Event;
-pub use crate::events::participant::{Participant, Response};
-pub use crate::events::policy_terms::{Policy, PolicyKind};
-pub use crate::events::privacy::Privacy;
-pub use crate::events::schedule::Schedule;
-pub use crate::events::status::Status;
-pub use crate::policy::display::describe_term;
+pub use fasti_events::origin::{is_external_meeting, is_invited_elsewhere};
+pub use fasti_events::parsed::Event;
+pub use fasti_events::participant::{Participant, Response};
+pub use fasti_events::policy_terms::{Policy, PolicyKind};
+pub use fasti_events::privacy::Privacy;
+pub use fasti_events::schedule::Schedule;
+pub use fasti_events::status::Status;
+pub use fasti_policy::display::describe_term;

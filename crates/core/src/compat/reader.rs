@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
+use fasti_base::disk::{Disk, DiskError, Each, Table, Viewer};
+use fasti_base::error::{CommandError, Object};
 use jiff::Timestamp;
 
-use crate::base::disk::{Disk, DiskError, Each, Table, Viewer};
-use crate::base::error::{CommandError, Object};
 use crate::model::lists::Page;
 use crate::model::{
     AgendaQuery, AgendaView, Appended, EventText, EventView, EventsQuery, RecordView, Version,

@@ -1,10 +1,10 @@
 //! The iCalendar lines and the tag that CalDAV scheduling uses (RFC 6638), and the members in which an [`ImportEdit`]
 //! carries a connector's facts.
 
+pub use fasti_events::scheduling::*;
 use serde::{Deserialize, Serialize};
 use serde_json::{from_value, json};
 
-pub use crate::events::scheduling::*;
 use crate::model::{ImportCopy, ImportEdit, Observation, Provenance, Scheduling};
 
 /// Passes [`CopyFacts`] in an import's earlier version, or else in its only one. It is never stored.

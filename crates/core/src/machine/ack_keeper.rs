@@ -4,15 +4,15 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::OfficeId;
+use fasti_replication::bodies::receipts::RECEIPTS;
+use fasti_replication::gossip::latest::LatestNotices;
+use fasti_replication::log::graph::{Clock, Graph, Index};
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::Replica;
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Pages, Table};
-use crate::base::ids::OfficeId;
-use crate::replication::bodies::receipts::RECEIPTS;
-use crate::replication::gossip::latest::LatestNotices;
-use crate::replication::log::graph::{Clock, Graph, Index};
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::Replica;
 use crate::state::calendars::acknowledgments::{Acknowledgments, stored_heads};
 
 const KEY: &[u8] = b"receipts/versions";

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::disk::{Pages, Table};
-use crate::base::error::{CommandError, clock_difference};
-use crate::base::ids::{EntryHash, OfficeId};
-use crate::base::level::Level;
-use crate::base::time::{Instant, Now, SECOND};
+use fasti_base::disk::{Pages, Table};
+use fasti_base::error::{CommandError, clock_difference};
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_base::level::Level;
+use fasti_base::time::{Instant, Now, SECOND};
+use fasti_replication::gossip::clocks::ClockView;
+use fasti_replication::gossip::{Gossip, polls};
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
+
 use crate::model::Appended;
 use crate::outbox::Outbox;
 use crate::query::views::levels;
-use crate::replication::gossip::clocks::ClockView;
-use crate::replication::gossip::{Gossip, polls};
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::Replica;
-use crate::replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
 use crate::state::CalendarState;
 use crate::state::calendars::rows::{LEVEL, MAY_WRITE};
 

@@ -3,10 +3,9 @@
 //! A step commits its records together with the action that they describe. The driver runs a step's effects before it
 //! takes the next step, which therefore deletes them. Records that are still stored at startup are released again.
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::time::Instant;
 use jiff::Timestamp;
-
-use crate::base::disk::{Pages, Table};
-use crate::base::time::Instant;
 
 /// The last step's records, each with its Unix time in milliseconds.
 const ROW: &[u8] = b"audit/pending";

@@ -1,11 +1,12 @@
 //! What a node takes along when it goes on from another disk: from a backup, from a copy of its folder, or under a new
 //! key. It takes all that the network knows, and leaves behind what only one node can go on with.
 
-use crate::base::disk::{Disk, DiskError, Table, Write};
-use crate::base::ids::OfficeId;
+use fasti_base::disk::{Disk, DiskError, Table, Write};
+use fasti_base::ids::OfficeId;
+use fasti_replication::log::writer::INCARNATION;
+use fasti_replication::replica::EARLIER_KEYS;
+
 use crate::model::systems::{Backlog, PROGRESS_ROWS, Subscription};
-use crate::replication::log::writer::INCARNATION;
-use crate::replication::replica::EARLIER_KEYS;
 use crate::state::calendars::rows::NUMBERING;
 
 /// In [`Table::Meta`]: the log that the node writes, which may have gone on elsewhere since, so that its next entry would

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::base::ids::{NetworkId, OfficeId};
-use crate::base::level::Level;
-use crate::replication::log::entry::{Ed25519, RULES, Signer, Verifier};
-use crate::replication::notice::Presence;
-use crate::replication::replica::Limits;
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_base::level::Level;
+use fasti_replication::log::entry::{Ed25519, RULES, Signer, Verifier};
+use fasti_replication::notice::Presence;
+use fasti_replication::replica::Limits;
 
 /// A node's identity and settings. All its randomness comes from `seed`.
 #[derive(Clone)]

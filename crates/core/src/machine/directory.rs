@@ -1,12 +1,13 @@
 //! Exchanges the addresses of users with other offices.
 
-use crate::base::level::Level;
-use crate::base::time::Now;
-use crate::events::address;
+use fasti_base::level::Level;
+use fasti_base::time::Now;
+use fasti_events::address;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::notice::{SignedNotice, Topic, Users};
+use fasti_replication::replica::Replica;
+
 use crate::query::views::levels;
-use crate::replication::gossip::Gossip;
-use crate::replication::notice::{SignedNotice, Topic, Users};
-use crate::replication::replica::Replica;
 use crate::state::calendars::directory::Directory;
 
 /// Release 0.1 drops every frame that has a notice of [`Topic::Users`].

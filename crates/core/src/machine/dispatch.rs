@@ -1,17 +1,22 @@
 //! Routes each command to its handler or view.
 
+use fasti_base::actor::Actor;
+use fasti_base::disk::Pages;
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::{EntryHash, Incarnation, OfficeId};
+use fasti_base::person::Tag;
+use fasti_base::time::{Now, Rng};
+use fasti_events::privacy::is_redacted;
+use fasti_policy::parts;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::gossip::clocks::ClockView;
+use fasti_replication::replica::Replica;
+
 use super::introductions::{self, Introductions};
 use super::loops::Loops;
 use super::publishing::Publisher;
 use super::recovery::Recovery;
 use super::upkeep::Upkeep;
-use crate::base::actor::Actor;
-use crate::base::disk::Pages;
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::{EntryHash, Incarnation, OfficeId};
-use crate::base::person::Tag;
-use crate::base::time::{Now, Rng};
-use crate::events::privacy::is_redacted;
 use crate::machine::idempotency::{self, Created, Lookup};
 use crate::model::command::{
     Answer, Command, IdempotencyKey, Outcome, ReasonOutcome, Reply, Request,
@@ -23,12 +28,8 @@ use crate::model::{
 };
 use crate::model::{ItemImport, ItemImported, SourceImport, SourceImported, all_into};
 use crate::outbox::{self, Outbox, StepContext};
-use crate::policy::parts;
 use crate::query::viewer::Context;
 use crate::query::{report, views};
-use crate::replication::gossip::Gossip;
-use crate::replication::gossip::clocks::ClockView;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{self, history};
 use crate::write::handlers::selection::Selection;

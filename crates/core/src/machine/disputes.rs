@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::ids::OfficeId;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::replica::Replica;
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::OfficeId;
 use crate::model::DisputeView;
-use crate::replication::gossip::Gossip;
-use crate::replication::replica::Replica;
 
 /// They take 64 KiB of an introduction.
 const REVOCATIONS_MAX: usize = 1024;

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::{DiskError, Memory, Table, Write};
+use fasti_base::error::{Condition, Object, Written};
+use fasti_base::mutation::{self, Mutation};
+use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
 
-use crate::base::disk::{DiskError, Memory, Table, Write};
-use crate::base::error::{Condition, Object, Written};
-use crate::base::mutation::{self, Mutation};
 use crate::machine::step::Effect;
 use crate::model::command::compat::Request;
 use crate::model::command::{Event, Patch, Put};
-use crate::replication::log::entry::Signer;
 use crate::{CommandError, Config, Core, Input, NetworkId, Now};
 
 struct Node {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::time::{Instant, SECOND};
+use fasti_base::time::{Instant, SECOND};
 
 /// How long an event must go unedited. Rebooking a series can replace a thousand claims.
 const QUIET: u64 = 3 * SECOND;

@@ -8,19 +8,19 @@
 //!               "idempotency/time/" time (8) key hash (16) body hash (16)  -> empty
 //! ```
 
+use fasti_base::disk::{Disk, DiskError, Pages, Table};
+use fasti_base::error::{CommandError, Written};
+use fasti_base::ids::{EntryHash, ResourceId};
+use fasti_base::time::{Instant, Now, SECOND};
+use fasti_policy::FieldOutcome;
+use fasti_replication::gossip::Gossip;
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Disk, DiskError, Pages, Table};
-use crate::base::error::{CommandError, Written};
-use crate::base::ids::{EntryHash, ResourceId};
-use crate::base::time::{Instant, Now, SECOND};
 use crate::model::command::{Answer, IdempotencyKey, Reply};
 use crate::model::systems::SubscriptionId;
 use crate::outbox::Outbox;
-use crate::policy::FieldOutcome;
 use crate::query::viewer::Context;
 use crate::query::views;
-use crate::replication::gossip::Gossip;
 
 /// The documented seven days, and one more for clock corrections. In milliseconds.
 const RETENTION: i64 = 8 * 86_400_000;

@@ -6,18 +6,18 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::log::entry::{Run, Signature};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::disputes::{self, Disputes};
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::AcceptIntroduction;
 use crate::query::report::signed_runs;
-use crate::replication::gossip::Gossip;
-use crate::replication::log::entry::{Run, Signature};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 
 const MESSAGE_BYTES_MAX: usize = 256 * 1024;
 /// The number of admissions and key changes that an introduction can bridge.

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use fasti_base::time::{Instant, SECOND};
+use fasti_events::event;
+use fasti_policy::{self as policy, PolicyEvent, PolicyKind, sender_time};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use crate::base::time::{Instant, SECOND};
-use crate::events::event;
-use crate::policy::{self, PolicyEvent, PolicyKind, sender_time};
 use crate::query::viewer::Context;
 
 /// How long a publication is remembered.

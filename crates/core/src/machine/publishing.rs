@@ -1,12 +1,13 @@
 //! Applies publications and write-backs, and has the policy sent again to a system whose record then differs.
 
+use fasti_base::error::{CommandError, Object, Written};
+use fasti_base::time::Now;
+use fasti_policy::PolicyEvent;
+
 use super::loops::{Loops, WINDOW};
-use crate::base::error::{CommandError, Object, Written};
-use crate::base::time::Now;
 use crate::model::systems::SubscriptionId;
 use crate::outbox::Outbox;
 use crate::outbox::bases::Token;
-use crate::policy::PolicyEvent;
 use crate::state::rules::{history, meetings};
 use crate::write::handlers::{timed, write_back};
 use crate::write::transaction::Transaction;

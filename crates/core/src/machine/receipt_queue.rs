@@ -3,15 +3,15 @@
 //! The queue is committed together with the entries that it names, so a crash loses no receipt. It waits while the node
 //! cannot write, for example until level 2 is activated.
 
+use fasti_base::disk::{Pages, Table, decoded};
+use fasti_base::error::CommandError;
+use fasti_base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
+use fasti_replication::bodies::receipts::{Claim, RECEIPT_ENTRIES_MAX, RECEIPTS, Receipt};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::{Draft, Replica};
+use fasti_replication::statement::Statement;
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Pages, Table, decoded};
-use crate::base::error::CommandError;
-use crate::base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
-use crate::replication::bodies::receipts::{Claim, RECEIPT_ENTRIES_MAX, RECEIPTS, Receipt};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::{Draft, Replica};
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 
 /// Followed by the hash of a policy's UID, which an erasure need not destroy.

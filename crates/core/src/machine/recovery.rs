@@ -1,11 +1,12 @@
 //! A restored node suspends deliveries, imports, grants and retention until it has caught up.
 
-use crate::base::disk::{Pages, Table};
-use crate::base::time::Instant;
+use fasti_base::disk::{Pages, Table};
+use fasti_base::time::Instant;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::gossip::catch_up::CatchUp;
+use fasti_replication::replica::Replica;
+
 use crate::machine::backup::{CATCHING_UP, REBUILDING};
-use crate::replication::gossip::Gossip;
-use crate::replication::gossip::catch_up::CatchUp;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 #[derive(Clone)]

@@ -8,13 +8,14 @@ mod replay;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::disk::{Disk, DiskError, Table, Write, decoded, key_text, read, scan};
+use fasti_base::ids::OfficeId;
+use fasti_base::person::Tag;
+use fasti_base::time::Now;
+use fasti_policy::parts;
+use fasti_replication::notice::SignedNotice;
+
 use super::{Config, Core, Input, OpenError, backup};
-use crate::base::disk::{Disk, DiskError, Table, Write, decoded, key_text, read, scan};
-use crate::base::ids::OfficeId;
-use crate::base::person::Tag;
-use crate::base::time::Now;
-use crate::policy::parts;
-use crate::replication::notice::SignedNotice;
 use crate::state::calendars::people;
 use crate::state::calendars::private::{Overlay, UNPROJECTED};
 use crate::state::calendars::rows::Stored;

@@ -4,13 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::base::disk::{DiskError, Write};
-use crate::base::ids::{OfficeId, TicketId};
+use fasti_base::disk::{DiskError, Write};
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_replication::gossip::outgoing::Outgoing;
+use fasti_replication::log::Wanted;
+
 pub use crate::model::Appended;
 use crate::model::command::compat::Reply;
 use crate::model::systems::{Attempt, Subscription};
-use crate::replication::gossip::outgoing::Outgoing;
-use crate::replication::log::Wanted;
 
 /// The caller's number for a command or query; the reply carries it.
 pub type RequestId = u64;
@@ -25,10 +26,10 @@ pub enum Effect {
     Push {
         /// To whom (several, so that the frame is encoded once).
         to: Vec<OfficeId>,
-        /// The encoded [`crate::replication::gossip::message::Message`].
+        /// The encoded [`fasti_replication::gossip::message::Message`].
         frame: Vec<u8>,
     },
-    /// Read this from the store and send it as chunks on the sync lane (see [`crate::replication::log::serve`]).
+    /// Read this from the store and send it as chunks on the sync lane (see [`fasti_replication::log::serve`]).
     Serve {
         /// To whom.
         to: OfficeId,

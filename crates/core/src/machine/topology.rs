@@ -3,16 +3,17 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_base::time::Now;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::gossip::overlay::Overlay;
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
+
 use super::introductions::Introductions;
-use crate::base::disk::{Pages, Table};
-use crate::base::ids::{OfficeId, TicketId};
-use crate::base::time::Now;
 use crate::machine::step::Effect;
-use crate::replication::gossip::Gossip;
-use crate::replication::gossip::overlay::Overlay;
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Role;
 use crate::state::calendars::rows::OFFICE_NAME;
 
 type Addresses = BTreeMap<OfficeId, Vec<String>>;

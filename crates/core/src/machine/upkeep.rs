@@ -1,13 +1,14 @@
 //! Background work that no request asks for: grants, rebooking, retention, and destroying erased data.
 
+use fasti_base::actor::Actor;
+use fasti_base::time::{Instant, Now, SECOND};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use super::following::Following;
 use super::write_gate::WriteGate;
-use crate::base::actor::Actor;
-use crate::base::time::{Instant, Now, SECOND};
 use crate::model::KeptView;
-use crate::replication::gossip::Gossip;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::derive::destroy::finish_erasure;
 use crate::state::rules::bookings;

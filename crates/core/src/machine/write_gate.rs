@@ -3,9 +3,9 @@
 //! The disk may be a copy or a restored backup. Peers then have later entries of this node's log,
 //! and continuing the log would fork it. A node that reaches no peer starts a new log instead.
 
-use crate::base::time::{Instant, Now, SECOND};
-use crate::replication::gossip::Gossip;
-use crate::replication::replica::Replica;
+use fasti_base::time::{Instant, Now, SECOND};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::replica::Replica;
 
 /// How long to wait for a peer. A connected one answers within a round trip.
 const TIMEOUT: u64 = SECOND;

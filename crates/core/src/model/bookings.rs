@@ -1,14 +1,14 @@
 //! What people ask about resources and bookings, and what they are answered.
 
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+pub use fasti_booking::BookingState;
+pub(crate) use fasti_booking::Key;
+use fasti_replication::bodies::resource::{Description, ResourceKind, Slot};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, OfficeId, ResourceId};
-pub use crate::booking::BookingState;
-pub(crate) use crate::booking::Key;
 use crate::model::Act;
-use crate::replication::bodies::resource::{Description, ResourceKind, Slot};
 
 requests! {
     /// Add a room or another resource.

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::base::error::{Condition, Object};
-use crate::events::calendar_object::CalendarObject;
-use crate::events::place::Place;
+use fasti_base::error::{Condition, Object};
+use fasti_events::calendar_object::CalendarObject;
+use fasti_events::place::Place;
 
 requests! {
     /// Save an event from a calendar app.

@@ -10,6 +10,15 @@ mod slices;
 
 use std::sync::Arc;
 
+pub use fasti_base::account::{Account, UserId};
+pub use fasti_base::error::{CollectionError, CommandError, Condition, Object, Written};
+use fasti_base::ids::{NetworkId, ResourceId};
+pub use fasti_base::person::{Person, PersonRole};
+use fasti_base::person::{Requester, UserRole};
+use fasti_policy::PolicyEvent;
+pub use fasti_replication::bodies::approval::FourEyes;
+use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
+
 pub use self::effects::{DryRun, Outcome, WithEffects};
 pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
 pub use self::reason::{Reason, ReasonOutcome, WithReason};
@@ -18,11 +27,6 @@ pub use self::slices::{
     BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
     ScanConflicts, SelectConflicts,
 };
-pub use crate::base::account::{Account, UserId};
-pub use crate::base::error::{CollectionError, CommandError, Condition, Object, Written};
-use crate::base::ids::{NetworkId, ResourceId};
-pub use crate::base::person::{Person, PersonRole};
-use crate::base::person::{Requester, UserRole};
 pub use crate::model::bookings::RoomClashes;
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
@@ -79,9 +83,6 @@ pub use crate::model::{
 };
 pub use crate::model::{ErasureAction, ListErasurePlan, ListRetentionPlan, PlannedEvent};
 use crate::model::{ItemImport, ItemImported};
-use crate::policy::PolicyEvent;
-pub use crate::replication::bodies::approval::FourEyes;
-use crate::replication::statement::{Admit, Invite, Remove, Succeed};
 
 /// A request in the table, as the dispatcher sees it. Other crates use [`compat::Request`].
 pub(crate) trait Request: Sized {
@@ -198,7 +199,7 @@ commands! {
     /// By their keys.
     FormerMembers(Vec<FormerMemberView>) for FormerMembers;
     /// By each office's newest key.
-    FormerAddresses(std::collections::BTreeMap<crate::base::ids::OfficeId, Vec<String>>) for FormerAddresses;
+    FormerAddresses(std::collections::BTreeMap<fasti_base::ids::OfficeId, Vec<String>>) for FormerAddresses;
     /// Sorted by ID.
     Offices(Vec<OfficeView>) for Offices;
     /// The office with its new key.
@@ -246,9 +247,9 @@ commands! {
     /// For each address: its user's addresses, starting with the primary one. Empty if there is no such user.
     UserAddresses(Vec<Vec<String>>) for UserAddresses;
     /// The keys.
-    OwnKeys(std::collections::BTreeSet<crate::base::ids::OfficeId>) for OwnKeys;
+    OwnKeys(std::collections::BTreeSet<fasti_base::ids::OfficeId>) for OwnKeys;
     /// By current or former key.
-    AddressNames(std::collections::BTreeMap<crate::base::ids::OfficeId, String>) for AddressNames;
+    AddressNames(std::collections::BTreeMap<fasti_base::ids::OfficeId, String>) for AddressNames;
     /// By ID.
     UnusedTickets(Vec<UnusedTicket>) for UnusedTickets;
     /// `None` if the event is not the user's, or needs no hand-over.
@@ -258,7 +259,7 @@ commands! {
     DeadSystems(Vec<String>) for DeadSystems;
     AwaitsApproval(bool) for AwaitsApproval;
     /// Unix milliseconds, for the edits that state a time.
-    AuthorTimes(std::collections::BTreeMap<crate::base::ids::EntryHash, i64>) for AuthorTimes;
+    AuthorTimes(std::collections::BTreeMap<fasti_base::ids::EntryHash, i64>) for AuthorTimes;
     /// The signed entries.
     ReceiptProof(ReceiptProof) for ReceiptProofQuery;
     /// One step.

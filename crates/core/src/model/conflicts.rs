@@ -1,14 +1,14 @@
 //! What needs a person, and what can be done about it.
 
+use fasti_base::ids::{EntryHash, LogId, OfficeId, ResourceId};
+use fasti_events::merge;
+pub use fasti_events::merge::Passage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::bookings::Key;
-use crate::base::ids::{EntryHash, LogId, OfficeId, ResourceId};
-use crate::events::merge;
-pub use crate::events::merge::Passage;
 
 requests! {
     /// What needs a person.

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
+use fasti_base::ids::EntryHash;
+use fasti_events::address;
+use fasti_events::origin::{is_external_meeting, is_invited_elsewhere, unverified_sources};
+use fasti_events::participant::PARTICIPANTS;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::systems::SubscriptionId;
 use super::{CopyOwner, ImportEdit};
-use crate::base::error::Object;
-use crate::base::ids::EntryHash;
-use crate::events::address;
-use crate::events::origin::{is_external_meeting, is_invited_elsewhere, unverified_sources};
-use crate::events::participant::PARTICIPANTS;
 
 requests! {
     /// Decide on a change in a synced calendar.

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, OfficeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::systems::{
     self, DeliveryState, Filter, NewSubscription, SubscriptionEdit, SubscriptionId, SystemState,
 };

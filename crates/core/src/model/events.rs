@@ -1,13 +1,13 @@
 //! Requests that read and edit events, and their responses.
 
+use fasti_base::error::{Condition, Object};
+use fasti_base::ids::OfficeId;
+use fasti_events::participant::Response;
 use schemars::JsonSchema;
 use serde::ser::Error as _;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use crate::base::error::{Condition, Object};
-use crate::base::ids::OfficeId;
-use crate::events::participant::Response;
 use crate::model::AsOf;
 
 requests! {

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
+use fasti_base::level::Level;
+use fasti_replication::log::entry::{Signature, Signer};
+use fasti_replication::log::graph::{Clock, Index};
+use fasti_replication::notice::{SELECTIONS_TAG, SignedNotice};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use crate::base::ids::{EntryHash, NetworkId, OfficeId};
-use crate::base::level::Level;
 use crate::model::AsOf;
-use crate::replication::log::entry::{Signature, Signer};
-use crate::replication::log::graph::{Clock, Index};
-use crate::replication::notice::{SELECTIONS_TAG, SignedNotice};
 
 /// Marks the version of a bundle whose report has receipts. Fasti 0.1 could not decode another field.
 const REPORT_TAG: &str = "+report.2";

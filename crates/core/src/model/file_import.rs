@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::actor::is_user_name;
+use fasti_base::error::Object;
+use fasti_base::person::Tag;
 use fasti_calendar::merge::Incoming;
+use fasti_policy::timeline::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::base::actor::is_user_name;
-use crate::base::error::Object;
-use crate::base::person::Tag;
-use crate::policy::timeline::Standing;
 
 requests! {
     /// Like `SourceImport`, with a register's status and amendments.

@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::ids::{Digest, NetworkId, OfficeId};
+use fasti_base::level::LevelView;
+use fasti_replication::gossip::clocks::ClockView;
+use fasti_replication::statement::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,10 +13,6 @@ use super::{
     Act, Deliveries, ImportSource, ItemContext, ItemImport, ItemImported, KeptView, MemberStatus,
     NodeSummary, Predictions, PrivateVisibility, SourceItem, SourceOutcome, SystemView,
 };
-use crate::base::ids::{Digest, NetworkId, OfficeId};
-use crate::base::level::LevelView;
-use crate::replication::gossip::clocks::ClockView;
-use crate::replication::statement::Role;
 
 requests! {
     /// Like `FileImport`, for a list that is imported repeatedly.

@@ -1,9 +1,8 @@
 //! An event's history, its authors, and undo.
 
+use fasti_base::ids::{EntryHash, OfficeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::base::ids::{EntryHash, OfficeId};
 
 requests! {
     /// Who edited an event, and when.

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use fasti_base::ids::ResourceId;
+use fasti_replication::log::graph::Index;
+
 use super::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, DeliveriesQuery, ErasureView,
     FormerMemberView, MemberStatus, MemberView, OfficeView, Position, ResourceView,
     SelectedConflict, SubscriptionView,
 };
-use crate::base::ids::ResourceId;
-use crate::replication::log::graph::Index;
 
 requests! {
     /// List open conflicts.

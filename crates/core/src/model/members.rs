@@ -1,12 +1,12 @@
 //! The network's offices, their users and the feature level.
 
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
+use fasti_replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::OfficeId;
-use crate::base::level::Level;
 use crate::model::{Act, SignatureView};
-use crate::replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
 
 requests! {
     /// Create an invitation ticket for a new office.

@@ -1,12 +1,12 @@
 //! Requests that publish, approve and read policies, and their responses.
 
+use fasti_base::error::{Condition, Object};
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::approval::FourEyes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::base::error::{Condition, Object};
 use crate::model::{Act, EventText, PolicyState, SignatureView};
-use crate::policy::PolicyEvent;
-use crate::replication::bodies::approval::FourEyes;
 
 requests! {
     /// Publish a policy event.

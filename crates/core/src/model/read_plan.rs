@@ -4,13 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::actor::Actor;
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_replication::log::graph::{Index, RecentHashes};
+use fasti_replication::replica::Limits;
 use jiff::civil::Date;
 
 use super::{DutyView, SignatureView};
-use crate::base::actor::Actor;
-use crate::base::ids::{NetworkId, OfficeId};
-use crate::replication::log::graph::{Index, RecentHashes};
-use crate::replication::replica::Limits;
 
 requests! {
     /// Prepare to read policies, a report or a history from a snapshot.

@@ -5,17 +5,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::codec::exactly;
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
+use fasti_events::event;
+use fasti_replication::bodies::approval::{self, Approval};
+use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::log::entry::{Ed25519, Run, Verifier as _};
+use fasti_replication::statement::{Admit, Replace, Role, Statement};
 use serde::{Deserialize, Serialize};
 
-use crate::base::codec::exactly;
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
-use crate::events::event;
 use crate::model::SignatureView;
-use crate::replication::bodies::approval::{self, Approval};
-use crate::replication::bodies::receipts::Claim;
-use crate::replication::log::entry::{Ed25519, Run, Verifier as _};
-use crate::replication::statement::{Admit, Replace, Role, Statement};
 
 /// The maximum size of an encoded proof.
 pub const RECEIPT_PROOF_BYTES_MAX: usize = 32 * 1024 * 1024;

@@ -1,10 +1,10 @@
 //! Compliance reports.
 
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{AsOf, Compliance, DraftSummary, PolicyView, SignatureView, WrittenView};
-use crate::base::ids::{EntryHash, NetworkId, OfficeId};
 use crate::model::evidence::Evidence;
 
 requests! {

@@ -1,9 +1,8 @@
 //! Declares requests, with the role that each requires.
 
+use fasti_base::person::PersonRole;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::base::person::PersonRole;
 
 /// Which role an office needs for a request, at least. Some requests take more, depending on what they are about: their
 /// descriptions say so.

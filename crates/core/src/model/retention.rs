@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_base::names::{NAMES_MAX, account_term};
+use fasti_base::person::Tag;
+use fasti_replication::bodies::retention::Kept;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, OfficeId};
-use crate::base::names::{NAMES_MAX, account_term};
-use crate::base::person::Tag;
 use crate::model::SignatureView;
-use crate::replication::bodies::retention::Kept;
 
 requests! {
     /// Set a retention period or a legal hold.

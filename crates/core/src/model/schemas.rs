@@ -1,14 +1,14 @@
 //! JSON Schemas that cannot be derived.
 
+use fasti_base::error::Object;
+use fasti_base::schema;
+use fasti_policy::PolicyKind;
+use fasti_policy::fields::{Kind, TERMS};
+use fasti_policy::schemas::value;
 use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::json;
 
 use super::EventText;
-use crate::base::error::Object;
-use crate::policy::PolicyKind;
-use crate::policy::fields::{Kind, TERMS};
-use crate::policy::schemas::value;
-use crate::schema;
 
 schema!("Event" for EventText = event);
 

@@ -1,10 +1,10 @@
 //! The import of one item without a source. Embedding programs construct and match these types, so they cannot grow.
 
+use fasti_base::error::Object;
 use fasti_calendar::merge::Incoming;
 
 use super::file_import::{Predictions, SourceItem, SourceOutcome};
 use super::frozen::{SourceImport, SourceImported};
-use crate::base::error::Object;
 
 requests! {
     /// Import one event or policy from a file.

@@ -1,12 +1,12 @@
 //! A node's status.
 
+use fasti_base::error::clock_difference;
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_replication::gossip::clocks::ClockView;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::base::error::clock_difference;
-use crate::base::ids::{NetworkId, OfficeId};
 use crate::model::{KeptView, MemberStatus, PrivateVisibility, SystemView};
-use crate::replication::gossip::clocks::ClockView;
 
 requests! {
     /// Like [`Status`], with both numbers of conflicts left at 0. See [`CountConflicts`](super::CountConflicts).
@@ -44,7 +44,7 @@ pub struct NodeSummary {
     /// The network's ID.
     pub network: NetworkId,
     /// A digest that is equal on two nodes if and only if they hold the same entries.
-    pub frontier: crate::base::ids::Digest,
+    pub frontier: fasti_base::ids::Digest,
     /// The number of events.
     pub events: u64,
     /// The number of log entries.
@@ -66,7 +66,7 @@ pub struct NodeSummary {
     pub private_visibility: PrivateVisibility,
     /// The network's feature level, and the members that hold back an upgrade.
     #[serde(default)]
-    pub level: crate::base::level::LevelView,
+    pub level: fasti_base::level::LevelView,
     /// This node's clock compared with its peers' clocks. Null without peers.
     pub clock: Option<ClockView>,
     /// The directly connected offices.

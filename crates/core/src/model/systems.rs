@@ -8,8 +8,8 @@ pub(crate) mod owed;
 pub(crate) mod receipt;
 pub(crate) mod subscription;
 
-pub use crate::replication::notice::systems::{System, SystemState, Systems};
 pub use delivery::{Attempt, Delivery, RoomTaken, Tried};
+pub use fasti_replication::notice::systems::{System, SystemState, Systems};
 pub use kind::{Capabilities, Direction, TargetKind};
 pub use owed::{Agreed, Confirmed, DeliveryState, Outcome, Owed};
 pub use subscription::{

@@ -1,9 +1,8 @@
 //! The request that edits a policy from the values that its author saw.
 
+use fasti_base::error::Object;
 use jiff::civil::Date;
 use serde_json::Value;
-
-use crate::base::error::Object;
 
 requests! {
     /// Edit a policy's terms, given the values that the author saw.

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_policy::{ChangedParagraph, DutyState, Effects, Standing, text};
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,9 +12,6 @@ use serde::{Deserialize, Serialize};
 use super::{
     ApprovalView, Approve, PolicyView, ReasonView, Reject, SignOff, SignOffView, SignatureView,
 };
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, OfficeId};
-use crate::policy::{ChangedParagraph, DutyState, Effects, Standing, text};
 
 requests! {
     /// End this office's proposal. It never ends the policy.
@@ -266,7 +266,7 @@ pub struct AnsweredRequests {
     pub open: Vec<RequestView>,
     /// The version's documents, in all of its periods.
     #[serde(skip)]
-    pub documents: Vec<crate::policy::documents::Document>,
+    pub documents: Vec<fasti_policy::documents::Document>,
 }
 
 /// A request that offices sign off.

@@ -1,11 +1,11 @@
 //! This office's users: their accounts, their meetings, and the tickets that they issued.
 
+use fasti_base::account::Account;
+use fasti_replication::statement::Invite;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::ErasePerson;
-use crate::base::account::Account;
-use crate::replication::statement::Invite;
 
 requests! {
     /// Provide all accounts of this office.

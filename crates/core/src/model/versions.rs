@@ -2,13 +2,13 @@
 
 use std::str::FromStr;
 
+use fasti_base::ids::EntryHash;
+use fasti_policy::effects::{Effects, Facts};
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Decision, SignatureView, WrittenView};
-use crate::base::ids::EntryHash;
-use crate::policy::effects::{Effects, Facts};
 
 requests! {
     /// The times that edits' authors stated.

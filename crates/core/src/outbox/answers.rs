@@ -3,14 +3,18 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use fasti_base::disk::Table;
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::time::{MILLISECOND, Now};
+use fasti_policy::PolicyKind;
+use fasti_policy::write_back::{Base, Salt};
+use fasti_replication::replica::Replica;
+
 use super::row::{Row, key};
 use super::{
     Current, DeliveryState, Line, Outbox, Owed, SUBSCRIPTIONS_MAX, Slot, StepContext, Subscription,
     SubscriptionId, TargetKind, delivery, origin, progress,
 };
-use crate::base::disk::Table;
-use crate::base::error::{CommandError, invalid};
-use crate::base::time::{MILLISECOND, Now};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::systems::subscription::filter_with_defaults;
@@ -20,10 +24,7 @@ use crate::model::systems::subscription::{
 use crate::model::{
     Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView, Replay, Replayed, SubscriptionView,
 };
-use crate::policy::PolicyKind;
-use crate::policy::write_back::{Base, Salt};
 use crate::query::viewer::Context;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::history;
 use crate::write::interpret::check_uid;

@@ -2,6 +2,12 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Table;
+use fasti_base::mutation::{Mutation, is};
+use fasti_base::time::{MILLISECOND, Now};
+use fasti_policy::{PolicyKind, parts};
+use fasti_replication::log::graph::Index;
+
 use super::current::Current;
 use super::desired::desired;
 use super::line::{Flight, Line, Slot};
@@ -10,16 +16,11 @@ use super::origin::{self, Origin};
 use super::plan::plan;
 use super::row::Row;
 use super::{Outbox, StepContext, bases, delivery, revision};
-use crate::base::disk::Table;
-use crate::base::mutation::{Mutation, is};
-use crate::base::time::{MILLISECOND, Now};
 use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, heeded, pause};
 use crate::model::systems::{
     Agreed, Attempt, Confirmed, Delivery, DeliveryState, Format, Outcome, Owed, Pause,
     SubscriptionId, Tried,
 };
-use crate::policy::{PolicyKind, parts};
-use crate::replication::log::graph::Index;
 use crate::state::calendars::copies;
 use crate::state::rules::history;
 

@@ -9,18 +9,18 @@
 //!
 //! Backups include the rows. They hold only salted digests, so erasure has nothing to remove.
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::EntryHash;
+use fasti_policy::BASE;
+use fasti_policy::write_back::{Base, Copies, Salt, Schedule};
+use fasti_replication::replica::Replica;
+use fasti_replication::replica::erasures::is_erased;
 use sha2::{Digest as _, Sha256};
 
 use super::current::Current;
 use super::delivery;
-use crate::base::disk::{Pages, Table};
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::EntryHash;
 use crate::model::systems::{Delivery, Subscription, SubscriptionId};
-use crate::policy::BASE;
-use crate::policy::write_back::{Base, Copies, Salt, Schedule};
-use crate::replication::replica::Replica;
-use crate::replication::replica::erasures::is_erased;
 use crate::state::CalendarState;
 use crate::state::rules::history;
 

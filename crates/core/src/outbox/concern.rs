@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use fasti_base::ids::OfficeId;
 use fasti_calendar::Series;
+use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 
 use super::current::Current;
 use super::finality;
 use super::interest::Interest;
-use crate::base::ids::OfficeId;
 use crate::model::systems::Target;
 use crate::model::systems::{DeliveryState, System};
-use crate::replication::bodies::receipts::Claim;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;

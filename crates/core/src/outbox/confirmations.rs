@@ -6,15 +6,16 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use fasti_base::mutation::{Mutation, is};
+use fasti_policy::parts;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use super::Outbox;
 use super::current::Current;
 use super::revision;
 use super::row::{Holding, Row};
-use crate::base::mutation::{Mutation, is};
 use crate::model::systems::DeliveryState;
-use crate::policy::parts;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::{effective, policies};
 

@@ -3,24 +3,24 @@
 
 use std::cell::OnceCell;
 
+use fasti_base::error::Object;
+use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
+use fasti_base::mutation::{Mutation, is};
+use fasti_events::parsed::Event;
+use fasti_policy::timeline::Timeline;
+use fasti_policy::{self as policy, PolicyKind, amendments, parts};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use super::finality;
 use super::interest::Interest;
 use super::row::Standing;
 use super::transitions::{self, Transition, is_canceled, kind_of};
-use crate::base::error::Object;
-use crate::base::ids::{OfficeId, OfficeIdentity, ResourceId};
-use crate::base::mutation::{Mutation, is};
-use crate::events::parsed::Event;
 use crate::model::PolicyView;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{DeliveryState, Filter};
-use crate::policy::timeline::Timeline;
-use crate::policy::{self, PolicyKind, amendments, parts};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::dated::Notable;

@@ -1,8 +1,9 @@
 //! Lists confirmed deliveries from a snapshot.
 
+use fasti_base::disk::DiskError;
+
 use super::rows::{confirmed, confirmed_after};
 use super::{Confirmed, SubscriptionId};
-use crate::base::disk::DiskError;
 use crate::model::lists::Page;
 use crate::model::{DeliveriesQuery, DeliveryStatus, DeliveryView, SubscriptionView};
 use crate::query::reader::Reader;

@@ -1,15 +1,15 @@
 //! The content of a delivery. Its event, payload and type all come from one version.
 
+use fasti_base::error::Object;
+use fasti_events::privacy::Privacy;
+use fasti_policy::write_back::Delivered;
+use fasti_policy::{self as policy, PolicyKind, STATUS, readable, text};
 use serde_json::{Value, json};
 
 use super::current::Current;
 use super::interest::Interest;
-use crate::base::error::Object;
-use crate::events::privacy::Privacy;
 use crate::model::PolicyView;
 use crate::model::systems::{Delivery, DeliveryState, Owed, Subscription, TargetKind};
-use crate::policy::write_back::Delivered;
-use crate::policy::{self, PolicyKind, STATUS, readable, text};
 use crate::query::views;
 use crate::state::present::RoomNotes;
 use crate::state::rules::{invitations, room_status};

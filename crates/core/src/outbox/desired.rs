@@ -2,6 +2,9 @@
 
 use std::cell::OnceCell;
 
+use fasti_policy::{self as policy, PolicyKind, parts};
+use fasti_replication::log::graph::Index;
+
 use super::current::Current;
 use super::interest::Interest;
 use super::revision::revision;
@@ -9,8 +12,6 @@ use super::row::Sent;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Filter, Subscription};
-use crate::policy::{self, PolicyKind, parts};
-use crate::replication::log::graph::Index;
 use crate::state::rules::history;
 
 /// Which systems need the event.

@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::ids::LogId;
+use fasti_base::ids::LogId;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::gossip::known::others;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use crate::model::BookingState;
 use crate::model::systems::DeliveryState;
 use crate::query::views;
-use crate::replication::gossip::Gossip;
-use crate::replication::gossip::known::others;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::effective;
 

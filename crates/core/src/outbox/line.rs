@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fasti_base::mutation::{Mutation, is};
+use fasti_base::time::{Instant, Now};
+use fasti_replication::log::graph::Index;
+
 use super::row::Holding;
-use crate::base::mutation::{Mutation, is};
-use crate::base::time::{Instant, Now};
 use crate::model::systems::owed::Breaker;
 use crate::model::systems::{DeliveryState, Owed, Subscription};
-use crate::replication::log::graph::Index;
 
 /// Attempts of a line that are under way at once: enough to keep a fast receiver busy while the disk syncs, and few
 /// enough for a slow one.

@@ -8,26 +8,26 @@
 
 use std::sync::Arc;
 
+use fasti_base::ids::OfficeId;
+use fasti_base::time::Now;
 use fasti_calendar::Series;
+use fasti_events::meeting::has_participants;
+use fasti_events::origin::{INVITE, UNMAILED, is_invited_elsewhere};
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
+use fasti_events::privacy::Privacy;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::gossip::known::others;
+use fasti_replication::notice::Topic;
+use fasti_replication::replica::Replica;
 use serde_json::json;
 
 use super::current::Current;
 use super::{Outbox, StepContext};
-use crate::base::ids::OfficeId;
-use crate::base::time::Now;
-use crate::events::meeting::has_participants;
-use crate::events::origin::{INVITE, UNMAILED, is_invited_elsewhere};
-use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
-use crate::events::privacy::Privacy;
 use crate::model::command::PutObject;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
 use crate::query::views::systems::said;
-use crate::replication::gossip::Gossip;
-use crate::replication::gossip::known::others;
-use crate::replication::notice::Topic;
-use crate::replication::replica::Replica;
 use crate::state::rules::history;
 
 /// The time that a new subscription's notice needs to reach linked offices, in milliseconds.

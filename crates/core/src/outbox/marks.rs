@@ -4,6 +4,12 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fasti_base::disk::{Table, key_text};
+use fasti_base::time::Now;
+use fasti_events::place::is_calendar;
+use fasti_policy::parts;
+use fasti_replication::log::graph::Index;
+
 use super::current::Current;
 use super::desired::{Desired, Presence, desired};
 use super::finality::{self, Finality};
@@ -11,13 +17,8 @@ use super::line::{Flight, Line};
 use super::plan::{Known, is_news, plan};
 use super::row::{Row, key};
 use super::{BACKLOG_STEP, Outbox, StepContext, WATCH_PAUSE, origin, progress, restored, revision};
-use crate::base::disk::{Table, key_text};
-use crate::base::time::Now;
-use crate::events::place::is_calendar;
 use crate::model::Appended;
 use crate::model::systems::{Backlog, DeliveryState, Format, Owed, Subscription, SubscriptionId};
-use crate::policy::parts;
-use crate::replication::log::graph::Index;
 use crate::state::rules::history;
 
 impl Outbox {

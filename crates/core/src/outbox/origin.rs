@@ -1,7 +1,8 @@
 //! Records whether Fasti created an event's copy in a synced calendar. Expiry deletes only those copies.
 
+use fasti_base::disk::{Pages, Table};
+
 use super::row::key;
-use crate::base::disk::{Pages, Table};
 use crate::model::systems::SubscriptionId;
 
 /// Prefix of the rows in [`Table::Meta`]. Unlike the other delivery state, they are in backups.

@@ -1,16 +1,17 @@
 //! Compares what a system holds with what it should hold. The result does not depend on why the event was marked.
 
+use fasti_base::mutation::{Mutation, is};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::PolicyKind;
+use fasti_replication::log::graph::Index;
+
 use super::desired::{Desired, Presence};
 use super::line::Slot;
 use super::origin::Origin;
 use super::revision;
 use super::row::{Row, Standing};
 use super::transitions::Transition;
-use crate::base::mutation::{Mutation, is};
-use crate::events::policy_terms::Policy;
 use crate::model::systems::DeliveryState;
-use crate::policy::PolicyKind;
-use crate::replication::log::graph::Index;
 
 const START: &str = PolicyKind::Start.as_str();
 const UPDATE: &str = PolicyKind::Update.as_str();

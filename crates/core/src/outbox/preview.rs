@@ -1,7 +1,8 @@
 //! The deliveries that a subscription would start with, computed without adding it.
 
+use fasti_base::error::CommandError;
+
 use super::{BACKLOG_STEP, Current, Line, Outbox, StepContext, delivery};
-use crate::base::error::CommandError;
 use crate::model::systems::subscription::check;
 use crate::model::systems::{
     Backlog, Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId,

@@ -6,12 +6,12 @@
 
 use std::marker::PhantomData;
 
+use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
+use fasti_replication::log::graph::Index;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::base::disk::{Disk, DiskError, Pages, Table, read};
 use crate::model::systems::{PROGRESS_ROWS, SubscriptionId};
-use crate::replication::log::graph::Index;
 
 /// The cursor of events without their own.
 pub(super) const START: Progress<Index> = Progress("c", PhantomData);

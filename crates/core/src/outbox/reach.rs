@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::codec::exactly;
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::Role;
+
 use super::concern::{Concern, Coverage};
-use crate::base::codec::exactly;
-use crate::base::error::CommandError;
-use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::systems::System;
 use crate::model::{OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView};
 use crate::outbox;
 use crate::query::viewer::Context;
 use crate::query::views::{systems::said, title};
-use crate::replication::gossip::Gossip;
-use crate::replication::log::graph::Index;
-use crate::replication::statement::Role;
 
 /// What the systems of an office have not confirmed, as far as it says; and how many more there are.
 pub(crate) fn unconfirmed(

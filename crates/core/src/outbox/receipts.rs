@@ -1,12 +1,12 @@
 //! Stores connectors' receipts, and lets erasure remove their content.
 
+use fasti_base::disk::Table;
+use fasti_base::ids::EntryHash;
 use serde_json::Value;
 
 use super::Outbox;
 use super::origin::{self, Origin};
 use super::row::key;
-use crate::base::disk::Table;
-use crate::base::ids::EntryHash;
 use crate::model::ImportEdit;
 use crate::model::systems::receipt::SplitReceipt;
 use crate::model::systems::{Agreed, SubscriptionId};

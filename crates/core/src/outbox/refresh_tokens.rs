@@ -3,10 +3,10 @@
 //! A row belongs to the token in a subscription's options, and lasts while any subscription has that one. So it survives
 //! other edits, is shared by subscriptions with the same credentials, and never overrides new credentials.
 
+use fasti_base::disk::{Disk, DiskError, Table, read};
 use sha2::{Digest as _, Sha256};
 
 use super::Outbox;
-use crate::base::disk::{Disk, DiskError, Table, read};
 use crate::model::systems::{Secret, Target};
 
 /// Prefix of the rows in [`Table::Meta`]. Backups include them.

@@ -2,22 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::Pages;
+use fasti_events::event::unflatten;
+use fasti_policy::fields::{OFFICES, Term};
+use fasti_policy::timeline::Timeline;
+use fasti_policy::{self as policy, PolicyKind, parts};
+use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
+
 use super::current::Current;
 use super::interest::Interest;
 use super::progress::CATCH_UP;
 use super::{Outbox, StepContext};
-use crate::base::disk::Pages;
-use crate::events::event::unflatten;
 use crate::model::systems::Subscription;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
-use crate::policy::fields::{OFFICES, Term};
-use crate::policy::timeline::Timeline;
-use crate::policy::{self, PolicyKind, parts};
-use crate::replication::bodies::receipts::Claim;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;

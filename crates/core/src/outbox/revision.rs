@@ -1,5 +1,9 @@
 //! The digests and facts by which a row tells whether a system's copy is current.
 
+use fasti_events::event;
+use fasti_events::parsed::Event;
+use fasti_policy::{self as policy, PolicyKind};
+use fasti_replication::log::graph::Index;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
@@ -7,12 +11,8 @@ use super::current::Current;
 use super::delivery::{room_notes, summary};
 use super::interest::Interest;
 use super::row::{Holding, Ruling, Standing};
-use crate::events::event;
-use crate::events::parsed::Event;
 use crate::model::PolicyState;
 use crate::model::systems::DeliveryState;
-use crate::policy::{self, PolicyKind};
-use crate::replication::log::graph::Index;
 use crate::state::approvals;
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::history;

@@ -9,13 +9,13 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, key_text};
+use fasti_policy::{PolicyKind, parts};
+use fasti_replication::log::graph::Index;
 use serde::{Deserialize, Serialize};
 
 use super::progress::{self, UPGRADED};
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text};
 use crate::model::systems::{Confirmed, DeliveryState, SubscriptionId};
-use crate::policy::{PolicyKind, parts};
-use crate::replication::log::graph::Index;
 
 const HEADER: [u8; 2] = [0, 1];
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::disk::{Disk, DiskError, Table, decoded, key_text, read, scan};
 use serde::de::DeserializeOwned;
 
 use super::row::{Row, key};
-use crate::base::disk::{Disk, DiskError, Table, decoded, key_text, read, scan};
 use crate::model::systems::{Agreed, Confirmed, Owed, Subscription, SubscriptionId};
 
 /// Decodes a whole table.

@@ -1,13 +1,14 @@
 //! What an office says of its external systems: signed, latest-only, and no part of the calendar. Whoever holds it and
 //! the entries knows of every event whether those systems confirmed it.
 
+use fasti_base::disk::Pages;
+use fasti_policy::parts;
+use fasti_replication::notice::ACK_HEADS_MAX;
+use fasti_replication::notice::systems::name_of;
+use fasti_replication::replica::Replica;
+
 use super::{Line, Outbox, progress};
-use crate::base::disk::Pages;
 use crate::model::systems::{Pause, System, SystemState, Systems};
-use crate::policy::parts;
-use crate::replication::notice::ACK_HEADS_MAX;
-use crate::replication::notice::systems::name_of;
-use crate::replication::replica::Replica;
 
 /// Largest statement in bytes: what doesn't fit is counted.
 const STATEMENT_BYTES_MAX: usize = 12 * 1024;

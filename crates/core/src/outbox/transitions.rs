@@ -3,16 +3,16 @@
 //! Deliveries carry only a policy's newest state, which names only the last publication's type.
 //! Filters consult the history so that a later publication cannot hide an earlier one.
 
+use fasti_base::ids::OfficeId;
 use fasti_calendar::Kind;
+use fasti_events::document::{Edit, Written, author, written_by};
+use fasti_events::parsed::Event;
+use fasti_events::policy_terms::{Policy, PolicyKind};
+use fasti_events::status::Status;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
-use crate::base::ids::OfficeId;
-use crate::events::document::{Edit, Written, author, written_by};
-use crate::events::parsed::Event;
-use crate::events::policy_terms::{Policy, PolicyKind};
-use crate::events::status::Status;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;

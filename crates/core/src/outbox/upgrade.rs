@@ -5,15 +5,16 @@
 //! - Releases 0.1 and 0.2 did not record which content a system accepted, and 0.1 wrote no receipts. A system gets a
 //!   policy again only if those releases left it with the wrong status or text.
 
+use fasti_base::disk::Table;
+use fasti_base::time::Now;
+use fasti_policy::text;
+use fasti_replication::log::graph::Index;
+
 use super::desired::desired;
 use super::progress::UPGRADED;
 use super::row::{Row, split};
 use super::{Current, DeliveryState, Outbox, StepContext, SubscriptionId, revision};
-use crate::base::disk::Table;
-use crate::base::time::Now;
 use crate::model::systems::subscription::Matches as _;
-use crate::policy::text;
-use crate::replication::log::graph::Index;
 use crate::state::rules::policies;
 
 /// In [`Table::Meta`]: the last UID that was reviewed, or `None` after all.

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use fasti_policy as policy;
+
 use super::viewer::Context;
 use super::views::terms;
 use crate::model::read_plan::{
     PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
 };
-use crate::policy;
 use crate::state::approvals::Policy;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts;

@@ -14,17 +14,23 @@ mod users;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+pub use collections::{Item, ItemHead, News};
+pub use documents::DocumentReference;
+use fasti_base::disk::{Disk, DiskError, Table, Viewer, decoded, key_text, read};
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_calendar::{Agenda, AgendaItem, Kind, Series, Span, Zone};
+use fasti_events::place::is_calendar;
+use fasti_events::privacy::Privacy;
+use fasti_events::schedule::Schedule;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+pub use preview::present;
+pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex, Subject};
+pub use search::{SearchIndex, SearchQuery};
 use serde_json::json;
+pub use users::{Commitments, Snapshot};
 
 use self::times::times_of;
-use crate::base::disk::{Disk, DiskError, Table, Viewer, decoded, key_text, read};
-use crate::base::error::{CommandError, Object, invalid};
-use crate::events::place::is_calendar;
-use crate::events::privacy::Privacy;
-use crate::events::schedule::Schedule;
 use crate::model::command::{AgendaQuery, EventsQuery};
 use crate::model::lists::Page;
 use crate::model::{
@@ -38,13 +44,6 @@ use crate::state::calendars::rows::{
     EFFECTIVE_SPAN, EffectiveRow, Stored, UNDATED, effective_key, time_key, time_of,
 };
 use crate::state::present::{self as presentation, Audience, Presented};
-
-pub use collections::{Item, ItemHead, News};
-pub use documents::DocumentReference;
-pub use preview::present;
-pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex, Subject};
-pub use search::{SearchIndex, SearchQuery};
-pub use users::{Commitments, Snapshot};
 
 /// The number of rows that a scan reads at a time.
 const ROWS_AT_ONCE: usize = 32;

@@ -20,26 +20,26 @@ mod review;
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, OfficeId, OfficeIdentity};
+use fasti_events::status::Status;
+use fasti_policy::{self as policy, Standing};
+use fasti_replication::gossip::latest::LatestNotices;
+use fasti_replication::log::graph::{Clock, Graph, Index};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
 use jiff::civil::Date;
 
 pub(crate) use self::excerpt::{receipt_proof, signed_runs};
 use self::gather::gather;
 use self::offices::Offices;
-use crate::base::error::CommandError;
-use crate::base::ids::{EntryHash, OfficeId, OfficeIdentity};
-use crate::events::status::Status;
 use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::model::evidence::{Evidence, Question};
 use crate::model::{
     AsOf, DatedReport, DraftSummary, ErasedView, PolicyReport, PolicyState, PolicyView,
     ReportDetail, ReportView, SignatureView,
 };
-use crate::policy::{self, Standing};
 use crate::query::report::dates::{Bounds, Writers};
-use crate::replication::gossip::latest::LatestNotices;
-use crate::replication::log::graph::{Clock, Graph, Index};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::approvals::Ignoring;
 use crate::state::rules::adoption::{Basis, Scope};

@@ -1,12 +1,13 @@
 //! The party for whom a read is made. There is no default.
 
-use crate::base::actor::Actor;
-use crate::base::error::CommandError;
-use crate::base::person::{PUBLIC, Person, PersonRole, Requester, UserRole};
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_base::person::{PUBLIC, Person, PersonRole, Requester, UserRole};
+use fasti_replication::replica::Replica;
+
 use crate::model::PrivateVisibility;
 use crate::model::command;
 use crate::model::command::compat::Command;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::present::Access;
 use crate::state::rules::{meetings, policies};

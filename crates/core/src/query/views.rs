@@ -14,23 +14,24 @@ pub(crate) mod terms;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::actor::Actor;
-use crate::base::error::CommandError;
-use crate::base::ids::{EntryHash, OfficeId};
-use crate::base::person::UserRole;
-use crate::events::parsed::Event;
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_base::person::UserRole;
+use fasti_events::parsed::Event;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::log::graph::Index;
+use fasti_replication::membership::roster::Member;
+use fasti_replication::notice::{Acknowledgement, Presence, SignedNotice, Topic};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::{MEMBER_EDITS, Role, Statement};
+
 use crate::model::lists::Page;
 use crate::model::{
     Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberStatus, NodeSummary,
     OfficeLinks, UnusedTicket, WrittenView,
 };
 use crate::query::viewer::Context;
-use crate::replication::gossip::Gossip;
-use crate::replication::log::graph::Index;
-use crate::replication::membership::roster::Member;
-use crate::replication::notice::{Acknowledgement, Presence, SignedNotice, Topic};
-use crate::replication::replica::Replica;
-use crate::replication::statement::{MEMBER_EDITS, Role, Statement};
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::working_copy::utc;

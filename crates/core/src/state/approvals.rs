@@ -5,17 +5,18 @@ mod quoted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
+use fasti_base::error::Object;
+use fasti_base::ids::{OfficeId, OfficeIdentity};
+use fasti_events::event::Flat;
+use fasti_events::origin::INVITE;
+use fasti_events::personal::{self, Aspect};
+use fasti_events::{event, responses};
+use fasti_policy::comparable;
+pub(crate) use fasti_replication::bodies::approval::*;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::log::row::Verdict;
+
 pub(crate) use self::quoted::Quoted;
-use crate::base::error::Object;
-use crate::base::ids::{OfficeId, OfficeIdentity};
-use crate::events::event::Flat;
-use crate::events::origin::INVITE;
-use crate::events::personal::{self, Aspect};
-use crate::events::{event, responses};
-use crate::policy::comparable;
-pub(crate) use crate::replication::bodies::approval::*;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::log::row::Verdict;
 
 /// The differences between two contents that do not make a new version. A bundle keeps the rule of its release.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -8,12 +8,13 @@ mod remarks;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::mutation::{Mutation, is};
+use fasti_policy::parts;
+use fasti_replication::log::entry::Run;
+use fasti_replication::replica::Replica;
+
 use self::effective::Projected;
-use crate::base::mutation::{Mutation, is};
 use crate::model::{Appended, Rsvp};
-use crate::policy::parts;
-use crate::replication::log::entry::Run;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::changes::Change;
 use crate::state::calendars::documents::Changed;

@@ -5,19 +5,19 @@
 
 mod rooms;
 
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeId;
+use fasti_events::event;
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::personal::Personal;
+use fasti_events::place::content;
+use fasti_events::privacy::{self, Privacy};
+use fasti_events::status::Status;
+use fasti_policy::parts;
 use serde_json::json;
 
 pub(crate) use self::rooms::RoomNotes;
-use crate::base::error::Object;
-use crate::base::ids::OfficeId;
-use crate::events::event;
-use crate::events::overrides::OVERRIDES;
-use crate::events::personal::Personal;
-use crate::events::place::content;
-use crate::events::privacy::{self, Privacy};
-use crate::events::status::Status;
 use crate::model::{ApprovalStatus, EventText, EventView};
-use crate::policy::parts;
 
 /// The reader of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

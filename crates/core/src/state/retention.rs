@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::ids::EntryHash;
-use crate::replication::bodies::retention::cleanup::Cleanup;
-pub(crate) use crate::replication::bodies::retention::*;
-use crate::replication::log::entry::About;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::log::row::Verdict;
+use fasti_base::ids::EntryHash;
+use fasti_replication::bodies::retention::cleanup::Cleanup;
+pub(crate) use fasti_replication::bodies::retention::*;
+use fasti_replication::log::entry::About;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::log::row::Verdict;
 
 /// Joins the reasons of several holds on one calendar or event.
 pub(crate) const SEPARATOR: &str = "; ";

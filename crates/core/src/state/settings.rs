@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::Zone;
+use fasti_replication::bodies::setting::Setting;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::log::row::Verdict;
 use jiff::Timestamp;
 use jiff::civil::Date;
-
-use crate::replication::bodies::setting::Setting;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::log::row::Verdict;
 
 /// The settings with any verdict.
 #[derive(Clone, Default)]

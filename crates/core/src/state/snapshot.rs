@@ -1,14 +1,14 @@
-//! The part of a policy's record that [`crate::policy::effects`] compares.
+//! The part of a policy's record that [`fasti_policy::effects`] compares.
 
 use std::collections::BTreeMap;
 
+use fasti_base::ids::OfficeIdentity;
+use fasti_policy::duties::Request;
+use fasti_policy::effects::{Answers, Comparison, Detail, Effects, Facts, Named, Office, differs};
+use fasti_policy::{self as policy, selection};
+use fasti_replication::statement::Role;
 use jiff::civil::Date;
 
-use crate::base::ids::OfficeIdentity;
-use crate::policy::duties::Request;
-use crate::policy::effects::{Answers, Comparison, Detail, Effects, Facts, Named, Office, differs};
-use crate::policy::{self, selection};
-use crate::replication::statement::Role;
 use crate::state::approvals::{Ignoring, substance};
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::record::PolicyRecord;

@@ -1,10 +1,11 @@
 //! The author's time that an edit states: its sender's, but never one before that of a value that it replaces.
 
-use crate::events::event::FieldEdits;
-use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
-use crate::policy::sender_time::LEAD_MAX;
-use crate::replication::replica::Replica;
-use crate::replication::statement::annotation::FieldNotes;
+use fasti_events::event::FieldEdits;
+use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};
+use fasti_policy::sender_time::LEAD_MAX;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::annotation::FieldNotes;
+
 use crate::state::CalendarState;
 
 /// When the author of a command made its changes.

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::mutation::{Mutation, is};
+use fasti_base::mutation::{Mutation, is};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::annotation::Annotation;
+
 use crate::model::command::ReasonOutcome;
-use crate::replication::replica::Replica;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::CalendarState;
 use crate::state::rules::history;
 

@@ -5,30 +5,31 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::account::UserId;
-use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Condition, Object};
-use crate::base::ids::EntryHash;
-use crate::base::level::Activate;
-use crate::base::person::{Tag, User};
-use crate::events::edit_note::EditNote;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::parsed::Event;
-use crate::events::personal::Personal;
-use crate::events::place::{Place, REMOVED, is_calendar, known_as};
-use crate::policy::id_in;
-use crate::policy::marks::REVIEW_PATH;
-use crate::policy::outcomes::{self, FieldOutcome, OutcomeKind};
-use crate::query::viewer::Context;
-use crate::replication::bodies::receipts::SignOff;
-use crate::replication::bodies::resource::Reservation;
-use crate::replication::log::entry::BODY_BYTES_MAX;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::{Branch, Draft, Replica};
-use crate::replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
-use crate::replication::statement::{
+use fasti_base::account::UserId;
+use fasti_base::actor::Actor;
+use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::ids::EntryHash;
+use fasti_base::level::Activate;
+use fasti_base::person::{Tag, User};
+use fasti_events::edit_note::EditNote;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::parsed::Event;
+use fasti_events::personal::Personal;
+use fasti_events::place::{Place, REMOVED, is_calendar, known_as};
+use fasti_policy::id_in;
+use fasti_policy::marks::REVIEW_PATH;
+use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
+use fasti_replication::bodies::receipts::SignOff;
+use fasti_replication::bodies::resource::Reservation;
+use fasti_replication::log::entry::BODY_BYTES_MAX;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::{Branch, Draft, Replica};
+use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
+use fasti_replication::statement::{
     Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
+
+use crate::query::viewer::Context;
 use crate::state::CalendarState;
 use crate::state::approvals::{Approval, FourEyes};
 use crate::state::calendars::copies::{self, RecordedHome};

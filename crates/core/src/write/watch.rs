@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::events::parsed::Event;
+use fasti_events::parsed::Event;
+use fasti_policy::effects::{Effects, Named};
+use fasti_policy::{self as policy, FieldOutcome};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
+
 use crate::model::command::ReasonOutcome;
-use crate::policy::effects::{Effects, Named};
-use crate::policy::{self, FieldOutcome};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::approvals::Approval;
 use crate::state::calendars::documents::edit_of;

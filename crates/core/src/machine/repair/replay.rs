@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::disk::{Disk, DiskError, Table};
-use crate::replication::log::block::BLOCK;
-use crate::replication::log::entry::{Bundle, ENTRIES_MAX, Entry, Run};
-use crate::replication::log::{Entries, count};
+use fasti_base::disk::{Disk, DiskError, Table};
+use fasti_replication::log::block::BLOCK;
+use fasti_replication::log::entry::{Bundle, ENTRIES_MAX, Entry, Run};
+use fasti_replication::log::{Entries, count};
 
 /// Passes on the readable entries in order, in the smallest bundles in which every run ends with a signature.
 /// Returns a lower bound on the log's length.

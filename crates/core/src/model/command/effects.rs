@@ -1,10 +1,11 @@
 //! Wrappers that make any write report its effects on policies, or predict them.
 
+use fasti_base::error::CommandError;
+use fasti_policy::FieldOutcome;
+use fasti_policy::effects::Effects;
+
 use super::ReasonOutcome;
 use super::compat::{Answer, Command, Reply, Request};
-use crate::base::error::CommandError;
-use crate::policy::FieldOutcome;
-use crate::policy::effects::Effects;
 
 /// A write whose answer also has its effects on policies.
 #[derive(Clone, Debug)]

@@ -1,9 +1,8 @@
 //! Requests that are safe to retry.
 
+use fasti_events::event::canonical;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
-
-use crate::events::event::canonical;
 
 requests! {
     /// Record an idempotency key for work that is not a single command.

@@ -1,8 +1,9 @@
 //! A wrapper that gives any write to a policy, and any decision, a reason.
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_replication::bodies::approval::REASON_BYTES_MAX;
+
 use super::compat::{Answer, Command, Reply, Request};
-use crate::base::error::{CommandError, invalid};
-use crate::replication::bodies::approval::REASON_BYTES_MAX;
 
 /// An author's explanation, which all offices can read. The default is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,7 +1,8 @@
 //! Released requests for parts of long lists. `compat::commands` answers them with the queries of `model::lists`.
 
+use fasti_base::ids::ResourceId;
+
 use super::{Answer, Command};
-use crate::base::ids::ResourceId;
 use crate::model::{
     BookingView, BookingsQuery, Conflict, ConflictCursor, ConflictsQuery, SelectedConflict,
 };

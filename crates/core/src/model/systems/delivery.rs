@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 use serde_json::Value;
 
 use super::owed::{DeliveryState, Outcome};
 use super::subscription::{Subscription, SubscriptionId};
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, NetworkId, OfficeId};
 
 /// A state of an event, on its way to a system.
 #[derive(Clone, Debug, PartialEq)]

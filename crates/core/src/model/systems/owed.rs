@@ -1,9 +1,8 @@
 //! What is owed to a system: of each event its newest state, until that is confirmed or given up. When to try again.
 
+use fasti_base::ids::EntryHash;
+use fasti_base::time::{Rng, SECOND};
 use serde::{Deserialize, Serialize};
-
-use crate::base::ids::EntryHash;
-use crate::base::time::{Rng, SECOND};
 
 /// The first pause after a failure; each further one is half as long again, so that what a target refuses by chance is
 /// through within minutes even after a dozen failures. The same for whole targets.

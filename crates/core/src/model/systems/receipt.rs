@@ -6,14 +6,14 @@
 //!
 //! Up to store format 8, a receipt was one JSON object. Decoding divides it.
 
+use fasti_base::error::Object;
 use fasti_calendar::ical::{NO_UID, fingerprint};
+use fasti_events::place::KNOWN_AS;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::kind::TargetKind;
-use crate::base::error::Object;
-use crate::events::place::KNOWN_AS;
 
 /// Marks the state of a feed's or a mailed event, which is all that its erasure leaves.
 pub const ERASED: &str = "fasti:erased";

@@ -3,15 +3,15 @@
 
 use std::fmt;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_policy::PolicyKind;
+use fasti_replication::membership::roster::Roster;
+use fasti_replication::notice::systems::ATTENDEES_TAG;
+pub use fasti_replication::notice::systems::Filter;
 use serde::{Deserialize, Serialize};
 
 use super::kind::{Direction, TargetKind};
-use crate::base::error::CommandError;
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::policy::PolicyKind;
-use crate::replication::membership::roster::Roster;
-use crate::replication::notice::systems::ATTENDEES_TAG;
-pub use crate::replication::notice::systems::Filter;
 
 /// Most subscriptions of a node: as many as its status has room to tell of.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
@@ -332,7 +332,7 @@ impl Subscription {
     /// # Errors
     /// Bytes that [`Subscription::encode`] didn't make.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        crate::base::codec::exactly(bytes)
+        fasti_base::codec::exactly(bytes)
     }
 }
 

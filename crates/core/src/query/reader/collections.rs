@@ -2,20 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::disk::{DiskError, Table, decoded, key_text, read, scan};
+use fasti_base::error::Object;
+use fasti_base::person::Tag;
 use fasti_calendar::Kind;
+use fasti_events::personal::Personal;
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
+use fasti_replication::log::Entries;
+use fasti_replication::log::row::Row;
+use fasti_replication::statement::Statement;
 use serde_json::json;
 
 use super::Reader;
-use crate::base::disk::{DiskError, Table, decoded, key_text, read, scan};
-use crate::base::error::Object;
-use crate::base::person::Tag;
-use crate::events::personal::Personal;
-use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
 use crate::model::Rsvp;
 use crate::model::lists::Page;
-use crate::replication::log::Entries;
-use crate::replication::log::row::Row;
-use crate::replication::statement::Statement;
 use crate::state::calendars::rows::{
     ChangeRow, EffectiveRow, LAST_NUMBER, MAY_WRITE, NUMBERING, OFFICE_NAME, Placed, Stored,
     change_place, departure_key, last_in, place_key,
@@ -95,10 +95,10 @@ impl Reader<'_> {
 
     /// The size of the largest iCalendar object that the network's feature level allows, in bytes.
     pub fn upload_bytes_max(&self) -> Result<usize, DiskError> {
-        let level: crate::base::level::Level = self.fact(crate::state::calendars::rows::LEVEL)?;
-        Ok(crate::replication::log::entry::Capacity::at(level)
+        let level: fasti_base::level::Level = self.fact(crate::state::calendars::rows::LEVEL)?;
+        Ok(fasti_replication::log::entry::Capacity::at(level)
             .bytes
-            .min(crate::events::event::ICALENDAR_BYTES_MAX))
+            .min(fasti_events::event::ICALENDAR_BYTES_MAX))
     }
 
     /// What this office is called.

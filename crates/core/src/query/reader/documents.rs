@@ -1,13 +1,14 @@
 //! Finds the policies that name documents, in any version.
 
+use fasti_base::disk::{DiskError, Table, decoded, key_text, read, scan};
+use fasti_events::event::Flat;
+use fasti_policy as policy;
+use fasti_policy::documents::{self, Document, DocumentHash};
+use fasti_replication::log::Entries;
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::row::Verdict;
+
 use super::Reader;
-use crate::base::disk::{DiskError, Table, decoded, key_text, read, scan};
-use crate::events::event::Flat;
-use crate::policy;
-use crate::policy::documents::{self, Document, DocumentHash};
-use crate::replication::log::Entries;
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::Verdict;
 use crate::state::calendars::document_index::{NAMED, VERSION};
 use crate::state::calendars::private::Overlay;
 

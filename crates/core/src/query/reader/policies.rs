@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{DiskError, Table, key_text, scan};
+use fasti_policy::{self as policy, parts};
+use fasti_replication::statement::Statement;
+
 use super::Reader;
-use crate::base::disk::{DiskError, Table, key_text, scan};
-use crate::policy::{self, parts};
-use crate::replication::statement::Statement;
 
 impl Reader<'_> {
     /// The IDs of all events that may be policies, regardless of the viewer.

@@ -1,10 +1,10 @@
 //! What a newcomer is shown before it has the log: all that takes place from some moment on, and what has no time.
 
+use fasti_base::disk::{Disk, DiskError};
+use fasti_replication::gossip::message::Message;
 use jiff::Timestamp;
 
 use super::Reader;
-use crate::base::disk::{Disk, DiskError};
-use crate::replication::gossip::message::Message;
 use crate::state::present::Audience;
 
 /// Bytes of events in a message.

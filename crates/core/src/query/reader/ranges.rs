@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{Disk, DiskError, Table};
 use fasti_calendar::Span;
+use fasti_events::place::is_calendar;
 use jiff::civil::DateTime;
 
-use crate::base::disk::{Disk, DiskError, Table};
-use crate::events::place::is_calendar;
 use crate::state::calendars::people::COMPLETE;
 use crate::state::calendars::rows::{FIRST_OCCURRENCE, local_seconds, time_key, time_of};
 

@@ -5,13 +5,14 @@ mod prefilter;
 mod signature;
 mod text;
 
+use fasti_base::disk::{DiskError, Table, decoded};
+use fasti_events::privacy::BUSY;
+
 use self::index::Candidate;
 pub use self::index::SearchIndex;
 use self::prefilter::Prefilter;
 use self::text::{Searchable, plain};
 use super::Reader;
-use crate::base::disk::{DiskError, Table, decoded};
-use crate::events::privacy::BUSY;
 use crate::model::lists::Page;
 use crate::model::{EventText, EventView, Version};
 use crate::state::calendars::rows::{EffectiveRow, Stored, effective_key};

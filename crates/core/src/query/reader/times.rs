@@ -2,11 +2,11 @@
 
 use std::fmt;
 
+use fasti_base::error::Object;
+use fasti_events::overrides::OVERRIDES;
 use serde::de::{IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use crate::base::error::Object;
-use crate::events::overrides::OVERRIDES;
 use crate::model::EventText;
 
 /// An override may patch any member, so an event that has one is read whole.

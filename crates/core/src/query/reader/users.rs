@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use fasti_base::account::Account;
+use fasti_base::disk::{Disk, DiskError, Table, Viewer};
+use fasti_base::error::Object;
+use fasti_base::person::{PUBLIC, Person, Tag, User, UserRole};
+use fasti_events::address;
+use fasti_events::place::CALENDAR_UIDS;
+use fasti_events::policy_terms::Policy;
+use fasti_policy::{POLICIES, parts};
 use jiff::Timestamp;
 
 use super::Reader;
-use crate::base::account::Account;
-use crate::base::disk::{Disk, DiskError, Table, Viewer};
-use crate::base::error::Object;
-use crate::base::person::{PUBLIC, Person, Tag, User, UserRole};
-use crate::events::address;
-use crate::events::place::CALENDAR_UIDS;
-use crate::events::policy_terms::Policy;
 use crate::model::{EventText, EventView, Version};
-use crate::policy::{POLICIES, parts};
 use crate::state::calendars::dated::{is_draft, is_erased_draft};
 use crate::state::calendars::people::{
     EventPeople, is_private_per_user, read_account, read_people, read_personal,

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::error::Object;
-use crate::events::event::{self, Flat, Leaf};
-use crate::events::policy_terms::Policy;
+use fasti_base::error::Object;
+use fasti_events::event::{self, Flat, Leaf};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::amendments::path_in;
+use fasti_policy::marks;
+use fasti_policy::selection::{self, covers};
+use fasti_replication::log::graph::Index;
+
 use crate::model::WrittenView;
-use crate::policy::amendments::path_in;
-use crate::policy::marks;
-use crate::policy::selection::{self, covers};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::{Ignoring, What, substance};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;

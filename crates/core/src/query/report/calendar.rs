@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_events::event::LeafExt as _;
+use fasti_events::status::Status;
+use fasti_policy::fields::AMENDMENTS;
+use fasti_policy::write_back::record_of;
+use fasti_policy::{self as policy, parts, paths};
+use fasti_replication::statement::Statement;
 use serde_json::{Value, json};
 
-use crate::base::disk::Disk;
-use crate::base::error::CommandError;
-use crate::events::event::LeafExt as _;
-use crate::events::status::Status;
 use crate::model::read_plan::PolicyCalendarPlan;
-use crate::policy::fields::AMENDMENTS;
-use crate::policy::write_back::record_of;
-use crate::policy::{self, parts, paths};
 use crate::query::reader::Reader;
 use crate::query::views::terms;
-use crate::replication::statement::Statement;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 

@@ -2,24 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::Object;
+use fasti_events::policy_terms::Policy;
+use fasti_policy::duties::{DutyState, Request};
+use fasti_policy::effects::Effects;
+use fasti_policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, Term};
+use fasti_policy::{amendments, display, marks, text};
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::Role;
 use jiff::civil::Date;
 use serde_json::Value;
 
 use super::offices::Offices;
-use crate::base::error::Object;
-use crate::events::policy_terms::Policy;
 use crate::model::{
     Compliance, FlagView, KeyReplacement, OfficeDuties, PeriodView, PolicyRefusal, ReportDetail,
     SignOffRecord, UncheckedApproval,
 };
-use crate::policy::duties::{DutyState, Request};
-use crate::policy::effects::Effects;
-use crate::policy::fields::{AMENDMENTS, DUE, END, OFFICES, START, SUSPENDED, Term};
-use crate::policy::{amendments, display, marks, text};
 use crate::query::views::{reasons, terms};
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::{Rejection, Verdict};
-use crate::replication::statement::Role;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Scope, approvals_in};

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::ids::OfficeId;
-use crate::events::event;
-use crate::replication::bodies::receipts::Claim;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
+use fasti_base::ids::OfficeId;
+use fasti_events::event;
+use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use crate::state::rules::history;
 use crate::state::rules::record::versions::{PolicyVersion, Source};
 use crate::state::{CalendarState, approvals};

@@ -10,10 +10,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::ids::{OfficeId, OfficeIdentity};
-use crate::replication::gossip::clocks::APART;
-use crate::replication::log::graph::{Clock, Graph, Index};
-use crate::replication::replica::Replica;
+use fasti_base::ids::{OfficeId, OfficeIdentity};
+use fasti_replication::gossip::clocks::APART;
+use fasti_replication::log::graph::{Clock, Graph, Index};
+use fasti_replication::replica::Replica;
 
 /// Two clocks that are apart from the others', one this way and one that, are still taken for right.
 const LEEWAY: i64 = 2 * APART;

@@ -3,24 +3,24 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::{CommandError, Object};
+use fasti_base::ids::EntryHash;
+use fasti_base::person::UserRole;
+use fasti_events::event;
+use fasti_policy::effects::{Comparison, Detail, Effects, Facts, Named, effects};
+use fasti_policy::{self as policy, amendments, selection};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Annotation;
 use jiff::civil::Date;
 
-use crate::base::disk::Disk;
-use crate::base::error::{CommandError, Object};
-use crate::base::ids::EntryHash;
-use crate::base::person::UserRole;
-use crate::events::event;
 use crate::model::lists::Page;
 use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{
     ChangeName, HistoryEntry, PolicyRefusal, VersionName, VersionState, WrittenView,
 };
-use crate::policy::effects::{Comparison, Detail, Effects, Facts, Named, effects};
-use crate::policy::{self, amendments, selection};
 use crate::query::viewer::Context;
 use crate::query::views;
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::approvals::What;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::Scope;

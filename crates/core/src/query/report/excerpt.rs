@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::NetworkId;
+use fasti_policy::timeline::Timeline;
+use fasti_replication::bodies::receipts::{Claim, RECEIPTS};
+use fasti_replication::log::entry::{Erased, Link, Run, first_prev};
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
+
 use super::{look, uids};
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::NetworkId;
 use crate::model::command::{EvidenceQuery, ReceiptProofQuery};
 use crate::model::receipt_proof::{RECEIPT_PROOF_BYTES_MAX, ReceiptProof};
-use crate::policy::timeline::Timeline;
-use crate::replication::bodies::receipts::{Claim, RECEIPTS};
-use crate::replication::log::entry::{Erased, Link, Run, first_prev};
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::record::PolicyRecord;

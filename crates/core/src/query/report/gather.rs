@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_replication::log::graph::Index;
+use fasti_replication::notice::SignedNotice;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
+
 use super::Cut;
-use crate::base::error::{CommandError, invalid};
 use crate::model::evidence::{Evidence, Question, Selection};
-use crate::replication::log::graph::Index;
-use crate::replication::notice::SignedNotice;
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
 use crate::state::rules::adoption::Scope;

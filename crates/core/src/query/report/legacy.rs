@@ -1,15 +1,15 @@
 //! The parts of Fasti 0.1's report that have changed since. Its bundles contain the report and are compared byte for byte,
 //! so this logic must not change.
 
+use fasti_base::ids::OfficeId;
+use fasti_replication::gossip::latest::LatestNotices;
+use fasti_replication::log::graph::Index;
+use fasti_replication::notice::Topic;
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::Cut;
-use crate::base::ids::OfficeId;
 use crate::model::{HolderView, ReportView};
-use crate::replication::gossip::latest::LatestNotices;
-use crate::replication::log::graph::Index;
-use crate::replication::notice::Topic;
-use crate::replication::replica::Replica;
 use crate::state::calendars::acknowledgments::stored_heads;
 
 /// The members of a policy in a 0.1 report.

@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::Object;
+use fasti_base::ids::{EntryHash, OfficeId, OfficeIdentity};
+use fasti_policy::DutyState;
+use fasti_policy::duties::Request;
+use fasti_policy::timeline::Timeline;
+use fasti_replication::bodies::receipts::{Claim, RECEIPTS};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::{Role, Statement};
 use jiff::civil::Date;
 
 use super::Cut;
 use super::confirmed::Rivals;
-use crate::base::error::Object;
-use crate::base::ids::{EntryHash, OfficeId, OfficeIdentity};
 use crate::model::{
     Compliance, EvidenceView, HolderView, OfficeEvidence, VersionReport, VersionTotals,
 };
-use crate::policy::DutyState;
-use crate::policy::duties::Request;
-use crate::policy::timeline::Timeline;
-use crate::replication::bodies::receipts::{Claim, RECEIPTS};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::{Role, Statement};
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
 use crate::state::rules::history;

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_policy::duties::Request;
+use fasti_policy::timeline::Period;
+use fasti_policy::{self as policy, Standing};
+use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 
-use crate::base::disk::Disk;
-use crate::base::error::CommandError;
 use crate::model::read_plan::{EndedWork, PolicyCalendarPlan, PolicyOutline, SeparateRejection};
-use crate::policy::duties::Request;
-use crate::policy::timeline::Period;
-use crate::policy::{self, Standing};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::{PolicyRecord, approval, endings};

@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_events::event;
+use fasti_policy as policy;
+use fasti_replication::log::entry::{Ed25519, Signer};
+use fasti_replication::replica::{Limits, Replica};
+use fasti_replication::statement::{EDIT, RECEIPT, Statement};
+
 use super::proof::ProofError;
 use super::{Cut, uid_candidates, view};
-use crate::base::disk::Disk;
-use crate::events::event;
 use crate::model::evidence::Evidence;
 use crate::model::{DatedReport, ReportView};
-use crate::policy;
-use crate::replication::log::entry::{Ed25519, Signer};
-use crate::replication::replica::{Limits, Replica};
-use crate::replication::statement::{EDIT, RECEIPT, Statement};
 use crate::state::CalendarState;
 use crate::state::rules::{history, policies};
 

@@ -7,14 +7,17 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::{EntryHash, OfficeIdentity};
+use fasti_base::person::UserRole;
+use fasti_replication::log::graph::{Clock, Index};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
 use jiff::civil::Date;
 
 use super::past::cut_off_policies;
 use super::{Cut, describe, look, stands_alone, uid_candidates, uids};
-use crate::base::disk::Disk;
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::{EntryHash, OfficeIdentity};
-use crate::base::person::UserRole;
 use crate::model::command::EvidenceQuery;
 use crate::model::lists::Page;
 use crate::model::read_plan::{PolicyRange, ReadPlan, ReadScope, full_batch};
@@ -24,9 +27,6 @@ use crate::model::{
 };
 use crate::query::viewer::Context;
 use crate::query::views;
-use crate::replication::log::graph::{Clock, Index};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;

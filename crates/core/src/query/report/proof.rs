@@ -6,14 +6,24 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::codec::exactly;
+use fasti_base::disk::{Disk, DiskError, Memory, Scratch};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
+use fasti_base::level::Level;
+use fasti_events::event::canonical;
+use fasti_policy as policy;
+use fasti_replication::gossip::latest::LatestNotices;
+use fasti_replication::log::entry::{
+    About, Ed25519, Erased, Link, Run, Signature, Signer, Verifier,
+};
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::{Chunks, Entries};
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::{Limits, Refused, Replica};
+use fasti_replication::statement::{FOUR_EYES, RECEIPT, is_for_all, is_replayed};
 use serde::{Deserialize, Serialize};
 
-use crate::base::codec::exactly;
-use crate::base::disk::{Disk, DiskError, Memory, Scratch};
-use crate::base::error::CommandError;
-use crate::base::ids::{EntryHash, NetworkId, OfficeId};
-use crate::base::level::Level;
-use crate::events::event::canonical;
 pub use crate::model::evidence::{Evidence, Question};
 use crate::model::evidence::{Selection, digest};
 pub use crate::model::receipt_proof::{
@@ -21,17 +31,7 @@ pub use crate::model::receipt_proof::{
     RECEIPT_PROOF_BYTES_MAX, ReceiptProof, ReceiptProofError,
 };
 use crate::model::{Compliance, DatedReport, ReportView};
-use crate::policy;
 use crate::query::report::{legacy, report_of_all};
-use crate::replication::gossip::latest::LatestNotices;
-use crate::replication::log::entry::{
-    About, Ed25519, Erased, Link, Run, Signature, Signer, Verifier,
-};
-use crate::replication::log::graph::Index;
-use crate::replication::log::{Chunks, Entries};
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::{Limits, Refused, Replica};
-use crate::replication::statement::{FOUR_EYES, RECEIPT, is_for_all, is_replayed};
 use crate::state::{CalendarState, derive};
 
 /// Most bytes of entries, by a count that is above what they need in memory: some 400,000 changes of an event. What a

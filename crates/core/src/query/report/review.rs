@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_policy::DutyState;
+use fasti_policy::duties::Request;
+use fasti_policy::effects::Detail;
+
 use super::Cut;
 use super::offices::Offices;
-use crate::base::disk::Disk;
-use crate::base::error::CommandError;
 use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{AsOf, DutyView, NumberedVersion, OwedSignOff, PolicyReview};
-use crate::policy::DutyState;
-use crate::policy::duties::Request;
-use crate::policy::effects::Detail;
 use crate::query::views;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::permissions::check_public;
@@ -29,7 +30,7 @@ impl ReadPlan {
         self.with_policy(disk, |record| {
             // An ordinary event has no versions to report until it is approved.
             let is_policy =
-                crate::policy::id_in(&record.uid, record.working().event.object()).is_some();
+                fasti_policy::id_in(&record.uid, record.working().event.object()).is_some();
             let all = record.versions();
             let mut numbered = all.numbers(record.scope).into_iter().zip(&all.listed);
             let (_, version) = numbered.find(|(found, _)| *found == number)?;

@@ -2,16 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_base::person::{PUBLIC, UserRole};
+use fasti_booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
+use fasti_events::address;
+use fasti_policy::parts;
+use fasti_replication::bodies::resource::Slot;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use serde_json::json;
 
 use super::choices::conflict_value;
 use super::title;
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::base::person::{PUBLIC, UserRole};
-use crate::booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
-use crate::events::address;
 use crate::model::command::Free;
 use crate::model::lists::{Batch, ListBookings, Page};
 use crate::model::systems::RoomTaken;
@@ -19,11 +23,7 @@ use crate::model::{
     Act, BookingState, BookingView, BookingsQuery, ChoiceView, ConflictKind, ConflictView,
     FreeView, OwnerView, ResourceView, WinnerView, conflict_id,
 };
-use crate::policy::parts;
 use crate::query::viewer::Context;
-use crate::replication::bodies::resource::Slot;
-use crate::replication::replica::Replica;
-use crate::replication::statement::Role;
 use crate::state::CalendarState;
 use crate::state::rules::bookings::{self, state};
 use crate::state::rules::{meeting_rooms, meetings, permissions, staff};

@@ -1,10 +1,10 @@
 //! The parts that all views of conflicts have.
 
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use crate::model::{ChoiceView, ConflictValue, SignatureView};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::rules::history::signature;
 
 pub(super) fn choice(keep: impl Into<Value>, effect: impl Into<String>) -> ChoiceView {

@@ -6,18 +6,18 @@ mod of_schedules;
 
 use std::sync::Arc;
 
+use fasti_base::ids::LogId;
+use fasti_replication::replica::Replica;
 use serde_json::json;
 
 use super::choices::{choice, conflict_value};
 use super::{ITEMS_PER_STEP, bookings};
-use crate::base::ids::LogId;
 use crate::model::lists::{Batch, ListConflicts, Page};
 use crate::model::{
     ConflictCounts, ConflictCursor, ConflictKind, ConflictView, ConflictsQuery, Position,
     SelectedConflict, conflict_id,
 };
 use crate::query::viewer::Context;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::conflicts::{self, Conflict};

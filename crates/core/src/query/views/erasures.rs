@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fasti_base::actor::RETENTION;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::gossip::known::awaited_revoked_keys;
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::{Role, Statement};
+
 use super::ITEMS_PER_STEP;
-use crate::base::actor::RETENTION;
-use crate::base::ids::{EntryHash, OfficeId};
 use crate::model::lists::{Batch, ListErasures, Page};
 use crate::model::{AwaitedOffice, ErasureDetails, ErasureState, ErasureView, PersonErasureView};
 use crate::query::viewer::Context;
-use crate::replication::gossip::Gossip;
-use crate::replication::gossip::known::awaited_revoked_keys;
-use crate::replication::log::graph::Index;
-use crate::replication::statement::{Role, Statement};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::{count_erased, signature};
 

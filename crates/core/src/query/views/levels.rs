@@ -1,9 +1,9 @@
 //! Which members support which feature level.
 
-use crate::base::level::{Level, LevelView, OfficeLevel};
-use crate::replication::gossip::Gossip;
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::Replica;
+use fasti_base::level::{Level, LevelView, OfficeLevel};
+use fasti_replication::gossip::Gossip;
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::Replica;
 
 pub(crate) fn view(log: &Replica, gossip: &Gossip) -> LevelView {
     let supported = log.levels().supported();

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::ids::{OfficeId, OfficeIdentity};
+use fasti_base::ids::{OfficeId, OfficeIdentity};
+use fasti_replication::replica::Replica;
+
 use crate::model::{KeyView, OfficeView};
-use crate::replication::replica::Replica;
 use crate::state::rules::history::signature;
 
 pub(crate) fn all(log: &Replica) -> Vec<OfficeView> {

@@ -1,14 +1,15 @@
 //! Policies with their approval state, and the actions that the user can take.
 
-use crate::base::actor::Actor;
-use crate::base::error::CommandError;
-use crate::base::person::UserRole;
-use crate::events::parsed::Event;
-use crate::events::policy_terms::Policy;
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_base::person::UserRole;
+use fasti_events::parsed::Event;
+use fasti_events::policy_terms::Policy;
+use fasti_policy::duties::may_sign;
+use fasti_replication::bodies::receipts::SIGN_OFFS;
+use fasti_replication::replica::Replica;
+
 use crate::model::{Act, EventView, PolicyState, PolicyView};
-use crate::policy::duties::may_sign;
-use crate::replication::bodies::receipts::SIGN_OFFS;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::REJECTIONS;
 use crate::state::calendars::working_copy::WorkingCopy;

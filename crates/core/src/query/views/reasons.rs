@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Annotation;
+
 use crate::model::ReasonView;
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::signature;

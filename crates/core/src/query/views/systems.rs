@@ -1,11 +1,12 @@
 //! External systems, as their offices say.
 
-use crate::base::ids::OfficeId;
+use fasti_base::ids::OfficeId;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::Replica;
+
 use crate::model::SystemView;
 use crate::model::systems::Systems;
-use crate::replication::gossip::Gossip;
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::Replica;
 
 /// All external systems, by office, as their offices say.
 pub(crate) fn systems(log: &Replica, gossip: &Gossip) -> Vec<SystemView> {

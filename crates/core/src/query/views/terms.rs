@@ -1,17 +1,17 @@
 //! A policy's terms and timeline for one office, and the network's settings for policies.
 
+use fasti_base::actor::Actor;
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeIdentity;
+use fasti_policy::fields::ID;
+use fasti_policy::timeline::Period;
+use fasti_policy::{self as policy, Standing, amendments, display, paragraphs, text};
 use jiff::civil::Date;
 
-use crate::base::actor::Actor;
-use crate::base::error::Object;
-use crate::base::ids::OfficeIdentity;
 use crate::model::{
     ApprovalView, ChangedTerm, DatedPolicy, FieldView, PendingChange, PeriodView,
     PolicySettingsView, TermsView,
 };
-use crate::policy::fields::ID;
-use crate::policy::timeline::Period;
-use crate::policy::{self, Standing, amendments, display, paragraphs, text};
 use crate::state::approvals;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated;

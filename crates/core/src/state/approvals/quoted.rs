@@ -3,13 +3,12 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use fasti_base::error::Object;
+use fasti_events::status::Status;
+use fasti_replication::bodies::approval::object;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::statement::Statement;
 use sha2::{Digest as _, Sha256};
-
-use crate::base::error::Object;
-use crate::events::status::Status;
-use crate::replication::bodies::approval::object;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::statement::Statement;
 
 /// The most content that one state caches. It covers a reader's batch of ordinary policies.
 const CACHE_BYTES_MAX: usize = 2 << 20;
@@ -55,7 +54,7 @@ impl Quoted {
         object(&self.bytes(graph))
     }
 
-    /// See [`version`](crate::replication::bodies::approval::version).
+    /// See [`version`](fasti_replication::bodies::approval::version).
     pub(crate) fn version(&self) -> String {
         hex::encode(&self.digest[..8])
     }

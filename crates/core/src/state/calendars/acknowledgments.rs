@@ -8,10 +8,10 @@
 //! "receipts/acks/" | office | position u32    a signed notice
 //! ```
 
-use crate::base::disk::{Pages, Table};
-use crate::base::ids::OfficeId;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::notice::SignedNotice;
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::OfficeId;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::notice::SignedNotice;
 
 const PREFIX: &[u8] = b"receipts/acks/";
 

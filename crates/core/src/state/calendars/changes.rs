@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{Pages, Table};
+use fasti_replication::log::graph::Index;
+
 use super::rows::{CHANGES, ChangeRow, LAST_NUMBER, change_place};
-use crate::base::disk::{Pages, Table};
-use crate::replication::log::graph::Index;
 
 #[derive(Clone)]
 pub(crate) struct Changes {

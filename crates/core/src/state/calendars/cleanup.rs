@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::account::UserId;
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, read};
-use crate::base::ids::EntryHash;
-use crate::replication::log::entry::About;
-use crate::replication::log::graph::Index;
+use fasti_base::account::UserId;
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, read};
+use fasti_base::ids::EntryHash;
+use fasti_replication::log::entry::About;
+use fasti_replication::log::graph::Index;
 
 /// The key of the counter behind [`destroyed`] in [`Table::Meta`].
 const DESTROYED: &[u8] = b"destroyed";

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+use fasti_events::policy_terms::Policy;
+use fasti_events::time_fields::OF_SERIES;
+use fasti_policy::{self as policy, days};
+use fasti_replication::log::graph::Index;
+
 use super::rows::Stored;
-use crate::base::disk::{Pages, Table};
-use crate::base::ids::{EntryHash, OfficeId, ResourceId};
-use crate::events::policy_terms::Policy;
-use crate::events::time_fields::OF_SERIES;
-use crate::policy::{self, days};
-use crate::replication::log::graph::Index;
 
 /// In [`Table::Meta`]: present once the policies that Fasti 0.1 stored have their marks.
 const DAYS_CHECKED: &[u8] = b"policy days checked";

@@ -5,14 +5,14 @@
 //!               "note/" tag of the editor (12) UID  ->  EditNote
 //! ```
 
+use fasti_base::actor::Actor;
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, read, scan};
+use fasti_base::person::Tag;
+use fasti_events::edit_note::EditNote;
+use fasti_policy::parts;
 use serde::{Deserialize, Serialize};
 
-use crate::base::actor::Actor;
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded, read, scan};
-use crate::base::person::Tag;
-use crate::events::edit_note::EditNote;
 use crate::model::systems::SubscriptionId;
-use crate::policy::parts;
 
 const NOTES: &[u8] = b"note/";
 /// Beyond this, an editor's oldest note is dropped.

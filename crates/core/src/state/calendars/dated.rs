@@ -11,14 +11,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
+use fasti_base::person::Tag;
+use fasti_policy::{self as policy, marks};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::EventEdit;
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
-
-use crate::base::disk::{Disk, DiskError, Pages, Table, read};
-use crate::base::person::Tag;
-use crate::policy::{self, marks};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::EventEdit;
 
 const DAY: &[u8] = b"policies/day";
 const VALID: &[u8] = b"policies/valid/";

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::base::account::Account;
+use fasti_base::account::Account;
 
 /// All addresses of each user, by any of them.
 type Index = BTreeMap<String, Arc<[String]>>;

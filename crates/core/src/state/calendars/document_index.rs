@@ -5,12 +5,12 @@
 //! "documents/version"                        a counter of changes
 //! ```
 
-use crate::base::disk::{Pages, Table};
-use crate::policy::documents::{self, Document};
-use crate::replication::bodies::approval::object;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Update;
-use crate::replication::statement::Statement;
+use fasti_base::disk::{Pages, Table};
+use fasti_policy::documents::{self, Document};
+use fasti_replication::bodies::approval::object;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Update;
+use fasti_replication::statement::Statement;
 
 pub(crate) const NAMED: &[u8] = b"documents/named/";
 pub(crate) const VERSION: &[u8] = b"documents/version";

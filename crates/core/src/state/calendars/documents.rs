@@ -16,20 +16,19 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::NetworkId;
+use fasti_base::level::Level;
+use fasti_events::document::{Author, Broken, Document, Edit, Written, author};
+use fasti_events::event::FieldEdits;
+use fasti_events::overwrite;
+use fasti_events::time_fields::START;
+use fasti_policy::{self as policy, marks};
+use fasti_replication::log::entry::About;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::{EventEdit, Statement};
 use serde::{Deserialize, Serialize};
-
-use crate::base::disk::{Pages, Table};
-use crate::base::ids::NetworkId;
-use crate::base::level::Level;
-use crate::events::document::{Author, Broken, Document, Edit, Written, author};
-use crate::events::event::FieldEdits;
-use crate::events::overwrite;
-use crate::events::time_fields::START;
-use crate::policy::{self, marks};
-use crate::replication::log::entry::About;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::log::row::Verdict;
-use crate::replication::statement::{EventEdit, Statement};
 
 use self::edits::Edits;
 use self::newest::Newest;
@@ -104,7 +103,7 @@ pub(crate) struct Changed {
 /// An edit and its entry.
 pub(crate) struct Taken<'a> {
     pub(crate) at: Index,
-    /// See [`crate::replication::log::entry::Link::counter`].
+    /// See [`fasti_replication::log::entry::Link::counter`].
     pub(crate) counter: u32,
     pub(crate) edit: &'a EventEdit,
 }

@@ -10,10 +10,10 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded};
+use fasti_base::person::Tag;
 use serde::{Deserialize, Serialize};
 
-use crate::base::disk::{Disk, DiskError, Pages, Table, decoded};
-use crate::base::person::Tag;
 use crate::model::{ImportSample, ImportSource, ImportSourcePage};
 
 const SECRET: &[u8] = b"import/k";

@@ -3,11 +3,10 @@
 //! Large bundles, removals and erasures can affect many events. They are merged a few per step, so
 //! that requests do not wait.
 
+use fasti_base::disk::{Pages, Table};
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::row::Release;
 use serde::{Deserialize, Serialize};
-
-use crate::base::disk::{Pages, Table};
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::Release;
 
 /// Events per step.
 const BATCH: usize = 16;

@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::account::Account;
+use fasti_base::disk::{Disk, DiskError, Pages, Table, Write, decoded, read};
+use fasti_base::person::{Tag, User};
+use fasti_events::personal::Personal;
+use fasti_events::privacy::Privacy;
 use serde::{Deserialize, Serialize};
 
 use super::copies;
-use crate::base::account::Account;
-use crate::base::disk::{Disk, DiskError, Pages, Table, Write, decoded, read};
-use crate::base::person::{Tag, User};
-use crate::events::personal::Personal;
-use crate::events::privacy::Privacy;
 use crate::model::PrivateVisibility;
 use crate::state::present::Access;
 

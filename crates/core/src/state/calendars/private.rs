@@ -5,13 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{Pages, Table, key_text};
+use fasti_base::error::CommandError;
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::privacy::Privacy;
+use fasti_replication::log::entry::Capacity;
 use serde::{Deserialize, Serialize};
-
-use crate::base::disk::{Pages, Table, key_text};
-use crate::base::error::CommandError;
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::privacy::Privacy;
-use crate::replication::log::entry::Capacity;
 
 /// In [`Table::Meta`] after a repair: the UID after which the projection lacks the overlays.
 pub(crate) const UNPROJECTED: &[u8] = b"unprojected overlays";

@@ -3,20 +3,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::disk::{Pages, Table, key_text};
+use fasti_base::ids::OfficeId;
+use fasti_base::person::Tag;
+use fasti_events::parsed::Event;
+use fasti_events::place::{CALENDAR_UIDS, Place, is_calendar};
+use fasti_policy as policy;
+use fasti_replication::log::row::Release;
+
 use super::dated::{self, draft_key};
 use super::rows::{
     self, EVENT_COUNT, Effective, EffectiveRow, HAS_EFFECTIVE_ROWS, Placed, Stored, place_key,
     uid_key,
 };
 use super::working_copy::WorkingCopy;
-use crate::base::disk::{Pages, Table, key_text};
-use crate::base::ids::OfficeId;
-use crate::base::person::Tag;
-use crate::events::parsed::Event;
-use crate::events::place::{CALENDAR_UIDS, Place, is_calendar};
 use crate::model::Rsvp;
-use crate::policy;
-use crate::replication::log::row::Release;
 
 /// In [`Table::Meta`]: the release that last checked all effective versions, and for which office.
 const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";

@@ -4,9 +4,9 @@
 //! "receipts/index/" | named entry u32 | claim u8 | receipt u32      no value
 //! ```
 
-use crate::base::disk::{Pages, Table};
-use crate::replication::bodies::receipts::{Claim, Receipt};
-use crate::replication::log::graph::{Graph, Index};
+use fasti_base::disk::{Pages, Table};
+use fasti_replication::bodies::receipts::{Claim, Receipt};
+use fasti_replication::log::graph::{Graph, Index};
 
 const PREFIX: &[u8] = b"receipts/index/";
 

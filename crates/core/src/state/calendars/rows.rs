@@ -3,19 +3,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::disk::{Pages, Table};
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeId;
+use fasti_base::person::Tag;
 use fasti_calendar::{Kind, Span};
+use fasti_events::parsed::Event;
+use fasti_events::place::{Place, is_calendar, known_as};
+use fasti_events::schedule::Schedule;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::working_copy::WorkingCopy;
-use crate::base::disk::{Pages, Table};
-use crate::base::error::Object;
-use crate::base::ids::OfficeId;
-use crate::base::person::Tag;
-use crate::events::parsed::Event;
-use crate::events::place::{Place, is_calendar, known_as};
-use crate::events::schedule::Schedule;
 use crate::model::{ApprovalStatus, Rsvp, Version};
 use crate::state::present::{Content, RoomNotes, Shown, Versions};
 

@@ -4,9 +4,9 @@
 //! Table::Meta   "sent/" policy (12) -> SentTimes
 //! ```
 
-use crate::base::disk::{Pages, Table};
-use crate::base::person::Tag;
-use crate::policy::sender_time::SentTimes;
+use fasti_base::disk::{Pages, Table};
+use fasti_base::person::Tag;
+use fasti_policy::sender_time::SentTimes;
 
 /// The most times of fields that are kept for one policy, over all sources. The oldest are dropped.
 const FIELDS_MAX: usize = 4096;

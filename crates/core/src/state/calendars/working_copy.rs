@@ -1,13 +1,13 @@
 //! An event's merged state, as the core's rules and commands read it.
 
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeId;
+use fasti_events::event;
+use fasti_events::parsed::Event;
+use fasti_policy::{FieldOutcome, OutcomeKind};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::base::error::Object;
-use crate::base::ids::OfficeId;
-use crate::events::event;
-use crate::events::parsed::Event;
-use crate::policy::{FieldOutcome, OutcomeKind};
 use crate::state::present::{Content, Versions};
 
 /// The fields that Fasti derives from the log. No client can write them.

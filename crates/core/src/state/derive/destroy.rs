@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::replication::log::entry::About;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
+use fasti_replication::log::entry::About;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
+
 use crate::state::CalendarState;
 use crate::state::retention::Rules;
 use crate::state::rules::{history, holds};

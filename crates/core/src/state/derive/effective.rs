@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Zone;
+use fasti_policy::{self as policy, parts};
+use fasti_replication::replica::Replica;
 
 use crate::model::PolicyState;
-use crate::policy::{self, parts};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::actor::is_user_name;
-use crate::base::person::Tag;
-use crate::events::address;
-use crate::events::meeting::Meeting;
-use crate::events::parsed::Event;
-use crate::events::place::{CALENDAR_UIDS, is_calendar};
-use crate::events::privacy::Privacy;
-use crate::replication::replica::Replica;
+use fasti_base::actor::is_user_name;
+use fasti_base::person::Tag;
+use fasti_events::address;
+use fasti_events::meeting::Meeting;
+use fasti_events::parsed::Event;
+use fasti_events::place::{CALENDAR_UIDS, is_calendar};
+use fasti_events::privacy::Privacy;
+use fasti_replication::replica::Replica;
+
 use crate::state::CalendarState;
 use crate::state::rules::history;
 

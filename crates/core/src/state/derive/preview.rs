@@ -3,9 +3,10 @@
 //! Previews exist only in the projection. They are never merged, and the office cannot edit them
 //! because it is not a member yet.
 
-use crate::events::event;
-use crate::policy::parts;
-use crate::replication::replica::Replica;
+use fasti_events::event;
+use fasti_policy::parts;
+use fasti_replication::replica::Replica;
+
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;

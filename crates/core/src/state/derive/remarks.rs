@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::policy::meeting_edit::has_same_meetings;
-use crate::replication::replica::Replica;
+use fasti_policy::meeting_edit::has_same_meetings;
+use fasti_replication::replica::Replica;
+
 use crate::state::CalendarState;
 use crate::state::calendars::copies;
 use crate::state::rules::adoption::Scope;

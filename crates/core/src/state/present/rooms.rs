@@ -3,12 +3,12 @@
 //! The notes are stored among the responses of resources, without an address. They therefore change the ETag that apps
 //! see, and never fail an edit's precondition.
 
+use fasti_base::error::Object;
+use fasti_events::privacy::{BUSY, Privacy};
+use fasti_events::room_label;
 use serde_json::json;
 
 use super::{Audience, Content};
-use crate::base::error::Object;
-use crate::events::privacy::{BUSY, Privacy};
-use crate::events::room_label;
 use crate::model::{Attendance, Rsvp};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]

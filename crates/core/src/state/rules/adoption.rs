@@ -3,18 +3,18 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::person::is_author;
+use fasti_events::event::{self, Flat};
+use fasti_policy::days::{self, Authority};
+use fasti_policy::{self as policy, TIMELINES};
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::annotation::Cause;
+use fasti_replication::statement::{EDIT, is_sign_off};
 use jiff::civil::Date;
 
 use super::history;
-use crate::base::person::is_author;
-use crate::events::event::{self, Flat};
-use crate::policy::days::{self, Authority};
-use crate::policy::{self, TIMELINES};
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::{Rejection, Verdict};
-use crate::replication::replica::Replica;
-use crate::replication::statement::annotation::Cause;
-use crate::replication::statement::{EDIT, is_sign_off};
 use crate::state::CalendarState;
 use crate::state::approvals::{Ignoring, Policy, Quoted, What, is_same_substance};
 use crate::state::calendars::dated::Notable;

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::ResourceId;
+pub(crate) use fasti_booking::state;
+use fasti_booking::{Key, ResourceBookings};
 use fasti_calendar::{Diagnostic, Occurrence, Series, Zone, unknown_zone};
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::parsed::Event;
+use fasti_events::status::Status;
+use fasti_policy::parts;
+use fasti_replication::bodies::resource::{CLAIMS_MAX, Slot};
+use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 
 use super::effective;
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::ResourceId;
-pub(crate) use crate::booking::state;
-use crate::booking::{Key, ResourceBookings};
-use crate::events::overrides::OVERRIDES;
-use crate::events::parsed::Event;
-use crate::events::status::Status;
-use crate::policy::parts;
-use crate::replication::bodies::resource::{CLAIMS_MAX, Slot};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 /// How far ahead a series is booked: 400 days, in seconds.

@@ -12,20 +12,21 @@ mod writes;
 
 use std::collections::BTreeSet;
 
+use fasti_events::event::{self, Flat};
+use fasti_events::overrides::{self, OVERRIDES};
+use fasti_events::parsed::Event;
+use fasti_events::policy_terms::Policy;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{self, DURATION, OF_OCCURRENCE, RULES, START};
+use fasti_events::{responses, text};
+use fasti_policy::{self as policy, days};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 pub(crate) use self::listing::{field_names, is_open, open, slice};
 use super::adoption::Scope;
 use super::history;
-use crate::events::event::{self, Flat};
-use crate::events::overrides::{self, OVERRIDES};
-use crate::events::parsed::Event;
-use crate::events::policy_terms::Policy;
-use crate::events::status::Status;
-use crate::events::time_fields::{self, DURATION, OF_OCCURRENCE, RULES, START};
-use crate::events::{responses, text};
 pub(crate) use crate::model::{Conflict, Position};
-use crate::policy::{self, days};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::{Changed, edit_of, times};

@@ -13,19 +13,19 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::event;
+use fasti_events::parsed::Event;
+use fasti_events::status::Status;
+use fasti_policy::{self as policy, Standing, amendments, parts, readable};
+use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::json;
 
 use super::adoption::Basis;
 use super::record::PolicyRecord;
-use crate::base::error::Object;
-use crate::base::ids::OfficeIdentity;
-use crate::events::event;
-use crate::events::parsed::Event;
-use crate::events::status::Status;
 use crate::model::{ApprovalStatus, PolicyState, PolicyView, SignatureView};
-use crate::policy::{self, Standing, amendments, parts, readable};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};

@@ -1,5 +1,15 @@
 //! Decides when an event expires. Plans and the automatic scan use the same decision.
 
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::parsed::Event;
+use fasti_events::place::{CALENDAR, says_when};
+use fasti_events::policy_terms::Policy;
+use fasti_events::privacy::Privacy;
+use fasti_policy::duties::Request;
+use fasti_policy::fields::{DEADLINES, DUE, OFFICES, Term};
+use fasti_policy::parts;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
@@ -7,17 +17,7 @@ use jiff::{Timestamp, ToSpan as _};
 use super::adoption::Scope;
 use super::record::{self, PolicyRecord};
 use super::{conflicts, history, holds, policies, privacy};
-use crate::base::ids::OfficeIdentity;
-use crate::events::parsed::Event;
-use crate::events::place::{CALENDAR, says_when};
-use crate::events::policy_terms::Policy;
-use crate::events::privacy::Privacy;
 use crate::model::KeepReason;
-use crate::policy::duties::Request;
-use crate::policy::fields::{DEADLINES, DUE, OFFICES, Term};
-use crate::policy::parts;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::retention::Rules;

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::actor::{Actor, is_user_name};
+use fasti_base::error::{CommandError, Who, only};
+use fasti_events::address;
+use fasti_policy::selection;
+use fasti_replication::log::graph::Index;
+
 use super::adoption::{Basis, Scope, matching};
 use super::meetings;
 use super::record::pending::{self, Change, Pending};
 use super::record::{PolicyRecord, discards};
-use crate::base::actor::{Actor, is_user_name};
-use crate::base::error::{CommandError, Who, only};
-use crate::events::address;
-use crate::policy::selection;
-use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 
 /// Refuses an approval by an author of the selected changes, or without a selection, of any unreviewed edit.

@@ -2,21 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::actor;
-use crate::base::ids::EntryHash;
-use crate::events::document::Written;
-use crate::events::event::Flat;
-use crate::events::overrides::without_orphans;
-use crate::events::policy_terms::Policy;
-use crate::events::responses;
-use crate::events::status::Status;
+use fasti_base::actor;
+use fasti_base::ids::EntryHash;
+use fasti_events::document::Written;
+use fasti_events::event::Flat;
+use fasti_events::overrides::without_orphans;
+use fasti_events::policy_terms::Policy;
+use fasti_events::responses;
+use fasti_events::status::Status;
+use fasti_policy::{self as policy, amendments, marks};
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::replica::Replica;
+use fasti_replication::replica::erasures::is_erased;
+use fasti_replication::statement::{EDIT, EventEdit, Statement};
+
 use crate::model::SignatureView;
-use crate::policy::{self, amendments, marks};
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::{Rejection, Verdict};
-use crate::replication::replica::Replica;
-use crate::replication::replica::erasures::is_erased;
-use crate::replication::statement::{EDIT, EventEdit, Statement};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 

@@ -4,8 +4,9 @@
 //! for older nodes and to outlast a rename. The original stays until it is released: it dates the
 //! hold, and its name may be the ID of another office's private calendar.
 
+use fasti_replication::replica::Replica;
+
 use super::names::HoldNames;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::retention::{Hold, Kept, Rules};
 

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::CommandError;
+use fasti_events::event::{self, Flat, Leaf};
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar, is_name};
+use fasti_events::privacy::Privacy;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::EventEdit;
+
 use super::history::surviving_edit;
 use super::privacy;
 use super::record::PolicyRecord;
 use super::{history, hold_aliases};
-use crate::base::error::CommandError;
-use crate::events::event::{self, Flat, Leaf};
-use crate::events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar, is_name};
-use crate::events::privacy::Privacy;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::EventEdit;
 use crate::state::CalendarState;
 use crate::state::calendars::private::Overlay;
 use crate::state::retention::{Hold, Kept, Rules};

@@ -4,21 +4,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::Object;
+use fasti_base::ids::ResourceId;
+use fasti_booking::{Key, ResourceBookings};
 use fasti_calendar::{Occurrence, Zone};
+use fasti_events::event::{edited, flatten, unflatten};
+use fasti_events::meeting::Meeting;
+use fasti_events::parsed::Event;
+use fasti_events::participant::{PARTICIPANTS, Participant, Response};
+use fasti_events::responses::Slot;
+use fasti_events::{address, overrides};
+use fasti_replication::bodies::resource::CLAIMS_MAX;
 use jiff::Timestamp;
 
 use super::bookings::{is_live, state, timestamp};
-use crate::base::error::Object;
-use crate::base::ids::ResourceId;
-use crate::booking::{Key, ResourceBookings};
-use crate::events::event::{edited, flatten, unflatten};
-use crate::events::meeting::Meeting;
-use crate::events::parsed::Event;
-use crate::events::participant::{PARTICIPANTS, Participant, Response};
-use crate::events::responses::Slot;
-use crate::events::{address, overrides};
 use crate::model::{Attendance, BookingState, Rsvp};
-use crate::replication::bodies::resource::CLAIMS_MAX;
 use crate::state::CalendarState;
 
 /// The limit on the resources of one event. Each is looked up whenever the event changes.

@@ -5,14 +5,15 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_booking::{Key, Span};
+use fasti_policy::fields::REPLACES;
+use fasti_policy::{self as policy, parts};
+use fasti_replication::replica::Replica;
+
 use super::adoption::Scope;
 use super::bookings::{Times, timestamp};
 use super::effective;
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::booking::{Key, Span};
-use crate::policy::fields::REPLACES;
-use crate::policy::{self, parts};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 /// The base UID, given the UID of a policy or of one of its parts.

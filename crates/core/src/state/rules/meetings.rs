@@ -1,19 +1,19 @@
 //! A user's role in a meeting, and their access to other users' private events.
 
+use fasti_base::actor::Actor;
+use fasti_base::error::{CommandError, Object};
+use fasti_base::person::{PUBLIC, Tag, User, UserRole};
 use fasti_calendar::Kind;
+use fasti_events::address;
+use fasti_events::meeting::Meeting;
+use fasti_events::origin::{is_external_meeting, is_invited_elsewhere};
+use fasti_events::place::CALENDAR_UIDS;
+use fasti_events::privacy::{BUSY, Privacy};
+use fasti_replication::replica::Replica;
 
 use super::privacy::other_owners;
-use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Object};
-use crate::base::person::{PUBLIC, Tag, User, UserRole};
-use crate::events::address;
-use crate::events::meeting::Meeting;
-use crate::events::origin::{is_external_meeting, is_invited_elsewhere};
-use crate::events::place::CALENDAR_UIDS;
-use crate::events::privacy::{BUSY, Privacy};
 use crate::model::systems::Subscription;
 use crate::model::{CopyOwner, ImportEdit, PrivateVisibility};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::people::EventPeople;
 use crate::state::present::{Access, UserInput};

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::actor::Actor;
+use fasti_base::error::{CommandError, Object, invalid};
+use fasti_base::ids::{OfficeId, OfficeIdentity};
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED};
+use fasti_events::privacy::Privacy;
+use fasti_policy::{self as policy, POLICIES, PolicyKind};
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::{effective, meetings, policies};
-use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Object, invalid};
-use crate::base::ids::{OfficeId, OfficeIdentity};
-use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED};
-use crate::events::privacy::Privacy;
-use crate::policy::{self, POLICIES, PolicyKind};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::present::Access;
 use crate::state::retention::Kept;

@@ -5,20 +5,20 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::actor::Actor;
+use fasti_base::error::{CommandError, Who, invalid, only};
+use fasti_base::ids::ResourceId;
+use fasti_base::person::UserRole;
+use fasti_booking::Key;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::{ERASED_MAX, Role};
 use serde_json::Value;
 
 use super::conflicts::Conflict;
 use super::record::{self, PolicyRecord};
 use super::{bookings, four_eyes, holds, policies, staff};
-use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Who, invalid, only};
-use crate::base::ids::ResourceId;
-use crate::base::person::UserRole;
-use crate::booking::Key;
 use crate::model::Act;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::{ERASED_MAX, Role};
 use crate::state::CalendarState;
 use crate::state::approvals::{Policy, REJECTIONS, What};
 
@@ -239,7 +239,7 @@ pub(crate) fn check_erasure(
             )));
         }
         if calendars.private().is_secret(uid) {
-            if let Some(id) = uid.strip_prefix(crate::events::place::CALENDAR_UIDS) {
+            if let Some(id) = uid.strip_prefix(fasti_events::place::CALENDAR_UIDS) {
                 return Err(CommandError::NotAllowed(format!(
                     "calendar {id:?} exists only at this office; to delete it and its events, use its owner's calendar app, or send DELETE /dav/calendars/{id}/ with the node's token"
                 )));

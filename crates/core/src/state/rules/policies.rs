@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::CommandError;
+use fasti_policy as policy;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement;
+
 use super::history;
-use crate::base::error::CommandError;
-use crate::policy;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::working_copy::WorkingCopy;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, is_calendar};
+use fasti_events::privacy::Privacy;
+use fasti_policy as policy;
+use fasti_replication::replica::Replica;
+
 use super::history::{self, surviving_edit};
-use crate::base::ids::OfficeIdentity;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::place::{CALENDAR, CALENDAR_UIDS, is_calendar};
-use crate::events::privacy::Privacy;
-use crate::policy;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 /// The stricter of an event's own setting and its calendar's at this office.

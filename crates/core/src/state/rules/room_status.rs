@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_booking::{Key, ResourceBookings};
+use fasti_events::parsed::Event;
+use fasti_events::room_label::{self, TAKEN, UNBOOKED};
+use fasti_policy::parts;
+use fasti_replication::bodies::resource::ResourceKind;
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::bookings::{local_time, state};
 use super::conflicts::moved;
 use super::invitations::{self, Invited, claimed_occurrences};
 use super::meeting_rooms;
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::booking::{Key, ResourceBookings};
-use crate::events::parsed::Event;
-use crate::events::room_label::{self, TAKEN, UNBOOKED};
 use crate::model::{BookingState, Rsvp};
-use crate::policy::parts;
-use crate::replication::bodies::resource::ResourceKind;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::present::RoomNotes;
 

@@ -2,16 +2,17 @@
 //!
 //! `interpret` applies both checks to every edit. Commands that release bookings or read a history first check the target too.
 
+use fasti_base::actor::Actor;
+use fasti_base::error::{CommandError, Object, Who, only};
+use fasti_base::person::{User, UserRole};
+use fasti_events::meeting::Meeting;
+use fasti_events::parsed::Event;
+use fasti_events::place::{CALENDAR, is_calendar};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::{self as policy, POLICIES, parts};
+use fasti_replication::replica::Replica;
+
 use super::{meetings, policies};
-use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Object, Who, only};
-use crate::base::person::{User, UserRole};
-use crate::events::meeting::Meeting;
-use crate::events::parsed::Event;
-use crate::events::place::{CALENDAR, is_calendar};
-use crate::events::policy_terms::Policy;
-use crate::policy::{self, POLICIES, parts};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::people::EventPeople;
 

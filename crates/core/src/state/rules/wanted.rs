@@ -1,13 +1,14 @@
 //! The bookings that this office wants for an event. They follow from the live occurrences of its effective version.
 
+use fasti_base::ids::OfficeId;
+use fasti_booking::{Key, ResourceBookings};
+use fasti_events::parsed::Event;
+use fasti_policy::parts;
+use fasti_replication::replica::Replica;
+
 use super::bookings::Times;
 use super::conflicts::moved;
 use super::invitations::Invited;
-use crate::base::ids::OfficeId;
-use crate::booking::{Key, ResourceBookings};
-use crate::events::parsed::Event;
-use crate::policy::parts;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 

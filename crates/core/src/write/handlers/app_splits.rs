@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::{CommandError, Condition, Object};
+use fasti_events::event;
+use fasti_events::parsed::Event;
+use fasti_events::time_fields::RULES;
+use fasti_events::timing;
 use serde_json::json;
 
-use crate::base::error::{CommandError, Condition, Object};
-use crate::events::event;
-use crate::events::parsed::Event;
-use crate::events::time_fields::RULES;
-use crate::events::timing;
 use crate::model::ImportEdit;
 use crate::state::calendars::recent::Half;
 use crate::state::rules::policies;

@@ -4,18 +4,19 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::level::Feature;
+use fasti_events::policy_terms::Policy;
+use fasti_policy::fields::REVIEW;
+use fasti_policy::selection::{combine, key_of};
+use fasti_policy::{TIMELINES, marks};
+use fasti_replication::statement::Role;
+
 use super::events::write;
 use super::selection::{Selection, keys};
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
 use super::{carry, claims};
-use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::level::Feature;
-use crate::events::policy_terms::Policy;
 use crate::model;
-use crate::policy::fields::REVIEW;
-use crate::policy::selection::{combine, key_of};
-use crate::policy::{TIMELINES, marks};
-use crate::replication::statement::Role;
 use crate::state::approvals::{
     Approval, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX, Withdraw,
     content,

@@ -1,7 +1,8 @@
 //! Stores an event without its new attachments if it is too large with them.
 
-use crate::base::error::{CommandError, Object, Written};
-use crate::events::attachments;
+use fasti_base::error::{CommandError, Object, Written};
+use fasti_events::attachments;
+
 use crate::model::ImportEdit;
 use crate::write::transaction::Transaction;
 

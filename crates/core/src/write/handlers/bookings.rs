@@ -1,20 +1,20 @@
 //! Commands that book a resource for an event, or cancel a booking.
 
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::ids::ResourceId;
+use fasti_booking::Key;
 use fasti_calendar::Zone;
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::parsed::Event;
+use fasti_events::schedule::{Schedule, ZONE};
+use fasti_policy::{self as policy, parts};
 use jiff::Timestamp;
 use serde_json::json;
 
 use super::events::write;
 use super::reconcile::reconcile;
 use super::{claims, meeting_rooms};
-use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::ids::ResourceId;
-use crate::booking::Key;
-use crate::events::overrides::OVERRIDES;
-use crate::events::parsed::Event;
-use crate::events::schedule::{Schedule, ZONE};
 use crate::model::BookRequest;
-use crate::policy::{self, parts};
 use crate::state::rules::bookings::{self, Times, local_time};
 use crate::state::rules::{self, meetings, staff};
 use crate::write::interpret::{Change, check_not_part, check_uid};

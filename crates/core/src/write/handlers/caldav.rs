@@ -4,22 +4,22 @@
 
 mod scheduling;
 
+use fasti_base::actor::Actor;
+use fasti_base::error::{CollectionError, CommandError, Condition, Object, Written, invalid};
 use fasti_calendar::{Kind, ical};
+use fasti_events::calendar_object::CalendarObject;
+use fasti_events::place::{
+    CALENDAR_UIDS, COMPONENTS, DEFAULT_CALENDAR, Place, REMOVED, uid_beside,
+};
+use fasti_events::scheduling::schedule_tag;
+use fasti_events::time_fields::RULES;
+use fasti_policy::POLICIES;
 use serde_json::Value;
 
 use self::scheduling::Upload;
 use super::{app_splits, events, meeting_edits};
-use crate::base::actor::Actor;
-use crate::base::error::{CollectionError, CommandError, Condition, Object, Written, invalid};
-use crate::events::calendar_object::CalendarObject;
-use crate::events::place::{
-    CALENDAR_UIDS, COMPONENTS, DEFAULT_CALENDAR, Place, REMOVED, uid_beside,
-};
-use crate::events::scheduling::schedule_tag;
-use crate::events::time_fields::RULES;
 use crate::model::EventView;
 use crate::model::command::{DeleteObject, MoveObject, PutObject, Save};
-use crate::policy::POLICIES;
 use crate::state::calendars::recent::Half;
 use crate::state::present::{Audience, present};
 use crate::state::rules::meetings::{self, Role};

@@ -1,19 +1,19 @@
 //! Takes the passages of a rejected, undone or removed change out of later pending amendments, which store whole values.
 
+use fasti_base::error::{CommandError, Condition};
+use fasti_base::ids::EntryHash;
+use fasti_base::mutation::{Mutation, is};
+use fasti_events::event::LeafExt as _;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::merge::Shape;
+use fasti_events::overwrite;
+use fasti_policy::amendments::{self, ORIGINAL, path_in};
+use fasti_policy::{carry, display, marks, paths};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::{Annotation, Cause, FieldNote, FieldNotes};
 use jiff::civil::Date;
 use serde_json::Value;
 
-use crate::base::error::{CommandError, Condition};
-use crate::base::ids::EntryHash;
-use crate::base::mutation::{Mutation, is};
-use crate::events::event::LeafExt as _;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::merge::Shape;
-use crate::events::overwrite;
-use crate::policy::amendments::{self, ORIGINAL, path_in};
-use crate::policy::{carry, display, marks, paths};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::{Annotation, Cause, FieldNote, FieldNotes};
 use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::conflicts::outdated::{self, Kind, Outdated};

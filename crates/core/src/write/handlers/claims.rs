@@ -1,16 +1,16 @@
 //! Decides when an event's bookings are updated. `rules::wanted` derives the times, and `reconcile` claims them.
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::ResourceId;
+use fasti_booking::{Flag, Key};
 use fasti_calendar::Kind;
+use fasti_events::parsed::Event;
+use fasti_policy::parts;
+use fasti_replication::bodies::resource::{Grant, Reservation};
+use fasti_replication::replica::Replica;
 
 use super::meeting_rooms;
 use super::reconcile::{self, reconcile, times};
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::ResourceId;
-use crate::booking::{Flag, Key};
-use crate::events::parsed::Event;
-use crate::policy::parts;
-use crate::replication::bodies::resource::{Grant, Reservation};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::bookings;
 use crate::state::rules::invitations::{INVITED_MAX, Invited};

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
+use fasti_base::ids::{EntryHash, LogId};
+use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::overrides;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{self, EXCLUDED};
+use fasti_replication::statement::{REVIEWED_MAX, Remove, Review};
 use serde_json::{Value, json};
 
 use super::events::write;
 use super::{approvals, bookings, claims};
-use crate::base::error::{CommandError, Condition, Object, Written, invalid};
-use crate::base::ids::{EntryHash, LogId};
-use crate::events::event::{self, FieldEdits, Leaf};
-use crate::events::overrides;
-use crate::events::status::Status;
-use crate::events::time_fields::{self, EXCLUDED};
 use crate::model::Approve;
 use crate::query::views;
-use crate::replication::statement::{REVIEWED_MAX, Remove, Review};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{
     self, ADD, Conflict, DROP, guests, outdated, schedules, splits,

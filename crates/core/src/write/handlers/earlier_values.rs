@@ -2,17 +2,17 @@
 
 use std::cell::OnceCell;
 
+use fasti_base::error::Object;
+use fasti_events::event::{Flat, Leaf};
+use fasti_policy::amendments::locate;
+use fasti_policy::fields::REVIEW;
+use fasti_policy::write_back::History;
+use fasti_policy::{PolicyEvent, carry};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Annotation;
 use serde_json::Value;
 
 use super::publisher;
-use crate::base::error::Object;
-use crate::events::event::{Flat, Leaf};
-use crate::policy::amendments::locate;
-use crate::policy::fields::REVIEW;
-use crate::policy::write_back::History;
-use crate::policy::{PolicyEvent, carry};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::interpret::stored_form;

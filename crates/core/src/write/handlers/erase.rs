@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
+use fasti_replication::log::entry::About;
+use fasti_replication::statement::Erase;
+
 use super::rewrite::Rewrite;
-use crate::base::error::CommandError;
-use crate::base::ids::EntryHash;
-use crate::replication::log::entry::About;
-use crate::replication::statement::Erase;
 use crate::state::rules::permissions;
 use crate::write::transaction::Transaction;
 

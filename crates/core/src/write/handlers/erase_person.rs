@@ -5,6 +5,20 @@ mod unlisted;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::account::Account;
+use fasti_base::actor::{Actor, is_user_name};
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
+use fasti_base::person::{Tag, User};
+use fasti_events::address;
+use fasti_events::event::{self, Flat};
+use fasti_events::meeting::Meeting;
+use fasti_events::people::{RESOURCE_UIDS, Search};
+use fasti_events::place::is_calendar;
+use fasti_policy::marks;
+use fasti_replication::replica::erasures::is_erased;
+use fasti_replication::statement::Statement;
+use fasti_replication::statement::annotation::Annotation;
 use serde_json::Value;
 
 pub(super) use self::scan::PrivateScan;
@@ -12,25 +26,11 @@ pub(crate) use self::scan::repeat_completed;
 use super::erase::append_erasure;
 use super::plan::{add_erased, add_kept, planned};
 use super::rewrite::Rewrite;
-use crate::base::account::Account;
-use crate::base::actor::{Actor, is_user_name};
-use crate::base::error::{CommandError, invalid};
-use crate::base::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
-use crate::base::person::{Tag, User};
-use crate::events::address;
-use crate::events::event::{self, Flat};
-use crate::events::meeting::Meeting;
-use crate::events::people::{RESOURCE_UIDS, Search};
-use crate::events::place::is_calendar;
 use crate::model::command::{ErasePerson, PERSON_EVENTS_AT_ONCE};
 use crate::model::{
     ErasureAction, KeepReason, ListedPlan, PersonErasureView, PlannedEvent, UserErasurePlan,
 };
-use crate::policy::marks;
 use crate::query::views;
-use crate::replication::replica::erasures::is_erased;
-use crate::replication::statement::Statement;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::approvals::{Approval, object};
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::retention::{Kept, Rules};

@@ -1,19 +1,20 @@
 //! Commands that write one event or calendar.
 
-use super::{carry, claims, publisher, submission};
-use crate::base::error::{CommandError, Condition, Object, Written, invalid};
-use crate::events::address;
-use crate::events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
-use crate::events::meeting::Meeting;
-use crate::events::place::{CALENDAR_UIDS, Place};
-use crate::events::privacy::Privacy;
-use crate::model::command::{Respond, Save};
-use crate::policy::fields::{FROM, SUSPENDED};
-use crate::policy::write_back::record_of;
-use crate::policy::{
+use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
+use fasti_events::address;
+use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
+use fasti_events::meeting::Meeting;
+use fasti_events::place::{CALENDAR_UIDS, Place};
+use fasti_events::privacy::Privacy;
+use fasti_policy::fields::{FROM, SUSPENDED};
+use fasti_policy::write_back::record_of;
+use fasti_policy::{
     OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes, paths,
 };
-use crate::replication::log::graph::Index;
+use fasti_replication::log::graph::Index;
+
+use super::{carry, claims, publisher, submission};
+use crate::model::command::{Respond, Save};
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{effective, history, holds, meeting_rooms, meetings, policies};

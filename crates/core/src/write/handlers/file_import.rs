@@ -8,9 +8,22 @@ mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::person::Tag;
 use fasti_calendar::Zone;
 use fasti_calendar::ical::KEPT;
 use fasti_calendar::merge::{self, Note};
+use fasti_events::attachments;
+use fasti_events::meeting::has_participants;
+use fasti_events::origin::INVITE;
+use fasti_events::parsed::Event;
+use fasti_events::place::{CALENDAR, KNOWN_AS};
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
+use fasti_policy::marks::DRAFT;
+use fasti_policy::timeline::{Standing, Timeline};
+use fasti_policy::{self as policy, PolicyEvent, PolicyKind, outcomes};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
@@ -20,22 +33,9 @@ use self::placement::Placement;
 use self::policy_cells::Selection;
 use self::source::{Source, other_office};
 use super::events;
-use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::person::Tag;
-use crate::events::attachments;
-use crate::events::meeting::has_participants;
-use crate::events::origin::INVITE;
-use crate::events::parsed::Event;
-use crate::events::place::{CALENDAR, KNOWN_AS};
-use crate::events::privacy::Privacy;
-use crate::events::status::Status;
 use crate::model::{
     ItemContext, ItemImport, ItemImported, Predictions, RowStatus, SourceItem, SourceOutcome,
 };
-use crate::policy::fields::{AMENDMENTS, FROM, REVIEW, Term};
-use crate::policy::marks::DRAFT;
-use crate::policy::timeline::{Standing, Timeline};
-use crate::policy::{self, PolicyEvent, PolicyKind, outcomes};
 use crate::query::views;
 use crate::state::calendars::imports::{MARKS, SourceRow};
 use crate::state::rules::{meetings, policies};

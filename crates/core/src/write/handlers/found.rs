@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::{Memory, Pages, Table, Write};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{Incarnation, LogId, NAME_BYTES_MAX, NetworkId, is_name};
+use fasti_base::level::{Activate, Level};
+use fasti_replication::log::entry::{About, Body, Entry, Link, RULES, Signer, first_prev};
+use fasti_replication::log::graph::Graph;
+use fasti_replication::log::graph::bodies::Said;
+use fasti_replication::log::row::{Header, Verdict};
+use fasti_replication::log::writer::INCARNATION;
+use fasti_replication::statement::{Found, Statement};
+
 use super::levels::check_supported;
-use crate::base::disk::{Memory, Pages, Table, Write};
-use crate::base::error::CommandError;
-use crate::base::ids::{Incarnation, LogId, NAME_BYTES_MAX, NetworkId, is_name};
-use crate::base::level::{Activate, Level};
-use crate::replication::log::entry::{About, Body, Entry, Link, RULES, Signer, first_prev};
-use crate::replication::log::graph::Graph;
-use crate::replication::log::graph::bodies::Said;
-use crate::replication::log::row::{Header, Verdict};
-use crate::replication::log::writer::INCARNATION;
-use crate::replication::statement::{Found, Statement};
 use crate::state::calendars::people;
 use crate::state::calendars::rows::{ChangeRow, LAST_NUMBER, NUMBERING, change_place};
 

@@ -1,20 +1,20 @@
 //! The command that gives a departing user's event to another user.
 
+use fasti_base::error::{CommandError, Condition};
+use fasti_base::names::Names;
+use fasti_base::person::User;
 use fasti_calendar::ical::participant_id;
+use fasti_events::address;
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::meeting::Meeting;
+use fasti_events::origin::is_external_meeting;
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::participant::PARTICIPANTS;
+use fasti_events::people::Search;
+use fasti_events::place::{REMOVED, is_calendar};
 use serde_json::{Value, json};
 
 use super::events;
-use crate::base::error::{CommandError, Condition};
-use crate::base::names::Names;
-use crate::base::person::User;
-use crate::events::address;
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::meeting::Meeting;
-use crate::events::origin::is_external_meeting;
-use crate::events::overrides::OVERRIDES;
-use crate::events::participant::PARTICIPANTS;
-use crate::events::people::Search;
-use crate::events::place::{REMOVED, is_calendar};
 use crate::model::{HandOver, HandOverOutcome, HandedEvent, PrivateHandOver};
 use crate::query::views;
 use crate::state::rules::{meetings, staff};

@@ -5,7 +5,22 @@ mod home;
 mod redactions;
 mod table;
 
+use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::ids::{EntryHash, Incarnation, ResourceId};
+use fasti_base::mutation::{Mutation, is};
 use fasti_calendar::ical;
+use fasti_events::edit_note::EditNote;
+use fasti_events::origin::{
+    EXTERNAL, INVITE, ORGANIZER_CONNECTED, is_external_meeting, is_invited_elsewhere,
+};
+use fasti_events::parsed::Event;
+use fasti_events::participant::Response;
+use fasti_events::place::says_when;
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_events::{overrides, timing};
+use fasti_policy::{parts, readable};
+use fasti_replication::log::graph::Index;
 use serde_json::{Value, json};
 
 use self::changes::Permitted;
@@ -14,22 +29,7 @@ pub(crate) use self::redactions::keep_redactions;
 pub(crate) use self::table::Role;
 use self::table::{Home, Kind, Verdict, verdict};
 use super::{attachments, claims, events, meeting_edits};
-use crate::base::error::{CommandError, Condition, Object};
-use crate::base::ids::{EntryHash, Incarnation, ResourceId};
-use crate::base::mutation::{Mutation, is};
-use crate::events::edit_note::EditNote;
-use crate::events::origin::{
-    EXTERNAL, INVITE, ORGANIZER_CONNECTED, is_external_meeting, is_invited_elsewhere,
-};
-use crate::events::parsed::Event;
-use crate::events::participant::Response;
-use crate::events::place::says_when;
-use crate::events::privacy::Privacy;
-use crate::events::status::Status;
-use crate::events::{overrides, timing};
 use crate::model::{CopyOutcome, CopyOwner, ImportEdit, Observation, Provenance};
-use crate::policy::{parts, readable};
-use crate::replication::log::graph::Index;
 use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::invitations::Invited;

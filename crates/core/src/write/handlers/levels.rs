@@ -1,10 +1,11 @@
 //! The command that activates a feature level.
 
-use crate::base::error::{CommandError, invalid};
-use crate::base::level::{Activate, Level};
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::level::{Activate, Level};
+use fasti_replication::gossip::Gossip;
+
 use crate::model::command::ActivateLevel;
 use crate::query::views;
-use crate::replication::gossip::Gossip;
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
 

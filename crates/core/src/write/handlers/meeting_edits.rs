@@ -3,22 +3,22 @@
 //! Calendars save "this and following" as a shorter series and a new event, in either order. The new event counts as the
 //! meeting only if both come from one editor within minutes. By itself, it may be a user's own duplicate.
 
+use fasti_base::error::{CommandError, Condition, Object, Written};
 use fasti_calendar::ical;
+use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
+use fasti_events::participant::PARTICIPANTS;
+use fasti_events::personal::use_defaults;
+use fasti_events::privacy::Privacy;
+use fasti_events::schedule::Schedule;
+use fasti_policy::meeting_edit::{Dropped, MeetingEdit, MeetingSeries};
+use fasti_policy::{self as policy, PolicyEvent, PolicyKind, TIMELINES, parts};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use serde_json::json;
 
 use super::events;
-use crate::base::error::{CommandError, Condition, Object, Written};
-use crate::events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
-use crate::events::participant::PARTICIPANTS;
-use crate::events::personal::use_defaults;
-use crate::events::privacy::Privacy;
-use crate::events::schedule::Schedule;
 use crate::model::EventView;
 use crate::model::command::Save;
-use crate::policy::meeting_edit::{Dropped, MeetingEdit, MeetingSeries};
-use crate::policy::{self, PolicyEvent, PolicyKind, TIMELINES, parts};
 use crate::state::calendars::copies;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::recent::WINDOW;

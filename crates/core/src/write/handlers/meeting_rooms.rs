@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_booking::{Flag, Key};
+use fasti_events::parsed::Event;
+use fasti_policy::parts;
+
 use super::reconcile::{self, reconcile};
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::booking::{Flag, Key};
-use crate::events::parsed::Event;
-use crate::policy::parts;
 use crate::state::rules::bookings::{self, Times};
 use crate::state::rules::effective;
 use crate::state::rules::meeting_rooms::{base_uid, chosen, series, succession};

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::found::check_name;
-use crate::base::error::{CommandError, Who, invalid, only};
-use crate::base::ids::{NetworkId, OfficeId};
-use crate::model::command::{EditMember, OfficeView, ReplaceKey};
-use crate::query::views;
-use crate::replication::membership::roster::tickets::{TicketFault, is_sound};
-use crate::replication::statement::{
+use fasti_base::error::{CommandError, Who, invalid, only};
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_replication::membership::roster::tickets::{TicketFault, is_sound};
+use fasti_replication::statement::{
     Admit, Amend, Invite, KEY_REPLACEMENT, MEMBER_EDITS, Remove, Replace, Role, Succeed, WRITERS,
 };
+
+use super::found::check_name;
+use crate::model::command::{EditMember, OfficeView, ReplaceKey};
+use crate::query::views;
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
 

@@ -1,13 +1,14 @@
 //! Dry runs of retention changes and erasures.
 
+use fasti_base::error::CommandError;
+use fasti_base::person::UserRole;
+use fasti_events::place::is_calendar;
+use fasti_policy::parts;
+
 use super::retention::{self, Resolution};
-use crate::base::error::CommandError;
-use crate::base::person::UserRole;
-use crate::events::place::is_calendar;
 use crate::model::command::{KeepEdit, PlanErasure};
 use crate::model::lists::Page;
 use crate::model::{ErasureAction, KeepReason, ListedPlan, PlannedEvent, RetentionPreview};
-use crate::policy::parts;
 use crate::query::views;
 use crate::state::retention::{Kept, Rules};
 use crate::state::rules::expiry::{Expiry, assess};

@@ -1,15 +1,15 @@
 //! Publications by a publisher token, which edit a policy and approve that edit in one transaction.
 
+use fasti_base::error::{CommandError, Who, Written, only};
+use fasti_base::level::Feature;
+use fasti_base::person::Person;
+use fasti_policy::fields::REVIEW;
+use fasti_policy::{PolicyEvent, TIMELINES};
+use fasti_replication::statement::Role;
 use serde_json::Value;
 
 use super::carry;
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
-use crate::base::error::{CommandError, Who, Written, only};
-use crate::base::level::Feature;
-use crate::base::person::Person;
-use crate::policy::fields::REVIEW;
-use crate::policy::{PolicyEvent, TIMELINES};
-use crate::replication::statement::Role;
 use crate::state::approvals::{Ignoring, content, is_same_substance, object};
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::{check_admin, check_public};

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::error::CommandError;
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::booking::{EXCHANGE_LEVEL, Flag, Key, ResourceBookings, Span, State};
-use crate::events::parsed::Event;
-use crate::replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Reservation, Slot};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_booking::{EXCHANGE_LEVEL, Flag, Key, ResourceBookings, Span, State};
+use fasti_events::parsed::Event;
+use fasti_replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Reservation, Slot};
+
 use crate::state::rules::bookings::{self, Times};
 use crate::state::rules::wanted::{self, Demand};
 use crate::write::transaction::Transaction;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Condition, Object};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::fields::REVIEW;
+use fasti_policy::{marks, selection};
+use fasti_replication::log::graph::Index;
+
 use super::approvals::propose;
 use super::events::write;
-use crate::base::error::{CommandError, Condition, Object};
-use crate::events::policy_terms::Policy;
-use crate::policy::fields::REVIEW;
-use crate::policy::{marks, selection};
-use crate::replication::log::graph::Index;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::check_public;

@@ -1,14 +1,14 @@
 //! The fields of a timed publication that only repeat the adopted value. They write no entry, so this node keeps their times.
 
 use fasti_calendar::three_way::normalized;
+use fasti_events::event::{Flat, unflatten};
+use fasti_events::status::Status;
+use fasti_policy::fields::END;
+use fasti_policy::sender_time::{self, Sender};
+use fasti_policy::write_back::{record_of, value};
+use fasti_policy::{NO_END, PolicyEvent, PolicyKind, STATUS, amendments, carry, paths};
 use serde_json::Value;
 
-use crate::events::event::{Flat, unflatten};
-use crate::events::status::Status;
-use crate::policy::fields::END;
-use crate::policy::sender_time::{self, Sender};
-use crate::policy::write_back::{record_of, value};
-use crate::policy::{NO_END, PolicyEvent, PolicyKind, STATUS, amendments, carry, paths};
 use crate::write::interpret::stored_form;
 use crate::write::transaction::Transaction;
 

@@ -1,14 +1,15 @@
 //! Commands that define resources, change them and reassign them.
 
-use crate::base::error::{CommandError, Who, invalid, only};
-use crate::base::ids::{OfficeId, ResourceId, is_name};
-use crate::base::person::UserRole;
-use crate::model::{NewResource, ResourceEdit};
-use crate::replication::bodies::resource::{
+use fasti_base::error::{CommandError, Who, invalid, only};
+use fasti_base::ids::{OfficeId, ResourceId, is_name};
+use fasti_base::person::UserRole;
+use fasti_replication::bodies::resource::{
     Assign, BUFFER_MAX, CAPACITY_MAX, Define, Describe, Description, Reservation, Terms,
 };
-use crate::replication::replica::Replica;
-use crate::replication::statement::Role;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
+
+use crate::model::{NewResource, ResourceEdit};
 use crate::state::rules::bookings;
 use crate::write::transaction::Transaction;
 

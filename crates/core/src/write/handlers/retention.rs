@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::error::{CommandError, invalid};
-use crate::base::person::UserRole;
-use crate::events::place::CALENDAR_UIDS;
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::person::UserRole;
+use fasti_events::place::CALENDAR_UIDS;
+use fasti_replication::statement::Role;
+
 use crate::model::{KeepEdit, ReleaseHold};
-use crate::replication::statement::Role;
 use crate::state::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX, Rule, SEPARATOR, reasons};
 use crate::state::rules::hold_aliases::{self, Alias};
 use crate::state::rules::names::{HoldNames, calendars};

@@ -13,14 +13,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::error::CommandError;
-use crate::events::event::{self, Flat};
-use crate::events::privacy::Privacy;
-use crate::events::status::Status;
-use crate::policy::timeline::Timeline;
-use crate::policy::{self, TIMELINES, marks};
-use crate::replication::replica::Replica;
-use crate::replication::statement::ERASED_MAX;
+use fasti_base::error::CommandError;
+use fasti_events::event::{self, Flat};
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_policy::timeline::Timeline;
+use fasti_policy::{self as policy, TIMELINES, marks};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::ERASED_MAX;
+
 use crate::state::CalendarState;
 use crate::state::approvals::{Approval, Ignoring, Propose, content, is_same_substance};
 use crate::state::rules::adoption::Scope;

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::error::{CommandError, invalid};
-use crate::policy::selection::covers;
-use crate::replication::gossip::Gossip;
-use crate::replication::notice::{SignedNotice, Topic};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Role;
+use fasti_base::error::{CommandError, invalid};
+use fasti_policy::selection::covers;
+use fasti_replication::gossip::Gossip;
+use fasti_replication::notice::{SignedNotice, Topic};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
+
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::pending::Change;
 

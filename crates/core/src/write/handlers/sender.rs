@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::mutation::{Mutation, is};
-use crate::events::document::author;
-use crate::events::event::{self, Leaf};
-use crate::policy::sender_time::{AHEAD, LEAD_MAX, Sender, Sent};
-use crate::policy::{PolicyEvent, amendments, marks, paths};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::Cause;
+use fasti_base::mutation::{Mutation, is};
+use fasti_events::document::author;
+use fasti_events::event::{self, Leaf};
+use fasti_policy::sender_time::{AHEAD, LEAD_MAX, Sender, Sent};
+use fasti_policy::{PolicyEvent, amendments, marks, paths};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Cause;
+
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;

@@ -1,11 +1,11 @@
 //! The command that changes the network's settings for policies.
 
+use fasti_base::error::{CommandError, invalid};
 use fasti_calendar::Zone;
+use fasti_replication::bodies::setting::Setting;
 
-use crate::base::error::{CommandError, invalid};
 use crate::model::{EditPolicySettings, PolicySettingsView};
 use crate::query::views::terms;
-use crate::replication::bodies::setting::Setting;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;

@@ -1,14 +1,15 @@
 //! The commands that record and retract an office's implementation of a policy.
 
-use crate::base::error::{CommandError, invalid};
-use crate::base::ids::EntryHash;
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::ids::EntryHash;
+use fasti_policy::duties::{Request, may_sign};
+use fasti_policy::{DutyState, TIMELINES, documents};
+use fasti_replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
+
 use crate::model::{
     AnswerRequests, AnsweredRequests, DutyView, PolicyView, RequestView, RetractSignOff,
     SignOffView,
 };
-use crate::policy::duties::{Request, may_sign};
-use crate::policy::{DutyState, TIMELINES, documents};
-use crate::replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::sign_offs::Signed;
 use crate::state::rules::record::versions::{PolicyVersion, PolicyVersions};

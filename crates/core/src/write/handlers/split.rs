@@ -1,21 +1,21 @@
 //! "This and following": ends a series before an occurrence and continues it as a new event.
 
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::ids::ResourceId;
+use fasti_booking::Key;
 use fasti_calendar::{SplitError, ical};
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::parsed::Event;
+use fasti_events::place::{KNOWN_AS, NAME};
+use fasti_events::privacy::Privacy;
+use fasti_events::room_label::remove_room_labels;
+use fasti_events::{responses, series_edit};
+use fasti_policy::{self as policy, parts};
 use serde_json::Value;
 
 use super::{claims, meeting_edits};
-use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::ids::ResourceId;
-use crate::booking::Key;
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::parsed::Event;
-use crate::events::place::{KNOWN_AS, NAME};
-use crate::events::privacy::Privacy;
-use crate::events::room_label::remove_room_labels;
-use crate::events::{responses, series_edit};
 use crate::model::EventView;
 use crate::model::command::Split;
-use crate::policy::{self, parts};
 use crate::query::views;
 use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Audience, Content, Versions, present};

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Object};
+use fasti_events::parsed::Event;
+use fasti_policy::fields::REPLACES;
+
 use super::claims;
-use crate::base::error::{CommandError, Object};
-use crate::events::parsed::Event;
-use crate::policy::fields::REPLACES;
 use crate::state::approvals::{Approval, Approve, Propose, content};
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::check_public;

@@ -4,16 +4,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_base::time::{Instant, SECOND};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
+
 use super::erase::{append_erasure, subjects};
 use super::erase_person::PrivateScan;
 use super::retention;
 use super::rewrite::Rewrite;
-use crate::base::actor::Actor;
-use crate::base::error::CommandError;
-use crate::base::time::{Instant, SECOND};
 use crate::model::KeptView;
-use crate::replication::replica::Replica;
-use crate::replication::statement::Role;
 use crate::state::CalendarState;
 use crate::state::retention::cleanup::{Cleanup, PRIVATE_EXPIRY};
 use crate::state::retention::{Kept, Rule};

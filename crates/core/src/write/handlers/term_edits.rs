@@ -2,22 +2,22 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::{CommandError, Object, Written, invalid};
+use fasti_events::event::Leaf;
+use fasti_events::event::LeafExt as _;
+use fasti_policy::fields::{FROM, ID, REVIEW};
+use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
+use fasti_policy::sender_time::{Sender, Sent};
+use fasti_policy::term_edits::{Edited, shown_amendments, value_within};
+use fasti_policy::write_back::{Base, History as _, Salt};
+use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, amendments, paths};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Annotation;
 use serde_json::Value;
 
 use super::earlier_values::Earlier;
 use super::{events, sender, write_back};
-use crate::base::error::{CommandError, Object, Written, invalid};
-use crate::events::event::Leaf;
-use crate::events::event::LeafExt as _;
 use crate::model::EditTerms;
-use crate::policy::fields::{FROM, ID, REVIEW};
-use crate::policy::outcomes::OutcomeKind::{Applied, NotApplied};
-use crate::policy::sender_time::{Sender, Sent};
-use crate::policy::term_edits::{Edited, shown_amendments, value_within};
-use crate::policy::write_back::{Base, History as _, Salt};
-use crate::policy::{self, FieldOutcome, PolicyEvent, PolicyKind, amendments, paths};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;

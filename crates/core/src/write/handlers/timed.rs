@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Condition, Object, Written};
+use fasti_events::event::unflatten;
+use fasti_events::status::Status;
+use fasti_policy::fields::SUSPENDED;
+use fasti_policy::outcomes::OutcomeKind::{Applied, Pending};
+use fasti_policy::sender_time::{self, Sender};
+use fasti_policy::write_back::record_of;
+use fasti_policy::{PolicyEvent, STATUS, amendments, paths};
 use serde_json::Value;
 
 use super::repeats::Adopted;
 use super::{events, sender};
-use crate::base::error::{CommandError, Condition, Object, Written};
-use crate::events::event::unflatten;
-use crate::events::status::Status;
-use crate::policy::fields::SUSPENDED;
-use crate::policy::outcomes::OutcomeKind::{Applied, Pending};
-use crate::policy::sender_time::{self, Sender};
-use crate::policy::write_back::record_of;
-use crate::policy::{PolicyEvent, STATUS, amendments, paths};
 use crate::state::rules::meetings;
 use crate::write::authorship::AuthorTime;
 use crate::write::interpret::Change;

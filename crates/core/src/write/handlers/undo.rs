@@ -7,24 +7,25 @@ mod approvals;
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Condition, Written, invalid};
+use fasti_base::ids::OfficeId;
+use fasti_base::person::{Person, Tag, UserRole, is_author};
+use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::overwrite;
+use fasti_events::place::is_calendar;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
+use fasti_policy::days::{self, Authority};
+use fasti_policy::marks;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Statement;
+
 use self::approvals::{Reopening, Reversal};
 use super::approvals::propose;
 use super::events::write;
-use crate::base::error::{CommandError, Condition, Written, invalid};
-use crate::base::ids::OfficeId;
-use crate::base::person::{Person, Tag, UserRole, is_author};
-use crate::events::event::{self, FieldEdits, Leaf};
-use crate::events::overwrite;
-use crate::events::place::is_calendar;
-use crate::events::status::Status;
-use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::command::{Restore, Undo};
 use crate::model::{AsOf, KeptFieldView, UndoOutcome, UndoneView};
-use crate::policy::days::{self, Authority};
-use crate::policy::marks;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::Statement;
 use crate::state::approvals::{Approval, What};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, staff};

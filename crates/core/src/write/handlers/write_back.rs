@@ -1,13 +1,14 @@
 //! Applies a publication that returns a delivery's base.
 
+use fasti_base::error::{CommandError, Condition, Written};
+use fasti_events::event::{FieldEdits, Flat};
+use fasti_events::overwrite;
+use fasti_policy::sender_time::{OUTDATED, Sender};
+use fasti_policy::write_back::{Base, Merged, Salt, merge};
+use fasti_policy::{FieldOutcome, PolicyEvent};
+
 use super::earlier_values::Earlier;
 use super::{events, publisher, sender};
-use crate::base::error::{CommandError, Condition, Written};
-use crate::events::event::{FieldEdits, Flat};
-use crate::events::overwrite;
-use crate::policy::sender_time::{OUTDATED, Sender};
-use crate::policy::write_back::{Base, Merged, Salt, merge};
-use crate::policy::{FieldOutcome, PolicyEvent};
 use crate::state::calendars::documents::edit_of;
 use crate::write::authorship::AuthorTime;
 use crate::write::interpret::Change;

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CollectionError, CommandError, Object, invalid};
+use fasti_base::person::User;
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::meeting::Meeting;
+use fasti_events::overrides::{self, OVERRIDES};
+use fasti_events::participant::{PARTICIPANTS, Participant, Response};
+use fasti_events::personal::Personal;
+use fasti_events::privacy::Privacy;
+use fasti_events::responses::{self, Slot};
+use fasti_events::status::Status;
+use fasti_events::timing;
 use serde_json::Value;
 
 use super::target::Target;
-use crate::base::error::{CollectionError, CommandError, Object, invalid};
-use crate::base::person::User;
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::meeting::Meeting;
-use crate::events::overrides::{self, OVERRIDES};
-use crate::events::participant::{PARTICIPANTS, Participant, Response};
-use crate::events::personal::Personal;
-use crate::events::privacy::Privacy;
-use crate::events::responses::{self, Slot};
-use crate::events::status::Status;
-use crate::events::timing;
 
 /// One attendee's response to a series or to one occurrence.
 pub(crate) struct Reply {

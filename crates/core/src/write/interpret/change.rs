@@ -2,7 +2,20 @@
 //!
 //! Only the fields that differ are written, so that concurrent edits to other fields survive.
 
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::ids::Incarnation;
 use fasti_calendar::ical;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::place::{KNOWN_AS, Place, REMOVED, content};
+use fasti_events::policy_terms::{Policy, PolicyKind};
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
+use fasti_policy::effects::Named;
+use fasti_policy::write_back::WriteBack;
+use fasti_policy::{FieldOutcome, PolicyEvent, marks, text};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::annotation::{ANNOTATIONS, Cause, FieldNotes};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -10,20 +23,7 @@ use super::attendee::{self, Reply};
 use super::privacy::deleted_calendar;
 use super::target::{Resolved, Target, check_condition, check_uid};
 use super::{import, publication, seen, terms, write_back};
-use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::ids::Incarnation;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::place::{KNOWN_AS, Place, REMOVED, content};
-use crate::events::policy_terms::{Policy, PolicyKind};
-use crate::events::privacy::Privacy;
-use crate::events::status::Status;
-use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
 use crate::model::{ImportEdit, Observation};
-use crate::policy::effects::Named;
-use crate::policy::write_back::WriteBack;
-use crate::policy::{FieldOutcome, PolicyEvent, marks, text};
-use crate::replication::replica::Replica;
-use crate::replication::statement::annotation::{ANNOTATIONS, Cause, FieldNotes};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::adoption::Basis;

@@ -1,6 +1,16 @@
 //! Divides a change among the three layers of an event: shared fields, responses and personal data.
 
+use fasti_base::error::{CollectionError, CommandError, Condition, Object, invalid};
+use fasti_base::person::User;
 use fasti_calendar::ical;
+use fasti_events::event::{FieldEdits, replace_members};
+use fasti_events::meeting::has_participants;
+use fasti_events::participant::PARTICIPANTS;
+use fasti_events::personal::{Aspect, ETAG_SEPARATOR, Personal};
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
+use fasti_events::status::Status;
+use fasti_events::timing;
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::attendee;
@@ -8,16 +18,6 @@ use super::change::Change;
 use super::personal::{self, Split};
 use super::seen;
 use super::target::{Target, check_condition};
-use crate::base::error::{CollectionError, CommandError, Condition, Object, invalid};
-use crate::base::person::User;
-use crate::events::event::{FieldEdits, replace_members};
-use crate::events::meeting::has_participants;
-use crate::events::participant::PARTICIPANTS;
-use crate::events::personal::{Aspect, ETAG_SEPARATOR, Personal};
-use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
-use crate::events::status::Status;
-use crate::events::timing;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::meetings::{self, Role};

@@ -1,20 +1,20 @@
 //! Reads a user's or a program's write to a policy's meeting. The series is derived, so it has no edits of its own.
 
+use fasti_base::actor::Actor;
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_calendar::ical;
+use fasti_events::edit_note::remove_edit_notes;
+use fasti_events::event;
+use fasti_events::personal::Personal;
+use fasti_events::place::content;
+use fasti_events::room_label::remove_room_labels;
+use fasti_events::schedule_input;
+use fasti_policy::parts;
+use fasti_replication::replica::Replica;
 
 use super::change::Change;
 use super::layers::{self, Layers, Replicated};
 use super::target::{Target, check_condition};
-use crate::base::actor::Actor;
-use crate::base::error::{CommandError, Condition, Object};
-use crate::events::edit_note::remove_edit_notes;
-use crate::events::event;
-use crate::events::personal::Personal;
-use crate::events::place::content;
-use crate::events::room_label::remove_room_labels;
-use crate::events::schedule_input;
-use crate::policy::parts;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::{meetings, room_status, staff};

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Object};
+use fasti_base::person::{SYSTEM_PREFIX, User};
+use fasti_events::address;
+use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::meeting::Meeting;
+use fasti_events::origin::{INVITE, is_invited_elsewhere};
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, KNOWN_AS, Place, is_calendar};
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_replication::replica::Replica;
+
 use super::target::Target;
-use crate::base::error::{CommandError, Object};
-use crate::base::person::{SYSTEM_PREFIX, User};
-use crate::events::address;
-use crate::events::event::{self, FieldEdits, Leaf};
-use crate::events::meeting::Meeting;
-use crate::events::origin::{INVITE, is_invited_elsewhere};
-use crate::events::place::{CALENDAR, CALENDAR_UIDS, KNOWN_AS, Place, is_calendar};
-use crate::events::privacy::Privacy;
-use crate::events::status::Status;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::meetings::{self, Role};
 use crate::state::rules::{history, privacy};

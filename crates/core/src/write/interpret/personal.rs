@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::ical::{self, KEPT};
+use fasti_events::event;
+use fasti_events::overrides::{self, OVERRIDES};
+use fasti_events::personal::{self, Aspect, CALENDAR_SETTINGS, Personal};
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_events::time_fields::DURATION;
+use fasti_events::timing;
 use serde_json::Value;
-
-use crate::base::error::{CommandError, Object};
-use crate::events::event;
-use crate::events::overrides::{self, OVERRIDES};
-use crate::events::personal::{self, Aspect, CALENDAR_SETTINGS, Personal};
-use crate::events::privacy::Privacy;
-use crate::events::status::Status;
-use crate::events::time_fields::DURATION;
-use crate::events::timing;
 
 /// A whole event without its personal data.
 pub(super) struct Split {

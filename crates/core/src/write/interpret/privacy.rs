@@ -1,14 +1,15 @@
 //! Divides an edit between the log and this office's private details.
 
+use fasti_base::error::{CommandError, invalid};
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::overrides;
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED, is_calendar};
+use fasti_events::privacy::{Privacy, is_shared, redact};
+use fasti_events::status::Status;
+use fasti_policy::{self as policy, POLICIES};
+use fasti_replication::replica::Replica;
+
 use super::target::Target;
-use crate::base::error::{CommandError, invalid};
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::overrides;
-use crate::events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED, is_calendar};
-use crate::events::privacy::{Privacy, is_shared, redact};
-use crate::events::status::Status;
-use crate::policy::{self, POLICIES};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::private::Overlay;
 use crate::state::rules::privacy::{changes_privacy, effective, has_private_part};

@@ -1,20 +1,20 @@
 //! The fields that a publication writes: corrections go to the periods that supply them, and dated fields to amendments.
 
+use fasti_base::error::{CommandError, Object, invalid};
+use fasti_events::event::LeafExt as _;
+use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::amendments::{self, is_substantive, path_in};
+use fasti_policy::dating::Dated;
+use fasti_policy::fields::{AMENDMENTS, REPLACES, REVIEW, SUSPENDED};
+use fasti_policy::marks::{DRAFT, REVIEW_PATH, under};
+use fasti_policy::{PolicyEvent, TIMELINES, text};
+use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::json;
 
 use super::target::Target;
 use super::terms;
-use crate::base::error::{CommandError, Object, invalid};
-use crate::events::event::LeafExt as _;
-use crate::events::event::{self, FieldEdits, Leaf};
-use crate::events::policy_terms::Policy;
-use crate::policy::amendments::{self, is_substantive, path_in};
-use crate::policy::dating::Dated;
-use crate::policy::fields::{AMENDMENTS, REPLACES, REVIEW, SUSPENDED};
-use crate::policy::marks::{DRAFT, REVIEW_PATH, under};
-use crate::policy::{PolicyEvent, TIMELINES, text};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::policies;

@@ -3,20 +3,20 @@
 //! Only what the editor changed is written. Saving an approved policy unchanged therefore never
 //! reverts a pending change, and labels and notes never become content.
 
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::three_way::{self, Outcome};
+use fasti_events::event::LeafExt as _;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::merge::{Shape, merge};
+use fasti_events::overwrite;
+use fasti_events::policy_terms::Policy;
+use fasti_events::schedule::Schedule;
+use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};
+use fasti_policy::{FieldOutcome, OutcomeKind, amendments, carry, marks, readable, text};
 use jiff::civil::DateTime;
 use serde_json::Value;
 
 use super::target::Target;
-use crate::base::error::{CommandError, Object};
-use crate::events::event::LeafExt as _;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::merge::{Shape, merge};
-use crate::events::overwrite;
-use crate::events::policy_terms::Policy;
-use crate::events::schedule::Schedule;
-use crate::events::time_fields::{self, FIRST_DAY, LAST_DAY};
-use crate::policy::{FieldOutcome, OutcomeKind, amendments, carry, marks, readable, text};
 
 /// Members that mean something only in combination.
 const SCHEDULE: [&str; 5] = ["start", "duration", "timeZone", "showWithoutTime", "recurrenceRules"];

@@ -1,15 +1,15 @@
 //! An event before a change, and the preconditions on it.
 
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::ids::EntryHash;
 use fasti_calendar::Kind;
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::place::{Place, is_calendar};
+use fasti_policy::{self as policy, TIMELINES, amendments, parts, text};
+use fasti_replication::log::entry::Capacity;
+use fasti_replication::replica::{Branch, Replica};
 use jiff::civil::Date;
 
-use crate::base::error::{CommandError, Condition, Object, invalid};
-use crate::base::ids::EntryHash;
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::place::{Place, is_calendar};
-use crate::policy::{self, TIMELINES, amendments, parts, text};
-use crate::replication::log::entry::Capacity;
-use crate::replication::replica::{Branch, Replica};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::effective;

@@ -2,21 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::{CommandError, Object, invalid};
+use fasti_base::level::{Feature, Level};
+use fasti_events::event::LeafExt as _;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_policy::amendments::{self, AMENDMENTS_MAX};
+use fasti_policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Scope, Term};
+use fasti_policy::meeting::Meeting;
+use fasti_policy::parts::{DEADLINES_MAX, MOVES_MAX};
+use fasti_policy::{TIMELINES, dating, documents, marks};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use super::target::Target;
-use crate::base::error::{CommandError, Object, invalid};
-use crate::base::level::{Feature, Level};
-use crate::events::event::LeafExt as _;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::policy::amendments::{self, AMENDMENTS_MAX};
-use crate::policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Scope, Term};
-use crate::policy::meeting::Meeting;
-use crate::policy::parts::{DEADLINES_MAX, MOVES_MAX};
-use crate::policy::{TIMELINES, dating, documents, marks};
-use crate::replication::replica::Replica;
-use crate::replication::statement::Role;
 use crate::state::CalendarState;
 use crate::state::rules::conflicts::outdated;
 use crate::state::rules::record::PolicyRecord;
@@ -311,7 +311,7 @@ fn moved_meeting(path: &str, value: &Value) -> Result<Leaf, CommandError> {
             .find_map(|format| DateTime::strptime(format, text).ok())
     });
     let regular =
-        MOVES.rest_of(path).and_then(|rest| crate::policy::parse_day(rest.strip_prefix('/')?));
+        MOVES.rest_of(path).and_then(|rest| fasti_policy::parse_day(rest.strip_prefix('/')?));
     let problem = "expected local times by day, such as {\"2027-05-31\": \"2027-06-01T09:00\"}";
     let start = regular.and(start).ok_or_else(|| invalid(path, problem))?;
     Ok(Leaf::Text(start.strftime("%Y-%m-%dT%H:%M").to_string()))

@@ -1,16 +1,17 @@
 //! The fields that a write-back writes, and the marks that keep the values it overwrites as conflicts.
 
+use fasti_base::error::CommandError;
+use fasti_events::event::FieldEdits;
+use fasti_events::event::LeafExt as _;
+use fasti_events::overwrite;
+use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
+use fasti_policy::write_back::{MergedValue, WriteBack};
+use fasti_policy::{amendments, marks};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::annotation::{FieldNote, FieldNotes};
+
 use super::target::Target;
 use super::{publication, seen};
-use crate::base::error::CommandError;
-use crate::events::event::FieldEdits;
-use crate::events::event::LeafExt as _;
-use crate::events::overwrite;
-use crate::events::time_fields::{FIRST_DAY, LAST_DAY};
-use crate::policy::write_back::{MergedValue, WriteBack};
-use crate::policy::{amendments, marks};
-use crate::replication::replica::Replica;
-use crate::replication::statement::annotation::{FieldNote, FieldNotes};
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 

@@ -3,17 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
+use fasti_base::disk::DiskError;
+use fasti_base::ids::OfficeId;
+use fasti_base::names::{Names, normalize};
+use fasti_events::people::{identifiers, participants};
+use fasti_replication::log::{self, Entries};
 use serde_json::Value;
 
 use super::quotes::Quoted;
 use super::said;
 use super::word_filter::{WordFilter, Words};
-use crate::base::disk::DiskError;
-use crate::base::ids::OfficeId;
-use crate::base::names::{Names, normalize};
-use crate::events::people::{identifiers, participants};
 use crate::query::reader::Reader;
-use crate::replication::log::{self, Entries};
 
 /// The number of entries that share a filter. It matches the blocks on disk, which are read whole.
 const GROUP: u32 = 64;

@@ -4,13 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 
+use fasti_base::error::Object;
+use fasti_base::names::Names;
+use fasti_events::people::{Search, participants};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::fields::AMENDMENTS;
 use serde_json::Value;
-
-use crate::base::error::Object;
-use crate::base::names::Names;
-use crate::events::people::{Search, participants};
-use crate::events::policy_terms::Policy;
-use crate::policy::fields::AMENDMENTS;
 
 /// The amendments that earlier records have quoted.
 #[derive(Default)]

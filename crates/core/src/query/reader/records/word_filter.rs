@@ -2,9 +2,8 @@
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use fasti_base::names::{compose, normalize, tokens};
 use serde_json::Value;
-
-use crate::base::names::{compose, normalize, tokens};
 
 /// With these, an absent word passes for about 0.1% of filters.
 const BYTES_PER_WORD: usize = 2;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::disk::{DiskError, Table};
+use fasti_events::place::is_calendar;
+
 use super::signature::{Signature, trigrams};
 use super::text::Searchable;
-use crate::base::disk::{DiskError, Table};
-use crate::events::place::is_calendar;
 use crate::model::Version;
 use crate::query::reader::Reader;
 use crate::state::calendars::rows::{EffectiveRow, Stored, effective_key};

@@ -1,6 +1,6 @@
 //! Rules out events that cannot match a search, from their JSON text and without parsing it.
 
-use crate::base::names::compose;
+use fasti_base::names::compose;
 
 /// Maps ASCII letters to lowercase, keeps digits, and maps other bytes to zero.
 const FOLDED: [u8; 256] = {

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::names::compose;
+use fasti_events::people::identifiers;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
-
-use crate::base::names::compose;
-use crate::events::people::identifiers;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]

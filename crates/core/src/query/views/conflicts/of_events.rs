@@ -2,23 +2,23 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::actor::Actor;
+use fasti_base::error::Object;
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_calendar::Kind;
+use fasti_events::event::{self, Flat};
+use fasti_events::overrides::{self, OVERRIDES};
+use fasti_events::place::{REMOVED, says_when};
+use fasti_events::status::Status;
+use fasti_policy::text;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::annotation::Annotation;
 use serde_json::Value;
 
-use crate::base::actor::Actor;
-use crate::base::error::Object;
-use crate::base::ids::{OfficeId, ResourceId};
-use crate::events::event::{self, Flat};
-use crate::events::overrides::{self, OVERRIDES};
-use crate::events::place::{REMOVED, says_when};
-use crate::events::status::Status;
 use crate::model::{ChoiceView, ConflictKind, ConflictView};
-use crate::policy::text;
 use crate::query::views::choices::{choice, conflict_value};
 use crate::query::views::{event as presented, title};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
-use crate::replication::statement::annotation::Annotation;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved};

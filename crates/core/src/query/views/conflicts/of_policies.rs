@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
+use fasti_events::event::{self, Flat, Leaf};
+use fasti_policy::amendments::path_in;
+use fasti_policy::{comparable, marks};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::of_events::base;
 use super::policy_id;
-use crate::base::error::Object;
-use crate::events::event::{self, Flat, Leaf};
 use crate::model::{ChoiceView, ConflictKind, ConflictView, PolicyView};
-use crate::policy::amendments::path_in;
-use crate::policy::{comparable, marks};
 use crate::query::views::choices::{choice, conflict_value};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;

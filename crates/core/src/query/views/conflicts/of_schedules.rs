@@ -1,20 +1,20 @@
 //! Describes conflicts about an event's schedule. The caller adds their IDs.
 
+use fasti_base::error::Object;
+use fasti_events::event::{self, Flat};
+use fasti_events::overrides::{self, OVERRIDES};
+use fasti_events::policy_terms::Policy;
+use fasti_events::schedule::Schedule;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{EXCLUDED, RULES};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use super::of_events::base;
-use crate::base::error::Object;
-use crate::events::event::{self, Flat};
-use crate::events::overrides::{self, OVERRIDES};
-use crate::events::policy_terms::Policy;
-use crate::events::schedule::Schedule;
-use crate::events::status::Status;
-use crate::events::time_fields::{EXCLUDED, RULES};
 use crate::model::{ConflictKind, ConflictValue, ConflictView};
 use crate::query::views::choices::{choice, conflict_value};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::conflicts::{TAKES_PLACE, schedules, splits};
 

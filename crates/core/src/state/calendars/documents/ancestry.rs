@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use fasti_events::event::Leaf;
+use fasti_events::event::LeafExt as _;
+use fasti_events::merge::{self, SIDES_MAX, Shape};
+use fasti_policy::amendments::{ORIGINAL, locate, path_in};
+use fasti_policy::{marks, text};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::EventEdit;
 use serde_json::Value;
 
 use super::ranking::Rules;
-use crate::events::event::Leaf;
-use crate::events::event::LeafExt as _;
-use crate::events::merge::{self, SIDES_MAX, Shape};
-use crate::policy::amendments::{ORIGINAL, locate, path_in};
-use crate::policy::{marks, text};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::EventEdit;
 
 /// The limit on nested bases: a base can be the merge of concurrent values, which has a base of its own.
 const DEPTH_MAX: usize = 4;

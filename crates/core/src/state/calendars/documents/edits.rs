@@ -4,16 +4,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use fasti_events::document::{Edit, Written, author, written_by};
+use fasti_events::event::{FieldEdits, Flat, Leaf};
+use fasti_events::overwrite;
+use fasti_policy::fields::DOCUMENTS;
+use fasti_policy::marks::is_clearable;
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::EventEdit;
+
 use super::ancestry::Ancestry;
 use super::ranking::Rules;
 use super::reconcile::{Merged, Source, Variants};
-use crate::events::document::{Edit, Written, author, written_by};
-use crate::events::event::{FieldEdits, Flat, Leaf};
-use crate::events::overwrite;
-use crate::policy::fields::DOCUMENTS;
-use crate::policy::marks::is_clearable;
-use crate::replication::log::graph::Index;
-use crate::replication::statement::EventEdit;
 
 /// The limit on the concurrent writes to one field that are compared.
 const WRITES_MAX: usize = 16;

@@ -5,17 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_events::document::{Written, author};
+use fasti_events::event::{self, FieldEdits};
+use fasti_events::overrides;
+use fasti_events::time_fields::{
+    self, DURATION, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, OF_SERIES, RULES,
+};
+use fasti_policy::{days, marks, text};
+use fasti_replication::log::graph::Index;
+
 use super::edits::Edits;
 use super::reconcile::Merged;
 use super::times::ScheduleWrites;
-use crate::events::document::{Written, author};
-use crate::events::event::{self, FieldEdits};
-use crate::events::overrides;
-use crate::events::time_fields::{
-    self, DURATION, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, OF_SERIES, RULES,
-};
-use crate::policy::{days, marks, text};
-use crate::replication::log::graph::Index;
 
 /// The limit on nested conflicts: the winning side may contain a conflict of its own.
 const ROUNDS_MAX: usize = 8;

@@ -3,11 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::disk::{Pages, Table, decoded};
+use fasti_replication::log::entry::About;
+use fasti_replication::log::graph::{Graph, Index};
 use serde::{Deserialize, Serialize};
-
-use crate::base::disk::{Pages, Table, decoded};
-use crate::replication::log::entry::About;
-use crate::replication::log::graph::{Graph, Index};
 
 /// Entries in a row of [`Table::Past`].
 const ROW: usize = if cfg!(test) { 4 } else { 64 };

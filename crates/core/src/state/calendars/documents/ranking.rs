@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::ids::EntryHash;
-use crate::base::level::Level;
-use crate::base::mutation::{Mutation, is};
-use crate::events::document::{self, Author, Written};
-use crate::events::time_fields;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
+use fasti_base::ids::EntryHash;
+use fasti_base::level::Level;
+use fasti_base::mutation::{Mutation, is};
+use fasti_events::document::{self, Author, Written};
+use fasti_events::time_fields;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
 
 /// The level from which the newer of two concurrent edits wins.
 const NEWER_WINS: Level = Level(3);

@@ -5,19 +5,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_events::document::{self, Written};
+use fasti_events::event::LeafExt as _;
+use fasti_events::event::{self, Flat, Leaf};
+use fasti_events::merge::Shape;
+use fasti_events::privacy::Privacy;
+use fasti_events::text;
+use fasti_events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, START};
+use fasti_policy::fields::DOCUMENTS;
+use fasti_policy::{days, parse_day};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::EventEdit;
+
 use super::ancestry::Ancestry;
 use super::ranking::Rules;
-use crate::events::document::{self, Written};
-use crate::events::event::LeafExt as _;
-use crate::events::event::{self, Flat, Leaf};
-use crate::events::merge::Shape;
-use crate::events::privacy::Privacy;
-use crate::events::text;
-use crate::events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, START};
-use crate::policy::fields::DOCUMENTS;
-use crate::policy::{days, parse_day};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::EventEdit;
 
 /// The limit on the texts that are merged in one event below level 4.
 const TEXTS_MAX: usize = 8;

@@ -4,15 +4,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use fasti_base::disk::Memory;
+use fasti_base::time::Rng;
+use fasti_events::event::Leaf;
+use fasti_replication::log::entry::{Body, COUNTER_STEP_MAX};
+use fasti_replication::log::graph::bodies::Said;
+use fasti_replication::log::graph::generated::{History, places, roll};
+use fasti_replication::log::row::{Header, Rejection};
+use fasti_replication::replica::validation::operations;
+
 use super::*;
-use crate::base::disk::Memory;
-use crate::base::time::Rng;
-use crate::events::event::Leaf;
-use crate::replication::log::entry::{Body, COUNTER_STEP_MAX};
-use crate::replication::log::graph::bodies::Said;
-use crate::replication::log::graph::generated::{History, places, roll};
-use crate::replication::log::row::{Header, Rejection};
-use crate::replication::replica::validation::operations;
 
 const UID: &str = "e";
 const PATHS: [&str; 4] = ["a", "b", "c", "d"];

@@ -5,17 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::edits::{Edits, Write, Writes};
-use super::reconcile::Merged;
-use crate::events::event::{Flat, Leaf};
-use crate::events::overrides;
-use crate::events::series_move::Move;
-use crate::events::time_fields::{
+use fasti_events::event::{Flat, Leaf};
+use fasti_events::overrides;
+use fasti_events::series_move::Move;
+use fasti_events::time_fields::{
     self, ALL_DAY, DUE, DURATION, EXCLUDED, EXCLUDED_RULES, FIRST_DAY, LAST_DAY, OF_SERIES,
     OPEN_END, RULES, START, TIME_ZONE,
 };
-use crate::policy::days;
-use crate::replication::log::graph::Index;
+use fasti_policy::days;
+use fasti_replication::log::graph::Index;
+
+use super::edits::{Edits, Write, Writes};
+use super::reconcile::Merged;
 use crate::state::calendars::conflicts::Mark;
 
 /// The pairs of fields in which one changes the meaning of the other.

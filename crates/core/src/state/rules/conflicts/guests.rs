@@ -1,9 +1,10 @@
 //! A participant that one office removed while another changed it, for example by accepting.
 
+use fasti_events::event::Flat;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use super::writes;
-use crate::events::event::Flat;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 /// Both sides of the conflict.

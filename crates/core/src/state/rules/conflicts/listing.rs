@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_policy::fields::{END, START};
+use fasti_policy::{STATUS, paths};
+use fasti_replication::replica::Replica;
+
 use super::{Conflict, Position, from_mark};
-use crate::policy::fields::{END, START};
-use crate::policy::{STATUS, paths};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 
 /// How long a displaced booking remains a conflict after its time: 30 days, in seconds.

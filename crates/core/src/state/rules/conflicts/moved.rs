@@ -3,18 +3,18 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::OfficeId;
+use fasti_base::person::SYSTEM_PREFIX;
+use fasti_booking::ResourceBookings;
+use fasti_events::origin::is_invited_elsewhere;
+use fasti_events::place::says_when;
+use fasti_events::privacy::is_shared;
+use fasti_events::status::Status;
+use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::EDIT;
 use serde_json::Value;
 
-use crate::base::ids::OfficeId;
-use crate::base::person::SYSTEM_PREFIX;
-use crate::booking::ResourceBookings;
-use crate::events::origin::is_invited_elsewhere;
-use crate::events::place::says_when;
-use crate::events::privacy::is_shared;
-use crate::events::status::Status;
-use crate::replication::log::graph::{Graph, Index};
-use crate::replication::replica::Replica;
-use crate::replication::statement::EDIT;
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::edit_of;

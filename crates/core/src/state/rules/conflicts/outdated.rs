@@ -1,20 +1,20 @@
 //! Amendments that undo a concurrent change to an earlier period or clash with a withdrawn one, and meeting rules that
 //! leave a concurrently moved meeting without its day.
 
+use fasti_base::error::Object;
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::merge::Shape;
+use fasti_events::parsed::Event;
+use fasti_policy::amendments::{self, ORIGINAL, locate, path_in};
+use fasti_policy::fields::{DOCUMENTS, MEETING, MOVES, SUSPENDED};
+use fasti_policy::timeline::Timeline;
+use fasti_policy::{carry, display, marks, parts, paths, text};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::{is_covered, moved};
-use crate::base::error::Object;
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::merge::Shape;
-use crate::events::parsed::Event;
-use crate::policy::amendments::{self, ORIGINAL, locate, path_in};
-use crate::policy::fields::{DOCUMENTS, MEETING, MOVES, SUSPENDED};
-use crate::policy::timeline::Timeline;
-use crate::policy::{carry, display, marks, parts, paths, text};
-use crate::replication::log::graph::Index;
-use crate::replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::edit_of;

@@ -1,19 +1,19 @@
 //! The choices in a conflict about a schedule. Each one is a whole schedule.
 
+use fasti_base::error::Object;
 use fasti_calendar::Rule;
-use sha2::{Digest as _, Sha256};
-
-use super::writes;
-use crate::base::error::Object;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::overrides;
-use crate::events::time_fields::{
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::overrides;
+use fasti_events::time_fields::{
     self, ALL_DAY, DUE, DURATION, EXCLUDED, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, RULES, START,
     TIME_ZONE,
 };
-use crate::policy::days::{self, Authority};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
+use fasti_policy::days::{self, Authority};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+use sha2::{Digest as _, Sha256};
+
+use super::writes;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::times::Clash;
 

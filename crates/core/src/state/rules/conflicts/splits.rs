@@ -6,17 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Rule;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::origin::INVITE;
+use fasti_events::place::{KNOWN_AS, NAME};
+use fasti_events::status::Status;
+use fasti_events::time_fields::{self, EXCLUDED_RULES, RELATIONS, RULES, START, is_split_link};
+use fasti_events::{overrides, responses};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 
 use super::schedules::{self, WholeTime};
 use super::writes;
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::origin::INVITE;
-use crate::events::place::{KNOWN_AS, NAME};
-use crate::events::status::Status;
-use crate::events::time_fields::{self, EXCLUDED_RULES, RELATIONS, RULES, START, is_split_link};
-use crate::events::{overrides, responses};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 

@@ -1,8 +1,9 @@
 //! An event as one side of a conflict has it.
 
-use crate::events::event::Flat;
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
+use fasti_events::event::Flat;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use crate::state::CalendarState;
 use crate::state::rules::history;
 

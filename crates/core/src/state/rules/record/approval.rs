@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_policy::{self as policy, selection};
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
+
 use super::{PolicyRecord, discards, pending};
 use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
-use crate::policy::{self, selection};
-use crate::replication::log::graph::Index;
-use crate::replication::replica::Replica;
 use crate::state::approvals::{self, Ignoring, What, content, is_same_substance, object, version};
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::{Basis, Scope};

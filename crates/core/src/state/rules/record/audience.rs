@@ -2,16 +2,16 @@
 
 use std::cell::OnceCell;
 
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::event::{self, Flat};
+use fasti_policy::amendments;
+use fasti_policy::fields::{OFFICES, START, Term};
+use fasti_policy::timeline::Timeline;
+use fasti_policy::{Standing, marks};
+use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 
 use super::PolicyRecord;
-use crate::base::ids::OfficeIdentity;
-use crate::events::event::{self, Flat};
-use crate::policy::amendments;
-use crate::policy::fields::{OFFICES, START, Term};
-use crate::policy::timeline::Timeline;
-use crate::policy::{Standing, marks};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::approvals_in;

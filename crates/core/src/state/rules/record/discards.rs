@@ -4,12 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
+use fasti_events::event::{self, Flat, Leaf};
+use fasti_events::responses;
+use fasti_policy::{amendments, marks, selection, text};
+use fasti_replication::log::graph::Index;
+
 use super::PolicyRecord;
-use crate::base::error::Object;
-use crate::events::event::{self, Flat, Leaf};
-use crate::events::responses;
-use crate::policy::{amendments, marks, selection, text};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::{Ignoring, What, content, is_same_substance};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Basis, Scope, approvals_in};

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::error::Object;
+use fasti_events::status::Status;
+use fasti_policy::{STATUS, selection};
+use fasti_replication::log::graph::Index;
 use jiff::ToSpan as _;
 
 use super::PolicyRecord;
-use crate::base::error::Object;
-use crate::events::status::Status;
-use crate::policy::{STATUS, selection};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::{Ignoring, What, substance};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Scope, matching};

@@ -6,10 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_events::event::{self, Flat};
+use fasti_policy::{carry, selection};
+use fasti_replication::log::graph::Index;
+
 use super::{PolicyRecord, discards};
-use crate::events::event::{self, Flat};
-use crate::policy::{carry, selection};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::{Ignoring, What, substance};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Basis, last_approval, matching};

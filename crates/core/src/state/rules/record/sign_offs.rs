@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::ids::OfficeIdentity;
-use crate::replication::log::graph::Index;
-use crate::replication::log::row::{Rejection, Verdict};
-use crate::replication::statement::{Statement, is_sign_off};
+use fasti_base::ids::OfficeIdentity;
+use fasti_replication::log::graph::Index;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::{Statement, is_sign_off};
+
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 

@@ -1,16 +1,15 @@
-//! Builds the input of [`crate::policy::timeline`] from the log: adopted content, cancellations and successors.
+//! Builds the input of [`fasti_policy::timeline`] from the log: adopted content, cancellations and successors.
 
 use std::collections::BTreeMap;
 
+use fasti_events::event::Leaf;
+use fasti_events::status::Status;
+use fasti_policy::timeline::{Successor, Timeline};
+use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 use serde_json::Value;
 
 use super::PolicyRecord;
-use crate::events::event::Leaf;
-use crate::events::status::Status;
-use crate::policy::timeline::{Successor, Timeline};
-use crate::policy::{self};
-use crate::replication::log::graph::Index;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::{Basis, Scope, approvals_in};
 use crate::state::rules::history::surviving_edit;
@@ -45,7 +44,11 @@ fn successor(scope: Scope<'_>, uid: &str, today: Date) -> Option<Successor> {
     changes.retain(|(at, _)| approvals_in(&record.statements).any(|old| scope.precedes(old, *at)));
     timeline.cancellations = by_day(scope, changes, is_canceled(&record), today);
     let title = content.get("title").and_then(Value::as_str).unwrap_or_default().to_owned();
-    Some(Successor { id: policy::id_in(uid, content).unwrap_or(uid).to_owned(), title, timeline })
+    Some(Successor {
+        id: fasti_policy::id_in(uid, content).unwrap_or(uid).to_owned(),
+        title,
+        timeline,
+    })
 }
 
 /// The approvals and withdrawals, and whether each leaves the policy canceled.

@@ -6,15 +6,16 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
+use fasti_events::event;
+use fasti_events::status::Status;
+use fasti_policy::comparable;
+use fasti_policy::duties::{Request, renews_request};
+use fasti_policy::marks;
+use fasti_replication::log::graph::{Graph, Index};
+
 use super::PolicyRecord;
 use super::sign_offs::Signed;
-use crate::base::error::Object;
-use crate::events::event;
-use crate::events::status::Status;
-use crate::policy::comparable;
-use crate::policy::duties::{Request, renews_request};
-use crate::policy::marks;
-use crate::replication::log::graph::{Graph, Index};
 use crate::state::approvals::{self, Ignoring, What};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Scope, approvals_in, last_approval};

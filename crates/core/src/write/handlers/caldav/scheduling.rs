@@ -4,17 +4,17 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::account::Account;
+use fasti_base::error::Object;
 use fasti_calendar::ical::{self, Line};
+use fasti_events::address;
+use fasti_events::calendar_object::CalendarObject;
+use fasti_events::meeting::Meeting;
+use fasti_events::privacy::Privacy;
+use fasti_events::schedule::{Schedule, ZONE};
+use fasti_events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
 use serde_json::json;
 
-use crate::base::account::Account;
-use crate::base::error::Object;
-use crate::events::address;
-use crate::events::calendar_object::CalendarObject;
-use crate::events::meeting::Meeting;
-use crate::events::privacy::Privacy;
-use crate::events::schedule::{Schedule, ZONE};
-use crate::events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
 use crate::model::command::SchedulingContext;
 use crate::state::calendars::directory::Directory;
 

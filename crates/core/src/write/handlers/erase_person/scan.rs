@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::account::{Account, stem};
+use fasti_base::error::{CommandError, Condition};
+use fasti_base::names::{Names, account_term};
+use fasti_base::person::{Tag, User};
+use fasti_events::address;
+use fasti_events::people::Search;
+use fasti_events::place::{CALENDAR, is_calendar};
+use fasti_replication::log::graph::Index;
+
 use super::{is_held_for, is_in_log, is_private_appointment, json, label, unlink_user, unlisted};
-use crate::base::account::{Account, stem};
-use crate::base::error::{CommandError, Condition};
-use crate::base::names::{Names, account_term};
-use crate::base::person::{Tag, User};
-use crate::events::address;
-use crate::events::people::Search;
-use crate::events::place::{CALENDAR, is_calendar};
 use crate::model::command::PERSON_EVENTS_AT_ONCE;
-use crate::replication::log::graph::Index;
 use crate::state::retention::cleanup::{Cleanup, Completion};
 use crate::state::rules::{history, holds};
 use crate::write::handlers::events;

@@ -4,8 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::person::{Tag, User};
-use crate::events::address;
+use fasti_base::person::{Tag, User};
+use fasti_events::address;
+
 use crate::model::command::PERSON_EVENTS_AT_ONCE;
 use crate::write::transaction::Transaction;
 

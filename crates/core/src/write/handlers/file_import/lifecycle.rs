@@ -1,15 +1,15 @@
 //! Keeps a row from putting a policy into force, or taking one out of it, unless the user asked for that.
 
+use fasti_base::error::Object;
+use fasti_base::person::Tag;
+use fasti_policy::fields::{END, START};
+use fasti_policy::timeline::{Standing, Timeline};
+use fasti_policy::{TIMELINES, parse_day};
 use jiff::civil::Date;
 use serde_json::Value;
 
 use super::period::Period;
-use crate::base::error::Object;
-use crate::base::person::Tag;
 use crate::model::{ItemContext, RowStatus};
-use crate::policy::fields::{END, START};
-use crate::policy::timeline::{Standing, Timeline};
-use crate::policy::{TIMELINES, parse_day};
 use crate::state::calendars::imports::SourceRow;
 use crate::write::transaction::Transaction;
 

@@ -1,14 +1,13 @@
 //! The period of a policy that a spreadsheet's row describes.
 
+use fasti_base::error::{CommandError, Object, invalid};
+use fasti_events::event;
+use fasti_events::policy_terms::Policy;
+use fasti_policy::cells::{REMOVED, mark_removals};
+use fasti_policy::fields::{AMENDMENTS, END, FROM, ID, START, TITLE};
+use fasti_policy::{self as policy, amendments, dating};
 use jiff::civil::Date;
 use serde_json::{Value, json};
-
-use crate::base::error::{CommandError, Object, invalid};
-use crate::events::event;
-use crate::events::policy_terms::Policy;
-use crate::policy::cells::{REMOVED, mark_removals};
-use crate::policy::fields::{AMENDMENTS, END, FROM, ID, START, TITLE};
-use crate::policy::{self, amendments, dating};
 
 #[derive(Clone, Copy)]
 pub(super) enum Period {

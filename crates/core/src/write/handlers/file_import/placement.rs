@@ -2,17 +2,17 @@
 
 mod namesakes;
 
+use fasti_base::error::CommandError;
 use fasti_calendar::ical::{NO_UID, fingerprint};
 use fasti_calendar::merge::{self, Incoming};
+use fasti_events::event;
+use fasti_events::parsed::Event;
+use fasti_events::place::uid_beside;
+use fasti_events::privacy::Privacy;
 use serde_json::Value;
 
 use self::namesakes::Match;
 use super::source::Source;
-use crate::base::error::CommandError;
-use crate::events::event;
-use crate::events::parsed::Event;
-use crate::events::place::uid_beside;
-use crate::events::privacy::Privacy;
 use crate::state::rules::meetings;
 use crate::write::transaction::Transaction;
 

@@ -3,17 +3,17 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use fasti_base::error::Object;
+use fasti_base::person::Tag;
 use fasti_calendar::three_way::{self, Outcome};
+use fasti_events::event;
+use fasti_policy::amendments;
+use fasti_policy::cells::{REMOVED, exported_tag, is_unset, tag};
+use fasti_policy::fields::{DUE, END, OFFICES, START};
 use serde_json::{Value, json};
 
 use super::period::{self, Period};
-use crate::base::error::Object;
-use crate::base::person::Tag;
-use crate::events::event;
 use crate::model::ItemContext;
-use crate::policy::amendments;
-use crate::policy::cells::{REMOVED, exported_tag, is_unset, tag};
-use crate::policy::fields::{DUE, END, OFFICES, START};
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 

@@ -1,12 +1,12 @@
 //! The source of an import: the rows that it supplied before, and the events that its user may change.
 
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_base::person::{Requester, Tag, User, UserRole};
 use fasti_calendar::ical::fingerprint;
+use fasti_policy as policy;
 
-use crate::base::actor::Actor;
-use crate::base::error::CommandError;
-use crate::base::person::{Requester, Tag, User, UserRole};
 use crate::model::{ImportSource, ItemContext};
-use crate::policy;
 use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::{history, meetings};
 use crate::write::transaction::Transaction;

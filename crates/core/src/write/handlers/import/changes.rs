@@ -1,18 +1,18 @@
 //! Sorts the changes in a synced item by kind, and removes those that the table does not let through.
 
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::ical;
+use fasti_events::parsed::Event;
+use fasti_events::personal::use_defaults;
+use fasti_events::place::says_when;
+use fasti_events::privacy::Privacy;
+use fasti_events::responses::is_response;
+use fasti_events::status::Status;
+use fasti_events::{event, overrides, time_fields, timing};
 use serde_json::Value;
 
 use super::home;
 use super::table::{Home, Kind, Role, Verdict, verdict};
-use crate::base::error::{CommandError, Object};
-use crate::events::parsed::Event;
-use crate::events::personal::use_defaults;
-use crate::events::place::says_when;
-use crate::events::privacy::Privacy;
-use crate::events::responses::is_response;
-use crate::events::status::Status;
-use crate::events::{event, overrides, time_fields, timing};
 use crate::model::{CopyOwner, ImportEdit};
 use crate::state::rules::effective;
 use crate::write::interpret::is_only_rewritten;

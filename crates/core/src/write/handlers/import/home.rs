@@ -3,19 +3,20 @@
 //! The import that creates an event records its home. For an event that came from Fasti, from another office or from an
 //! earlier release, the author of its first edit tells.
 
+use fasti_base::error::{CommandError, Object, invalid};
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
+use fasti_base::person::SYSTEM_PREFIX;
+use fasti_events::address;
+use fasti_events::meeting::Meeting;
+use fasti_events::origin::{ORGANIZER_CONNECTED, is_invited_elsewhere, unverified_sources};
+use fasti_events::privacy::{Privacy, is_redacted};
+use fasti_events::status::Status;
+use fasti_policy::parts;
+use fasti_replication::log::graph::Index;
+
 use super::table::Home;
-use crate::base::error::{CommandError, Object, invalid};
-use crate::base::ids::OfficeId;
-use crate::base::level::Level;
-use crate::base::person::SYSTEM_PREFIX;
-use crate::events::address;
-use crate::events::meeting::Meeting;
-use crate::events::origin::{ORGANIZER_CONNECTED, is_invited_elsewhere, unverified_sources};
-use crate::events::privacy::{Privacy, is_redacted};
-use crate::events::status::Status;
 use crate::model::{CopyOwner, ImportEdit, Observation, Provenance, Scheduling};
-use crate::policy::parts;
-use crate::replication::log::graph::Index;
 use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Basis;

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::error::CommandError;
-use crate::events::event::{self, Flat};
-use crate::events::overrides::OVERRIDES;
-use crate::events::place::says_when;
-use crate::events::responses::is_response;
+use fasti_base::error::CommandError;
+use fasti_events::event::{self, Flat};
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::place::says_when;
+use fasti_events::responses::is_response;
+
 use crate::model::ImportEdit;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::error::CommandError;
-use crate::replication::log::graph::Index;
-use crate::replication::statement::Role;
+use fasti_base::error::CommandError;
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::Role;
+
 use crate::state::approvals::{Approval, Approve, Policy, REJECTIONS, What, Withdraw, version};
 use crate::state::rules::adoption::{Basis, matching};
 use crate::state::rules::permissions::check_approver;

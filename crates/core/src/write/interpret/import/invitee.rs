@@ -5,22 +5,22 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::ical;
+use fasti_events::address;
+use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::meeting::Meeting;
+use fasti_events::origin::{COPIES, EXTERNAL, is_external_meeting};
+use fasti_events::participant::Response;
+use fasti_events::privacy::Privacy;
+use fasti_events::responses::{Slot, is_response};
+use fasti_events::status::Status;
+use fasti_events::{overrides, time_fields, timing};
+use fasti_replication::replica::Replica;
 use serde_json::{Value, json};
 
 use super::responses::{Responses, participant_of};
-use crate::base::error::{CommandError, Object};
-use crate::events::address;
-use crate::events::event::{self, FieldEdits, Leaf};
-use crate::events::meeting::Meeting;
-use crate::events::origin::{COPIES, EXTERNAL, is_external_meeting};
-use crate::events::participant::Response;
-use crate::events::privacy::Privacy;
-use crate::events::responses::{Slot, is_response};
-use crate::events::status::Status;
-use crate::events::{overrides, time_fields, timing};
 use crate::model::{CopyOwner, ImportEdit};
-use crate::replication::replica::Replica;
 use crate::state::CalendarState;
 use crate::state::rules::history;
 use crate::write::interpret::target::Target;

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::ical;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::origin::{COPIES, EXTERNAL, INVITE, ORGANIZER_CONNECTED, UNVERIFIED};
+use fasti_events::privacy::Privacy;
+use fasti_events::responses::is_response;
+use fasti_events::status::Status;
 
 use super::responses::participant_of;
-use crate::base::error::{CommandError, Object};
-use crate::events::event::{self, FieldEdits, Flat, Leaf};
-use crate::events::origin::{COPIES, EXTERNAL, INVITE, ORGANIZER_CONNECTED, UNVERIFIED};
-use crate::events::privacy::Privacy;
-use crate::events::responses::is_response;
-use crate::events::status::Status;
 use crate::model::{CopyOwner, ImportEdit};
 use crate::state::CalendarState;
 use crate::write::interpret::target::Target;

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::lost;
+use fasti_events::event::{self, FieldEdits, Flat};
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::participant::{Participant, Response};
+use fasti_events::status::Status;
 use serde_json::{Value, json};
-
-use crate::base::error::{CommandError, Object};
-use crate::events::event::{self, FieldEdits, Flat};
-use crate::events::overrides::OVERRIDES;
-use crate::events::participant::{Participant, Response};
-use crate::events::status::Status;
 
 const FIELD: &str = "participationStatus";
 

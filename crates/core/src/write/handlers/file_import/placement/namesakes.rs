@@ -2,14 +2,14 @@
 //!
 //! A row's key holds its position among such rows of one file, so it says nothing about another file's rows.
 
+use fasti_base::error::Object;
 use fasti_calendar::ical::NO_UID;
 use fasti_calendar::merge;
+use fasti_events::place::uid_beside;
+use fasti_events::privacy::Privacy;
 use serde_json::Value;
 
 use super::Placement;
-use crate::base::error::Object;
-use crate::events::place::uid_beside;
-use crate::events::privacy::Privacy;
 use crate::write::transaction::Transaction;
 
 /// The most positions that are searched, besides the row's own.

@@ -1,0 +1,52 @@
+//! The size limits on one edit or approval.
+
+use crate::error::{CommandError, NEEDS_LEVEL_2, invalid};
+use crate::level::Level;
+
+/// The largest statement at feature level 1, in bytes. From level 2 on, edits and approvals may
+/// have [`LARGE_BODY_BYTES_MAX`].
+pub const BODY_BYTES_MAX: usize = 128 * 1024;
+
+/// The largest edit or approval from feature level 2 on, in bytes. It fits into a bundle together
+/// with the rest of its run, and into a block of a backup.
+pub const LARGE_BODY_BYTES_MAX: usize = 3 << 20;
+
+/// How far an edit's counter may exceed those of its ancestors at feature level 1: one step per field.
+pub const COUNTER_STEP_MAX: u32 = 4096;
+
+/// Like [`COUNTER_STEP_MAX`], from feature level 2 on.
+pub const LARGE_COUNTER_STEP_MAX: u32 = 32_768;
+
+/// The limits on one edit or approval.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Capacity {
+    pub bytes: usize,
+    pub fields: u32,
+}
+
+impl Capacity {
+    pub const BASE: Self = Self { bytes: BODY_BYTES_MAX, fields: COUNTER_STEP_MAX };
+    pub const LARGE: Self = Self { bytes: LARGE_BODY_BYTES_MAX, fields: LARGE_COUNTER_STEP_MAX };
+
+    pub fn at(level: Level) -> Self {
+        if level > Level::BASE { Self::LARGE } else { Self::BASE }
+    }
+
+    pub fn check_bytes(self, size: usize) -> Result<(), CommandError> {
+        if size <= self.bytes {
+            return Ok(());
+        }
+        // Activating level 2 helps only up to its own limit.
+        let max = if size > LARGE_BODY_BYTES_MAX { LARGE_BODY_BYTES_MAX } else { self.bytes };
+        Err(CommandError::TooLarge { size, max })
+    }
+
+    pub fn check_fields(self, count: usize) -> Result<(), CommandError> {
+        let max = self.fields;
+        if count <= max as usize {
+            return Ok(());
+        }
+        let remedy = if self == Self::BASE { NEEDS_LEVEL_2 } else { "" };
+        Err(invalid("", format!("an event has at most {max} fields{remedy}")))
+    }
+}

@@ -1,0 +1,321 @@
+//! Why a request is refused, and what most requests have in common.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::disk::DiskError;
+use crate::ids::EntryHash;
+use crate::level::{Feature, Level};
+use crate::person::{PersonRole, UserRole};
+
+/// An event in JSCalendar (RFC 8984): a JSON object.
+pub type Object = Map<String, Value>;
+
+/// A precondition on an event's present state (RFC 9110, `If-Match` and `If-None-Match`).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Condition {
+    /// None.
+    #[default]
+    Always,
+    /// Only if the event exists.
+    Exists,
+    /// Only if the event doesn't exist.
+    Absent,
+    /// Only if the event's `etag` is one of these.
+    Matches(Vec<String>),
+}
+
+impl Condition {
+    /// Whether it holds for an event with this ETag, or for an absent one.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn holds(&self, etag: Option<&String>) -> bool {
+        match self {
+            Self::Always => true,
+            Self::Exists => etag.is_some(),
+            Self::Absent => etag.is_none(),
+            Self::Matches(etags) => etag.is_some_and(|etag| etags.contains(etag)),
+        }
+    }
+}
+
+/// The result of a write.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Written {
+    /// The event's UID.
+    pub uid: String,
+    /// The entry that holds the change, or the event's latest entry if nothing changed.
+    pub entry: EntryHash,
+    /// The event's new entity tag, without quotes.
+    pub etag: String,
+    /// Whether it is new.
+    #[serde(skip)]
+    pub created: bool,
+    /// Probable mistakes in the request, which was applied regardless.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Whether the event is approved and now differs from that version. Calendars show the change once it is approved.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pending: bool,
+    /// Whether this is the result of an earlier request with the same idempotency key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replayed: bool,
+}
+
+impl Written {
+    /// Internal: outside the compatibility promise.
+    pub fn new(uid: &str, entry: EntryHash, etag: String, created: bool) -> Self {
+        Self {
+            uid: uid.into(),
+            entry,
+            etag,
+            created,
+            warnings: Vec::new(),
+            pending: false,
+            replayed: false,
+        }
+    }
+}
+
+/// Why a command was not carried out. The texts say what is so. What helps is for those to say who were asked, each in its own
+/// terms: the API knows of paths, the command line of calls.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CommandError {
+    /// No such event.
+    #[error("event {0:?} not found")]
+    UnknownEvent(String),
+    /// No such policy.
+    #[error("policy {0:?} not found")]
+    UnknownPolicy(String),
+    /// No such conflict.
+    #[error("open conflict {0:?} not found")]
+    UnknownConflict(String),
+    /// The precondition failed.
+    #[error("precondition failed for this event: {}", precondition(now))]
+    Precondition {
+        /// The present etag; none if there is no such event.
+        now: Option<String>,
+    },
+    /// The event is no valid JSCalendar.
+    #[error("{path:?}: {problem}")]
+    Invalid {
+        /// Where, as a JSON Pointer without the leading slash.
+        path: String,
+        /// What is wrong and what would be right.
+        problem: String,
+    },
+    /// It doesn't fit into one entry.
+    #[error("the event takes {size} bytes to store, and the limit is {max}{}", size_remedy(*max))]
+    TooLarge {
+        /// Its size in bytes.
+        size: usize,
+        /// The limit.
+        max: usize,
+    },
+    /// No such resource, by name or id.
+    #[error("resource {0:?} not found")]
+    UnknownResource(String),
+    /// More than one has this name.
+    #[error("several resources are named {0:?}")]
+    AmbiguousResource(String),
+    /// No such external system.
+    #[error("subscription {0:?} not found")]
+    UnknownSystem(String),
+    /// Nothing of an event is owed to a system.
+    #[error("no pending delivery of event {uid:?} to {system:?}")]
+    NotOwed {
+        /// The system.
+        system: String,
+        /// The event.
+        uid: String,
+    },
+    /// No such member.
+    #[error("member {0:?} not found")]
+    UnknownMember(String),
+    /// It is for others to do.
+    #[error("only {who} can {what}")]
+    Only {
+        /// Who may.
+        who: Who,
+        /// What they do, as "invite".
+        what: String,
+    },
+    /// Nobody may do this, or not as things stand.
+    #[error("{0}")]
+    NotAllowed(String),
+    /// The ticket is not good.
+    #[error("the ticket is not valid: {0}")]
+    Ticket(&'static str),
+    /// The node is not a member of its network yet: it has not received the entry that admits it.
+    #[error(
+        "this node has not yet received its admission; it is connecting to {0} or another member"
+    )]
+    NotYetMember(String),
+    /// This machine's clock can't be right, and all that is written has a date.
+    #[error(
+        "writes are blocked because this machine's clock is {} the median of {offices} connected offices",
+        apart(*ahead)
+    )]
+    Clock {
+        /// How far it is ahead, in milliseconds; below 0 if it is behind.
+        ahead: i64,
+        /// How many others there are.
+        offices: u64,
+    },
+    /// The disk refused. Whether the write is on it nobody knows before it is read again.
+    #[error("the write was not confirmed because of a disk error: {0}")]
+    Storage(String),
+    /// The node is going down or too busy.
+    #[error("the node is not available: {0}")]
+    Unavailable(String),
+    /// The node was restored and does not know its later bookings yet.
+    #[error(
+        "this node was restored from a backup and cannot book its resources until it catches up with another office"
+    )]
+    CatchingUp,
+    /// The idempotency key belongs to another request.
+    #[error("this Idempotency-Key was already used for a different request")]
+    IdempotencyKeyReused,
+    /// The request is a retry, and its result is a secret or no longer exists.
+    #[error(
+        "a request with this Idempotency-Key was already processed, and its result cannot be returned again"
+    )]
+    AlreadyProcessed,
+    /// The request needs a feature level that the network has not activated.
+    #[error(
+        "the feature {:?} requires feature level {}, but the network is at level {active}",
+        feature.name,
+        feature.level
+    )]
+    FeatureInactive {
+        /// The refused feature.
+        feature: Feature,
+        /// The network's level.
+        active: Level,
+    },
+    /// An activation would leave members behind.
+    #[error(
+        "these offices have not advertised support for feature level {level}: {}. After activation they will see no later changes, including removals of members, until they upgrade",
+        offices.join(", ")
+    )]
+    OfficesOutdated {
+        /// The requested level.
+        level: Level,
+        /// The members' names.
+        offices: Vec<String>,
+    },
+    /// A precondition of a calendar collection failed.
+    #[error(transparent)]
+    Collection(#[from] CollectionError),
+}
+
+/// The CalDAV preconditions that depend on a calendar's contents (RFC 4791, section 5.3.2.1).
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CollectionError {
+    /// The calendar does not exist.
+    #[error("there is no calendar {0:?}: create it first, with MKCALENDAR")]
+    UnknownCalendar(String),
+    /// The calendar does not accept this iCalendar component.
+    #[error("this calendar does not accept {0} components")]
+    UnsupportedComponent(&'static str),
+    /// The UID is in use under another name, or the name is in use for another UID.
+    #[error("a UID can have only one URL in a calendar, and a URL only one UID")]
+    UidConflict {
+        /// The calendar of the existing event.
+        calendar: String,
+        /// The existing event's name in it.
+        name: String,
+    },
+    /// The source and the destination are the same.
+    #[error("the destination must differ from the source")]
+    SameAddress,
+    /// A user who does not organize a meeting tried to change it in a calendar app (RFC 6638, section 3.2.4.4).
+    #[error(
+        "only this meeting's organizer can {0} in a calendar app; editors can change it for everyone in the web UI"
+    )]
+    OrganizerOnly(&'static str),
+}
+
+/// Those who may do what not everybody may.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Who {
+    /// Offices that are admins.
+    Admins,
+    /// Offices that are approvers.
+    ApprovingOffices,
+    /// People who have this role at their office, or a higher one.
+    People(PersonRole),
+    /// Other people.
+    Others,
+    /// Users with the staff role, or a higher one.
+    Staff,
+}
+
+impl From<UserRole> for Who {
+    fn from(role: UserRole) -> Self {
+        if role == UserRole::Staff { Self::Staff } else { Self::People(role.into()) }
+    }
+}
+
+impl fmt::Display for Who {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(match self {
+            Self::Admins => "admins",
+            Self::ApprovingOffices => "approvers",
+            Self::People(PersonRole::Reader) => "users at this office",
+            Self::Staff => "staff and editors",
+            Self::People(PersonRole::Editor) => "editors",
+            Self::People(PersonRole::Approver) => "approvers",
+            Self::People(PersonRole::Operator) => "operators",
+            Self::Others => "other users",
+        })
+    }
+}
+
+pub fn invalid(path: &str, problem: impl Into<String>) -> CommandError {
+    CommandError::Invalid { path: path.into(), problem: problem.into() }
+}
+
+pub fn only(who: Who, what: &str) -> CommandError {
+    CommandError::Only { who, what: what.into() }
+}
+
+fn precondition(now: &Option<String>) -> String {
+    match now {
+        Some(etag) => format!("its ETag is now {etag:?}"),
+        None => "it does not exist".into(),
+    }
+}
+
+/// Describes a peer's clock that is `ahead` of this node's by that many milliseconds.
+pub fn clock_difference(office: &str, ahead: i64) -> String {
+    format!("the clock of {office} is {} this machine's clock", apart(ahead))
+}
+
+/// Two clocks in words, as "3 hours ahead of".
+pub fn apart(millis: i64) -> String {
+    let minutes = millis.unsigned_abs() / 60_000;
+    let (count, unit) = match minutes {
+        0..120 => (minutes, "minutes"),
+        120..2880 => (minutes / 60, "hours"),
+        _ => (minutes / 1440, "days"),
+    };
+    format!("{count} {unit} {}", if millis < 0 { "behind" } else { "ahead of" })
+}
+
+impl From<DiskError> for CommandError {
+    fn from(error: DiskError) -> Self {
+        let why = std::error::Error::source(&error).map(ToString::to_string);
+        Self::Unavailable(why.unwrap_or_else(|| error.to_string()))
+    }
+}
+
+/// Ends the message of a limit that feature level 2 raises.
+pub(crate) const NEEDS_LEVEL_2: &str = "; large events require feature level 2";
+
+/// The limit of level 1 is the only one below a megabyte.
+fn size_remedy(max: usize) -> &'static str {
+    if max < 1 << 20 { NEEDS_LEVEL_2 } else { "" }
+}

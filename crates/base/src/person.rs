@@ -1,0 +1,226 @@
+//! The people of an office, as its node knows them: for other nodes they are names that the office tells.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+/// A user's role. Each role includes the lower ones, within the limits of the office's roles.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "PersonRole")]
+pub enum UserRole {
+    /// Reads everything except drafts.
+    Reader,
+    /// Books resources, and manages their own events and meetings.
+    Staff,
+    /// Edits any event, and publishes and proposes policies.
+    #[default]
+    Editor,
+    /// Approves policies.
+    Approver,
+    /// Manages users, members and subscriptions.
+    Operator,
+}
+
+/// A [`UserRole`] for embedding programs, which can match it exhaustively. Staff appear as readers.
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    schemars::JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum PersonRole {
+    /// Reads everything except drafts.
+    Reader,
+    /// Edits any event, and publishes and proposes policies.
+    #[default]
+    Editor,
+    /// Approves policies.
+    Approver,
+    /// Manages users, members and subscriptions.
+    Operator,
+}
+
+impl From<PersonRole> for UserRole {
+    fn from(role: PersonRole) -> Self {
+        match role {
+            PersonRole::Reader => Self::Reader,
+            PersonRole::Editor => Self::Editor,
+            PersonRole::Approver => Self::Approver,
+            PersonRole::Operator => Self::Operator,
+        }
+    }
+}
+
+impl From<UserRole> for PersonRole {
+    fn from(role: UserRole) -> Self {
+        match role {
+            UserRole::Reader | UserRole::Staff => Self::Reader,
+            UserRole::Editor => Self::Editor,
+            UserRole::Approver => Self::Approver,
+            UserRole::Operator => Self::Operator,
+        }
+    }
+}
+
+/// A [`Person`] who can have any role.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Requester {
+    /// The name in the entries that the request writes. Empty for the node's token.
+    pub name: String,
+    /// The user's role.
+    pub role: UserRole,
+}
+
+impl From<Person> for Requester {
+    fn from(Person { name, role }: Person) -> Self {
+        Self { name, role: role.into() }
+    }
+}
+
+/// Who asks: one of the office's people.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Person {
+    /// See [`fasti_replication::log::entry::Body::person`]; empty for whoever has the node's token, which names nobody.
+    pub name: String,
+    /// What they may do.
+    pub role: PersonRole,
+}
+
+impl Person {
+    /// A named API token. The publications of a publisher are adopted without a second user.
+    pub fn token(name: &str, role: PersonRole, is_publisher: bool) -> Self {
+        let prefix = if is_publisher { PUBLISHER_PREFIX } else { TOKEN_PREFIX };
+        Self { name: format!("{prefix}{name}"), role }
+    }
+
+    /// The token's own name, if an author is a named API token.
+    pub fn token_name(author: &str) -> Option<&str> {
+        author.strip_prefix(TOKEN_PREFIX).or_else(|| Self::publisher_name(author))
+    }
+
+    /// Both author names that a named API token can have, given either of them. Empty for any other author.
+    pub fn token_authors(author: &str) -> Vec<String> {
+        let both = |name| [TOKEN_PREFIX, PUBLISHER_PREFIX].map(|prefix| format!("{prefix}{name}"));
+        Self::token_name(author).into_iter().flat_map(both).collect()
+    }
+
+    /// The token's own name, if an author is a publisher token.
+    pub fn publisher_name(author: &str) -> Option<&str> {
+        author.strip_prefix(PUBLISHER_PREFIX)
+    }
+}
+
+/// A hash that stands for a name, an address or a UID in local indexes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Tag(pub [u8; 12]);
+
+impl Tag {
+    pub fn of(text: &str) -> Self {
+        let mut tag = [0; 12];
+        tag.copy_from_slice(&Sha256::digest(text)[..12]);
+        Self(tag)
+    }
+}
+
+/// One of this office's users.
+#[derive(Clone, Debug, Default)]
+pub struct User {
+    /// The calendar addresses, starting with the primary one.
+    pub addresses: Vec<String>,
+    /// The tags of `addresses`.
+    pub address_tags: Vec<Tag>,
+    /// An address that other users have too. It gives no access to private events.
+    pub shared_tag: Option<Tag>,
+    /// The addresses that follow from no other user's author names. The last is the current one.
+    pub author_tags: Vec<Tag>,
+    /// The author names, oldest first.
+    pub name_tags: Vec<Tag>,
+    /// The name and author tags, in hex, of the users who had one of `addresses` earlier.
+    pub predecessors: BTreeSet<String>,
+}
+
+/// The name of a viewer who takes part in no event. User names cannot contain a colon.
+pub const PUBLIC: &str = "fasti:public";
+
+impl User {
+    pub fn public() -> Self {
+        Self::default()
+    }
+
+    /// The primary calendar address.
+    pub fn address(&self) -> &str {
+        self.addresses.first().map_or(PUBLIC, String::as_str)
+    }
+
+    pub fn has_address(&self, address: &str) -> bool {
+        self.addresses.iter().any(|own| own == address)
+    }
+
+    /// The key of the user's personal data.
+    pub fn key(&self) -> Tag {
+        self.name_tags.first().copied().unwrap_or_else(|| Tag::of(PUBLIC))
+    }
+}
+
+/// The user for whom a snapshot is read, with the settings that apply.
+#[derive(Clone, Debug)]
+pub struct Viewer {
+    /// Internal: outside the compatibility promise.
+    pub user: User,
+    /// Whether other users' private events are hidden.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub hides_private: bool,
+    /// Whether draft policies are hidden, as they are from readers and staff.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub hides_drafts: bool,
+    /// Whether only the user's own events and the office's policies are shown.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub only_mine: bool,
+}
+
+/// Marks an author as an external system. User names cannot contain a colon.
+pub const SYSTEM_PREFIX: &str = "system:";
+const TOKEN_PREFIX: &str = "token:";
+const PUBLISHER_PREFIX: &str = "publisher:";
+
+/// Whether an entry's author is `name`. The empty name covers all of the node's tokens and systems.
+pub fn is_author(author: &str, name: &str) -> bool {
+    author == name
+        || name.is_empty()
+            && (author.starts_with(SYSTEM_PREFIX) || Person::token_name(author).is_some())
+}
+
+/// Longest name of a person in bytes.
+pub const PERSON_BYTES_MAX: usize = 64;
+
+/// Whether a text can name a person, or nobody.
+pub fn is_person(name: &str) -> bool {
+    name.len() <= PERSON_BYTES_MAX && !name.chars().any(char::is_control)
+}

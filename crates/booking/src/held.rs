@@ -1,0 +1,203 @@
+//! Who holds and who waits: what operations on a resource come to, one after the other.
+
+use std::collections::BTreeMap;
+
+use fasti_base::ids::OfficeId;
+use fasti_base::mutation::{Mutation, is};
+use fasti_replication::bodies::resource::Terms;
+use fasti_replication::log::graph::Index;
+use serde::{Deserialize, Serialize};
+
+use super::claim::{Claimed, Key, Span, State, Why};
+use super::rows::{Kind, Rows};
+use super::times::Times;
+
+/// Most claims of one office that hold or wait on one resource, those of the past among them: 30 years of nine a day. So
+/// that a member can't take a resource's time, and every node's disk, for ever.
+pub const OPEN_MAX: u32 = 100_000;
+/// Most claims that wait for overlapping times. Each is tried again whenever something frees its place.
+pub(crate) const WAITING_MAX: usize = 64;
+
+/// The totals of a resource's claims. The claims themselves are in [`Rows`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Held {
+    pub(super) resource: Index,
+    pub(super) terms: Terms,
+    pub(super) holding: Times,
+    waiting: Times,
+    /// Claims that hold or wait, by author.
+    open: BTreeMap<OfficeId, u32>,
+    /// How many claims came up.
+    count: u32,
+}
+
+impl Held {
+    pub(super) fn new(resource: Index, terms: Terms) -> Self {
+        Self {
+            resource,
+            terms,
+            holding: Times::new(Kind::Held, resource),
+            waiting: Times::new(Kind::Waiting, resource),
+            open: BTreeMap::new(),
+            count: 0,
+        }
+    }
+
+    /// A time is claimed. It is held if there is room beside those that are; else it waits.
+    pub(super) fn claim(&mut self, rows: &mut Rows, key: Key, author: OfficeId, span: Span) {
+        if self.claimed(rows, key).is_some() {
+            return;
+        }
+        let taken = self.taken(span);
+        let state = if self.open.get(&author).is_some_and(|open| *open >= OPEN_MAX) {
+            State::Out(Why::TooMany)
+        } else if self.is_free(rows, taken, self.terms.capacity) {
+            State::Held
+        } else if self.waiting.overlapping(rows, taken, WAITING_MAX).len() < WAITING_MAX {
+            self.note_waiting(rows, key);
+            State::Waits
+        } else {
+            State::Out(Why::Crowded)
+        };
+        self.enter(rows, key, taken, state);
+    }
+
+    pub(super) fn claimed(&self, rows: &Rows, key: Key) -> Option<Claimed> {
+        rows.booking(self.resource, key.book).claimed(key)
+    }
+
+    /// The claims of an index that overlap a span, in the order in which they came up.
+    pub(super) fn in_order(&self, rows: &Rows, times: &Times, span: Span) -> Vec<(Key, Claimed)> {
+        let keys = times.overlapping(rows, span, usize::MAX).into_iter().map(|(key, _)| key);
+        let mut claims: Vec<_> =
+            keys.filter_map(|key| Some((key, self.claimed(rows, key)?))).collect();
+        claims.sort_unstable_by_key(|(_, claimed)| claimed.nth);
+        claims
+    }
+
+    fn enter(&mut self, rows: &mut Rows, key: Key, taken: Span, state: State) {
+        let (nth, capacity) = (self.count, self.terms.capacity);
+        self.count += 1;
+        self.set(rows, key, Claimed { nth, span: taken, capacity, state });
+    }
+
+    /// With what is needed before and after.
+    fn taken(&self, span: Span) -> Span {
+        let Terms { before, after, .. } = self.terms;
+        Span { start: span.start - i64::from(before), end: span.end + i64::from(after) }
+    }
+
+    /// Whether no moment of it is taken so many times.
+    fn is_free(&self, rows: &Rows, span: Span, capacity: u32) -> bool {
+        if capacity == 1 {
+            return self.holding.overlapping(rows, span, 1).is_empty();
+        }
+        Self::has_room(self.holding.overlapping(rows, span, usize::MAX).into_iter(), span, capacity)
+    }
+
+    /// Whether a new claim would be held if some others were released.
+    pub(super) fn fits(&self, rows: &Rows, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
+        let span = self.taken(span);
+        let holders = self.holding.overlapping(rows, span, usize::MAX).into_iter();
+        Self::has_room(holders.filter(|(key, _)| !is_released(*key)), span, self.terms.capacity)
+    }
+
+    fn has_room(taken: impl Iterator<Item = (Key, Span)>, span: Span, capacity: u32) -> bool {
+        let mut edges: Vec<(i64, i32)> =
+            taken.flat_map(|(_, it)| [(it.start.max(span.start), 1), (it.end, -1)]).collect();
+        // Ends come before beginnings at the same moment.
+        edges.sort_unstable();
+        let mut now = 0;
+        edges.into_iter().all(|(_, change)| {
+            now += change;
+            now < capacity as i32
+        })
+    }
+
+    /// The times within these in which a booking may lie, with what it needs before and after: the longest ones.
+    pub(super) fn free(&self, rows: &Rows, within: Span) -> Vec<Span> {
+        let Terms { capacity, before, after } = self.terms;
+        let all = self.taken(within);
+        let taken = self.holding.overlapping(rows, all, usize::MAX).into_iter();
+        let mut edges: Vec<(i64, i64)> =
+            taken.flat_map(|(_, it)| [(it.start.max(all.start), 1), (it.end, -1)]).collect();
+        edges.push((all.end, i64::from(capacity)));
+        edges.sort_unstable();
+        let (mut free, mut now, mut since) = (Vec::new(), 0, Some(all.start));
+        for (at, change) in edges {
+            now += change;
+            let is_full = now >= i64::from(capacity);
+            match since {
+                Some(start) if is_full => {
+                    let span =
+                        Span { start: start + i64::from(before), end: at - i64::from(after) };
+                    if span.start < span.end {
+                        free.push(span);
+                    }
+                    since = None;
+                }
+                None if !is_full => since = Some(at),
+                _ => {}
+            }
+        }
+        free
+    }
+
+    /// Releases a claim, even before its turn. Returns the time that it held.
+    pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) -> Option<Span> {
+        let Some(claimed) = self.claimed(rows, key) else {
+            self.enter(rows, key, self.taken(span), State::Released);
+            return None;
+        };
+        self.set(rows, key, Claimed { state: State::Released, ..claimed });
+        (claimed.state == State::Held).then_some(claimed.span)
+    }
+
+    /// Retries the claims that wait for a freed time, oldest first. They never displace a holder.
+    pub(super) fn offer(&mut self, rows: &mut Rows, freed: Span) {
+        for (key, waiting) in self.in_order(rows, &self.waiting, freed) {
+            if is(Mutation::PushOut) {
+                self.push_out(rows, waiting.span);
+            }
+            if self.is_free(rows, waiting.span, waiting.capacity) {
+                self.set(rows, key, Claimed { state: State::Held, ..waiting });
+            } else {
+                self.note_waiting(rows, key);
+            }
+        }
+    }
+
+    fn note_waiting(&self, rows: &mut Rows, key: Key) {
+        let uid = rows.booking(self.resource, key.book).uid.clone();
+        rows.still_waiting.insert((self.resource, uid));
+    }
+
+    /// The mistake of [`Mutation::PushOut`].
+    fn push_out(&mut self, rows: &mut Rows, span: Span) {
+        for (key, held) in self.in_order(rows, &self.holding, span) {
+            self.set(rows, key, Claimed { state: State::Waits, ..held });
+        }
+    }
+
+    fn set(&mut self, rows: &mut Rows, key: Key, claimed: Claimed) {
+        let booked = rows.edit(self.resource, key.book);
+        let author = booked.author;
+        let before = booked.claim_mut(key).and_then(|claim| claim.claimed.replace(claimed));
+        for (claim, adds) in [(before, false), (Some(claimed), true)] {
+            let Some(claim) = claim else { continue };
+            let times = match claim.state {
+                State::Held => &mut self.holding,
+                State::Waits => &mut self.waiting,
+                State::Out(_) | State::Released => continue,
+            };
+            let open = self.open.entry(author).or_default();
+            if adds {
+                times.add(rows, key, claim.span);
+                *open += 1;
+            } else {
+                times.remove(rows, key, claim.span);
+                *open = open.saturating_sub(1);
+            }
+        }
+    }
+}

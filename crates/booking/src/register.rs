@@ -1,0 +1,296 @@
+//! Queries about one resource. Each reads only the rows that its answer depends on.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+use fasti_replication::bodies::resource::{ClaimId, Description, GRANTS_MAX, Slot};
+use fasti_replication::log::graph::{Graph, Index};
+
+use super::claim::BookingState;
+use super::claim::{Key, Span, State};
+use super::flag::Flag;
+use super::fold::GRANTED_CLAIMS_MAX;
+use super::rows::{Kind, Rows, after, parse_timed, timed};
+use super::said::Booked;
+use super::summary::Summary;
+
+/// How far ahead free times are looked for: a quarter of a year.
+const AHEAD: i64 = 92 * 86_400;
+/// The range that is searched first, because a busy resource has hundreds of bookings within [`AHEAD`].
+const NEAR: i64 = 4 * 86_400;
+
+/// A resource with its bookings.
+#[derive(Clone, Copy)]
+pub struct ResourceBookings<'a> {
+    pub id: ResourceId,
+    summary: &'a Summary,
+    rows: &'a Rows,
+}
+
+impl<'a> ResourceBookings<'a> {
+    pub(super) fn new(summary: &'a Summary, rows: &'a Rows) -> Self {
+        Self { id: summary.id, summary, rows }
+    }
+
+    /// What it is now.
+    pub fn description(self) -> &'a Description {
+        &self.summary.fold.description
+    }
+
+    /// Whether the present name or a former one passes a test.
+    pub fn was_named(self, matches: impl Fn(&str) -> bool) -> bool {
+        let mut found = matches(&self.description().name) || matches(&self.summary.first.0.name);
+        if !found {
+            self.rows.scan_prefix(&Kind::Name.of(self.summary.defined), |name, ()| {
+                found = matches(&String::from_utf8_lossy(name));
+                !found
+            });
+        }
+        found
+    }
+
+    /// The longest free times within a span, allowing for the buffers.
+    pub fn free(self, within: Span) -> Vec<Span> {
+        self.summary.fold.held.free(self.rows, within)
+    }
+
+    /// Up to `count` times at which a displaced claim fits next. None if it only awaits its owner's confirmation.
+    pub fn next_free(self, key: Key, count: usize) -> Vec<Span> {
+        if self.state(key).is_none() {
+            return Vec::new();
+        }
+        let span = self.span(key);
+        let length = span.end - span.start;
+        let within = |ahead: i64| -> Vec<Span> {
+            let free = self.free(Span { start: span.start, end: span.end + ahead }).into_iter();
+            let fits = free.filter(|gap| gap.end - gap.start >= length).take(count);
+            fits.map(|gap| Span { start: gap.start, end: gap.start + length }).collect()
+        };
+        // A shorter search finds a prefix of the same times.
+        let near = within(NEAR);
+        if near.len() == count { near } else { within(AHEAD) }
+    }
+
+    /// The claims that hold the time that a claim wants, oldest first, with their buffers.
+    pub fn holders(self, key: Key) -> Vec<(Key, Span)> {
+        let held = &self.summary.fold.held;
+        let Some(wanted) = held.claimed(self.rows, key) else { return Vec::new() };
+        let holders = held.in_order(self.rows, &held.holding, wanted.span);
+        holders.into_iter().map(|(key, claimed)| (key, claimed.span)).collect()
+    }
+
+    /// Whose it is.
+    pub fn owner(self) -> OfficeId {
+        self.summary.fold.tenures.owner()
+    }
+
+    /// The entry that made the present owner.
+    pub fn owned_since(self) -> EntryHash {
+        self.summary.fold.tenures.present().hash
+    }
+
+    /// The requests that the owner may grant next.
+    pub(crate) fn next_grant(self) -> Vec<EntryHash> {
+        let mut asked = Vec::new();
+        self.rows.scan_prefix(&Kind::Request.of(self.summary.defined), |book, ()| {
+            asked.extend(self.rows.parsed(book.try_into().ok()).map(Index::from_be_bytes));
+            asked.len() < GRANTS_MAX
+        });
+        let mut claims = 0;
+        let fits = |booked: &Arc<Booked>| {
+            claims += booked.claims.len();
+            claims <= GRANTED_CLAIMS_MAX
+        };
+        let asked = asked.into_iter().map(|book| self.book(book));
+        asked.take_while(fits).map(|booked| booked.hash).collect()
+    }
+
+    pub fn slot(self, key: Key) -> Slot {
+        let slot = self.book(key.book).claim(key).map(|claim| claim.slot.clone());
+        slot.unwrap_or(Slot { start: 0, end: 0, occurrence: String::new() })
+    }
+
+    pub fn span(self, key: Key) -> Span {
+        self.book(key.book).span(key)
+    }
+
+    pub fn book(self, book: Index) -> Arc<Booked> {
+        self.rows.booking(self.summary.defined, book)
+    }
+
+    /// An event's accepted bookings, in order of arrival.
+    pub fn books(self, uid: &str) -> impl Iterator<Item = Index> + use<'a> {
+        let of_event = self.rows.of_event(uid);
+        let own = of_event.iter().filter(|(resource, _)| *resource == self.summary.defined);
+        let books: Vec<Index> = own.map(|(_, book)| *book).collect();
+        books.into_iter().filter(move |book| self.book(*book).counts)
+    }
+
+    /// All accepted bookings. Reads the resource's whole history.
+    pub fn all_books(self) -> impl Iterator<Item = Booked> {
+        let all: Vec<Booked> = self.rows.values(&Kind::Booking.of(self.summary.defined));
+        all.into_iter().filter(|booked| booked.counts)
+    }
+
+    /// The claims whose slots overlap a span, in no particular order. Includes those of rejected entries.
+    pub fn overlapping(self, span: Span) -> Vec<(Key, Span)> {
+        self.summary.by_time.overlapping(self.rows, span, usize::MAX)
+    }
+
+    /// The booking in an entry.
+    pub fn book_in(self, graph: &Graph, entry: &EntryHash) -> Option<Index> {
+        Some(self.rows.find(self.summary.defined, graph.index(entry)?)?.at)
+    }
+
+    /// The claims of a booking.
+    pub fn keys(self, book: Index) -> impl Iterator<Item = Key> + use<> {
+        self.book(book).keys()
+    }
+
+    /// The claims of an event that nobody has given up, by these offices.
+    pub fn live(
+        self,
+        uid: &str,
+        is_wanted: impl Fn(&OfficeId) -> bool,
+    ) -> impl Iterator<Item = Key> {
+        let books = self.books(uid).map(move |book| self.book(book));
+        let books = books.filter(move |booked| is_wanted(&booked.author));
+        books.flat_map(|booked| booked.keys().filter(move |key| !booked.is_given_up(*key)))
+    }
+
+    /// The recurrence ids that those are for.
+    pub fn occurrences(self, uid: &str, is_wanted: impl Fn(&OfficeId) -> bool) -> BTreeSet<String> {
+        self.live(uid, is_wanted).map(|key| self.slot(key).occurrence).collect()
+    }
+
+    /// How a claim is named on every node.
+    pub fn id(self, key: Key) -> ClaimId {
+        ClaimId { entry: self.rows.origin(self.summary.defined, key.book).1, slot: key.slot }
+    }
+
+    /// The office that made a claim.
+    pub fn author(self, key: Key) -> OfficeId {
+        self.rows.origin(self.summary.defined, key.book).0
+    }
+
+    /// What became of a claim that counts.
+    pub fn state(self, key: Key) -> Option<State> {
+        self.book(key.book).state(key)
+    }
+
+    /// Whether a claim was given up, or is about to be.
+    pub fn is_given_up(self, key: Key) -> bool {
+        self.book(key.book).is_given_up(key)
+    }
+
+    /// Whether a booking was final, as far as its office knew, until it was heard that the resource was another's; and the
+    /// new owner has not granted it.
+    pub(crate) fn is_lapsed(self, book: Index) -> bool {
+        self.book(book).is_lapsed()
+    }
+
+    /// The displaced claims that are not released, and that ended or were made at this Unix time or later.
+    pub fn displaced(self, since: i64) -> Vec<Key> {
+        let (prefix, mut keys) = (Kind::Displaced.of(self.summary.defined), Vec::new());
+        let from = [&prefix[..], &timed(since, Key { book: 0, slot: 0 })].concat();
+        self.rows.scan(&from, &after(&prefix), |row, ()| {
+            keys.extend(self.rows.parsed(parse_timed(row)).map(|(_, key)| key));
+            true
+        });
+        keys
+    }
+
+    /// Whether [`Self::displaced`] lists a claim.
+    pub fn is_displaced(self, key: Key, since: i64) -> bool {
+        let booked = self.rows.find(self.summary.defined, key.book);
+        booked.is_some_and(|booked| booked.is_displaced(key) && booked.relevant_until(key) >= since)
+    }
+
+    /// Whether a new claim would be held if some others were released.
+    pub fn fits(self, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
+        self.summary.fold.held.fits(self.rows, span, is_released)
+    }
+
+    /// Whether a claim lies within another one that its office made for the same occurrence.
+    pub fn is_part_of(self, key: Key, other: Key) -> bool {
+        let (part, whole) = (self.slot(key), self.slot(other));
+        part.occurrence == whole.occurrence
+            && whole.start <= part.start
+            && part.end <= whole.end
+            && self.author(key) == self.author(other)
+            && self.book(key.book).uid == self.book(other.book).uid
+    }
+
+    /// Whether an occurrence holds a part of its time and waits for all of it.
+    pub(super) fn waits_for_itself(self, uid: &str) -> bool {
+        let with = |state| -> BTreeSet<String> {
+            let keys = self.live(uid, |_| true).filter(|key| self.state(*key) == Some(state));
+            keys.map(|key| self.slot(key).occurrence).collect()
+        };
+        !with(State::Held).is_disjoint(&with(State::Waits))
+    }
+
+    /// The occurrences whose bookings by these offices a user canceled, and that were not booked again.
+    pub fn given_up(self, uid: &str, is_wanted: impl Fn(&OfficeId) -> bool) -> BTreeSet<String> {
+        let (mut books, mut ids, mut is_abandoned) = (BTreeSet::new(), BTreeSet::new(), false);
+        for booked in self.books(uid).map(|book| self.book(book)) {
+            if booked.claims.is_empty() && !booked.has(Flag::Unused) {
+                let released = booked.released().filter(|key| books.contains(&key.book));
+                for key in released {
+                    ids.insert(self.slot(key).occurrence);
+                    is_abandoned |= booked.has(Flag::Abandon);
+                }
+            } else if is_wanted(&booked.author) {
+                // A booking after a full cancellation starts over.
+                if std::mem::take(&mut is_abandoned) {
+                    ids.clear();
+                }
+                books.insert(booked.at);
+                for claim in &booked.claims {
+                    ids.remove(&claim.slot.occurrence);
+                }
+            }
+        }
+        ids
+    }
+
+    /// Whether an office's booking follows an event, even if the event uses no time at present.
+    pub fn follows(self, uid: &str, office: &OfficeId) -> bool {
+        self.live(uid, |author| author == office).next().is_some()
+            || self.decisions(uid, office).last().is_some_and(|last| last.has(Flag::Unused))
+    }
+
+    /// Whether an office has chosen this resource for a policy's meetings.
+    pub fn is_adopted(self, uid: &str, office: &OfficeId) -> bool {
+        self.decisions(uid, office).fold(false, |is_adopted, booked| {
+            (is_adopted || booked.has(Flag::Adopt)) && !booked.has(Flag::Abandon)
+        })
+    }
+
+    pub fn is_adopted_by_any(self, uid: &str) -> bool {
+        let mut books = self.books(uid).map(|book| self.book(book));
+        books.any(|booked| booked.has(Flag::Adopt) && self.is_adopted(uid, &booked.author))
+    }
+
+    /// An office's bookings for an event, and the owner's cancellations of them.
+    fn decisions(self, uid: &str, office: &OfficeId) -> impl Iterator<Item = Arc<Booked>> {
+        self.books(uid).map(move |book| self.book(book)).filter(move |booked| {
+            booked.author == *office || booked.author == self.owner() && booked.has(Flag::Abandon)
+        })
+    }
+}
+
+/// A claim's state, as users see it.
+pub fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
+    if register.is_given_up(key) {
+        return BookingState::Cancelled;
+    }
+    match register.state(key) {
+        Some(State::Held) => BookingState::Settled,
+        Some(State::Waits | State::Out(_)) => BookingState::Displaced,
+        Some(State::Released) => BookingState::Cancelled,
+        None if register.is_lapsed(key.book) => BookingState::Displaced,
+        None => BookingState::Tentative,
+    }
+}

@@ -1,7 +1,0 @@
-//! The bodies of statements about calendars, and their format checks. `state` and `booking` give them meaning.
-
-pub(crate) mod approval;
-pub mod receipts;
-pub mod resource;
-pub mod retention;
-pub(crate) mod setting;

@@ -1,0 +1,137 @@
+//! Calendar user addresses (RFC 6638, section 2.4.1): what people type to invite a resource, or each other. Apps take nothing but
+//! mail addresses there, so these look like some, in a domain to which no mail ever goes (RFC 2606).
+
+use fasti_base::account::Account;
+use fasti_base::error::Object;
+use fasti_base::ids::ResourceId;
+use fasti_base::person::{Tag, User};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+const DOMAIN: &str = "fasti.invalid";
+
+/// Longest part of an address that follows from a name: with what tells names apart it fits the 63 bytes of a DNS label.
+const LETTERS_MAX: usize = 40;
+
+/// Letters that are typed without their accents.
+const ACCENTS: [(&str, &str); 8] = [
+    ("àáâãäå", "a"),
+    ("ç", "c"),
+    ("èéêë", "e"),
+    ("ìíîï", "i"),
+    ("ñ", "n"),
+    ("òóôõöø", "o"),
+    ("ß", "ss"),
+    ("ùúûü", "u"),
+];
+
+/// Of a resource: `room-1@fasti.invalid`. With its id, where several have that.
+pub fn of_resource(name: &str, id: Option<&ResourceId>) -> String {
+    let id = id.map(|id| format!(".{}", hex::encode(&id.0[..4]))).unwrap_or_default();
+    format!("{}{id}@{DOMAIN}", typed(name))
+}
+
+/// Of one of an office's people: `ann@denver.fasti.invalid`, unless their name is a mail address.
+pub fn of_person(name: &str, office: &str) -> String {
+    match name.contains('@') && !name.contains(' ') {
+        true => name.to_lowercase(),
+        false => format!("{}@{}.{DOMAIN}", typed(name), typed(office)),
+    }
+}
+
+/// All addresses of a user, starting with the primary one. Mail addresses come before internal ones.
+pub fn of_account(account: &Account, office: &str) -> Vec<String> {
+    let derived = account.authors.iter().rev().map(|author| of_person(author, office));
+    let derived = derived.filter(|address| !account.lost_addresses.contains(address));
+    let assigned = account.addresses.iter().cloned();
+    let mail = assigned.clone().filter(|address| !is_of_network(address));
+    let mut all = Vec::new();
+    for address in mail.chain(derived).chain(assigned) {
+        if !all.contains(&address) {
+            all.push(address);
+        }
+    }
+    let shared = shared_by(account, office);
+    all.sort_by_key(|address| is_of_network(address) || Some(address) == shared.as_ref());
+    all
+}
+
+/// The address that a user has shared with others since an earlier release, until an operator assigns it.
+pub fn shared_by(account: &Account, office: &str) -> Option<String> {
+    let address = account.is_ambiguous.then(|| of_person(account.first_author(), office))?;
+    let is_assigned =
+        account.addresses.contains(&address) || account.lost_addresses.contains(&address);
+    (!is_assigned).then_some(address)
+}
+
+/// Derives the values by which events refer to a user.
+pub fn user(account: &Account, office: &str) -> User {
+    let addresses = of_account(account, office);
+    let shared = account.is_ambiguous.then(|| of_person(account.first_author(), office));
+    let derived = account.authors.iter().map(|author| of_person(author, office));
+    let own = derived.filter(|address| Some(address) != shared.as_ref());
+    User {
+        address_tags: addresses.iter().map(|address| Tag::of(address)).collect(),
+        addresses,
+        shared_tag: shared_by(account, office).as_deref().map(Tag::of),
+        author_tags: own.map(|address| Tag::of(&address)).collect(),
+        predecessors: account.predecessors.clone(),
+        name_tags: account.authors.iter().map(|author| Tag::of(author)).collect(),
+    }
+}
+
+/// Whether an address has the form of a resource's.
+pub fn is_of_resource(address: &str) -> bool {
+    address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with('@'))
+}
+
+/// Whether an address means something in the network alone: mail can't be sent to it.
+pub fn is_of_network(address: &str) -> bool {
+    address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with(['@', '.']))
+}
+
+/// The address in a `mailto:` URI, as addresses are compared.
+pub fn in_uri(uri: &str) -> String {
+    let uri = uri.trim().to_lowercase();
+    uri.strip_prefix("mailto:").unwrap_or(&uri).to_owned()
+}
+
+/// The participants of an event, with their addresses.
+pub fn participants(event: &Object) -> impl Iterator<Item = (String, &Value)> {
+    let all = event.get("participants").and_then(Value::as_object).into_iter().flatten();
+    all.filter_map(|(_, it)| Some((in_uri(it["sendTo"]["imip"].as_str()?), it)))
+}
+
+/// A name in what every keyboard has. Where letters are lost, some of its hash stands for them.
+fn typed(name: &str) -> String {
+    let (mut plain, mut is_whole) = (String::new(), true);
+    for letter in name.to_lowercase().chars() {
+        if plain.len() >= LETTERS_MAX {
+            is_whole = false;
+        } else if letter.is_ascii_alphanumeric() {
+            plain.push(letter);
+        } else if let Some((_, bare)) = ACCENTS.iter().find(|it| it.0.contains(letter)) {
+            plain.push_str(bare);
+        } else {
+            is_whole &= !letter.is_alphanumeric();
+            plain.push(' ');
+        }
+    }
+    if !is_whole || plain.trim().is_empty() {
+        plain = format!("{plain} {}", hex::encode(&Sha256::digest(name)[..3]));
+    }
+    plain.split_whitespace().collect::<Vec<_>>().join("-")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_name_gives_an_address_that_can_be_typed() {
+        assert_eq!(of_resource("Großes Büro (2)", None), "grosses-buro-2@fasti.invalid");
+        assert_eq!(of_person("Ann", "New York"), "ann@new-york.fasti.invalid");
+        assert_eq!(of_person("Ann@example.org", "Denver"), "ann@example.org");
+        assert!(typed("会議室").is_ascii() && typed("会議室") != typed("応接室"));
+    }
+}

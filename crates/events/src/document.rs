@@ -1,0 +1,427 @@
+//! An event as an Automerge document: one scalar for each of its fields (see `event`), at the root.
+//!
+//! Log entries carry field edits, and every node derives the Automerge change itself ([`Document::edit`]). Automerge
+//! trusts its input: a crafted change with a valid hash can make it panic or corrupt what it saves. So no peer's bytes
+//! reach it.
+//!
+//! An edit's entry states its operation numbers, and its actor is half of the entry's hash. The edit replaces the values
+//! that its ancestors wrote, so a field's live values follow from the entries alone. Replaced values can be dropped at
+//! any time ([`Document::begin_anew`]), because the others keep their operation IDs.
+//!
+//! This module does not decide which of several live values users see. `state::calendars::documents` ranks them by their
+//! entries' times, and uses Automerge's order only for ties and for edits below feature level 3.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use automerge::legacy::{Key, ObjectId, Op, OpId, OpType};
+use automerge::{
+    ActorId, Automerge, AutomergeError, Change, ChangeHash, ExpandedChange, LoadOptions,
+    ObjId as ExId, ROOT, ReadDoc, SaveOptions, ScalarValue, Value, VerificationMode,
+};
+use fasti_base::ids::EntryHash;
+use fasti_base::mutation::{Mutation, is};
+
+use crate::event::Leaf;
+
+/// Names the entry that wrote a value: half of its hash.
+pub type Author = [u8; 16];
+
+/// After so many edits a document is begun anew, as each costs a little for every one that is remembered; after more, if
+/// more than that is left of it then.
+const EDITS_MAX: u32 = 32;
+
+/// The entry's name as the author of operations.
+pub fn author(hash: &EntryHash) -> Author {
+    let mut half = [0; 16];
+    half.copy_from_slice(&hash.0[..16]);
+    half
+}
+
+/// A value that nobody has overwritten.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Written {
+    pub leaf: Leaf,
+    /// The operation's number, which with its author is the value's ID.
+    pub counter: u64,
+    pub by: Author,
+}
+
+/// An edit of an event, as its entry has it.
+pub struct Edit<'a> {
+    pub by: Author,
+    /// The highest number of its operations.
+    pub counter: u32,
+    /// Fields with their new values; none for those that go.
+    pub fields: &'a [(String, Option<Leaf>)],
+}
+
+/// Why a document can't be used any more.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Broken {
+    /// Automerge refused a change, or what it had saved.
+    #[error(transparent)]
+    Refused(Arc<AutomergeError>),
+    /// Automerge panicked.
+    #[error("{0}")]
+    Panicked(String),
+}
+
+/// Does what Automerge might panic at: what is well-formed for us may still meet a fault in it.
+pub(super) fn caught<T>(work: impl FnOnce() -> Result<T, AutomergeError>) -> Result<T, Broken> {
+    catch_unwind(AssertUnwindSafe(work))
+        .map_err(|payload| {
+            let text = payload.downcast_ref::<String>().map(String::as_str);
+            let text = text.or_else(|| payload.downcast_ref().copied()).unwrap_or("a panic");
+            Broken::Panicked(text.to_owned())
+        })?
+        .map_err(|error| Broken::Refused(Arc::new(error)))
+}
+
+/// See above.
+#[derive(Clone)]
+pub struct Document {
+    content: Content,
+    /// Edits that it still takes before it is begun anew.
+    left: u32,
+}
+
+#[derive(Clone)]
+enum Content {
+    /// Nobody has edited it.
+    New,
+    /// It was made by one edit, and is that: Automerge has something to merge once there is another. Most events stay so.
+    Made(BTreeMap<String, Written>),
+    /// The values of each field, while many edits are taken: see [`Document::loosen`].
+    Loose(BTreeMap<String, Vec<Written>>),
+    Merged(Box<Automerge>),
+}
+
+impl Document {
+    pub fn new() -> Self {
+        Self { content: Content::New, left: EDITS_MAX }
+    }
+
+    /// From what [`Document::save`] gave, and what [`Document::left`] said then.
+    pub fn load(bytes: &[u8], left: u32) -> Result<Self, Broken> {
+        // The disk has checksums of its own.
+        let options = LoadOptions::new().verification_mode(VerificationMode::DontCheck);
+        let doc = caught(|| Automerge::load_with_options(bytes, options))?;
+        Ok(Self { content: Content::Merged(Box::new(doc)), left })
+    }
+
+    /// How many edits it still takes before it is begun anew.
+    pub fn left(&self) -> u32 {
+        self.left
+    }
+
+    /// None as long as it is what one edit made. Small enough as it is; compressing costs more time than all the rest.
+    pub fn save(&self) -> Option<Vec<u8>> {
+        let Content::Merged(doc) = &self.content else { return None };
+        Some(doc.save_with_options(SaveOptions { deflate: false, ..SaveOptions::default() }))
+    }
+
+    /// The values of a field that nobody has overwritten: ascending by ID.
+    pub fn values(&self, path: &str) -> Vec<Written> {
+        let doc = match &self.content {
+            Content::New => return Vec::new(),
+            Content::Made(fields) => return fields.get(path).cloned().into_iter().collect(),
+            Content::Loose(fields) => return fields.get(path).cloned().unwrap_or_default(),
+            Content::Merged(doc) => doc,
+        };
+        let values = doc.get_all(ROOT, path).unwrap_or_default().into_iter();
+        let mut values: Vec<_> = values.filter_map(|(value, id)| written(&value, &id)).collect();
+        values.sort_by_key(|it| (it.counter, it.by));
+        values
+    }
+
+    /// The paths of fields that have several values.
+    pub fn contested(&self) -> BTreeSet<String> {
+        let Content::Merged(doc) = &self.content else { return BTreeSet::new() };
+        let items = doc.map_range(ROOT, ..).filter(|item| item.conflict);
+        items.map(|item| item.key.into_owned()).collect()
+    }
+
+    /// The values with the highest IDs by path, and the result of [`Document::contested`].
+    pub fn fields(&self) -> (BTreeMap<String, Written>, BTreeSet<String>) {
+        let mut contested = BTreeSet::new();
+        let fields = match &self.content {
+            Content::New => BTreeMap::new(),
+            Content::Made(fields) => fields.clone(),
+            Content::Loose(fields) => {
+                let shown =
+                    |it: (&String, &Vec<Written>)| Some((it.0.clone(), it.1.last()?.clone()));
+                fields.iter().filter_map(shown).collect()
+            }
+            Content::Merged(doc) => {
+                let fields = doc.map_range(ROOT, ..).filter_map(|item| {
+                    let (path, id) = (item.key.to_string(), item.id());
+                    contested.extend(item.conflict.then(|| path.clone()));
+                    Some((path, written(&item.value.into_value(), &id)?))
+                });
+                fields.collect()
+            }
+        };
+        (fields, contested)
+    }
+
+    /// The paths of all fields.
+    pub fn paths(&self) -> Vec<String> {
+        match &self.content {
+            Content::New => Vec::new(),
+            Content::Made(fields) => fields.keys().cloned().collect(),
+            Content::Loose(fields) => fields.keys().cloned().collect(),
+            Content::Merged(doc) => doc.keys(ROOT).collect(),
+        }
+    }
+
+    /// Gets ready for many edits. What they come to follows from what Automerge keeps of each field: the values that nobody
+    /// replaced, each under its number. So it needs to hear of that alone, and once: see [`Document::tighten`].
+    pub fn loosen(&mut self) {
+        let fields = self.paths().into_iter().map(|path| {
+            let values = self.values(&path);
+            (path, values)
+        });
+        self.content = Content::Loose(fields.collect());
+    }
+
+    /// After many edits.
+    pub fn tighten(&mut self) -> Result<(), Broken> {
+        if let Content::Loose(_) = self.content { self.begin_anew() } else { Ok(()) }
+    }
+
+    /// Takes an edit: of each field it replaces the values that its author knew. Whoever wrote those has to be held.
+    pub fn edit(&mut self, edit: &Edit<'_>, knows: impl Fn(&Author) -> bool) -> Result<(), Broken> {
+        if let Content::New = self.content {
+            self.content = Content::Made(written_by(edit));
+            return Ok(());
+        }
+        if let Content::Loose(fields) = &mut self.content {
+            let mut written = written_by(edit);
+            for (path, _) in edit.fields {
+                let values = fields.entry(path.clone()).or_default();
+                values.retain(|it| !knows(&it.by));
+                values.extend(written.remove(path));
+                values.sort_by_key(|it| (it.counter, it.by));
+                if values.is_empty() {
+                    fields.remove(path);
+                }
+            }
+            return Ok(());
+        }
+        let replaced = |path: &str| {
+            let known = self.values(path).into_iter().filter(|it| knows(&it.by));
+            known.map(|it| OpId::new(it.counter, &ActorId::from(&it.by[..]))).collect::<Vec<_>>()
+        };
+        // What goes leaves nothing that could be named, so that only the values' numbers count.
+        let (set, gone): (Vec<_>, Vec<_>) = edit.fields.iter().partition(|it| it.1.is_some());
+        let gone = gone.into_iter().map(|(path, _)| (path, OpType::Delete, replaced(path)));
+        let mut operations: Vec<Op> = gone
+            .filter(|it| !it.2.is_empty())
+            .map(|(path, action, pred)| operation(path, action, pred))
+            .collect();
+        operations.extend(set.into_iter().filter_map(|(path, leaf)| {
+            Some(operation(path, OpType::Put(scalar(leaf.as_ref()?)), replaced(path)))
+        }));
+        if let Content::Made(_) = self.content {
+            self.begin_anew()?;
+        }
+        let Content::Merged(doc) = &mut self.content else { unreachable!("begun above") };
+        if operations.is_empty() {
+            return Ok(());
+        }
+        let first = u64::from(edit.counter) + 1 - operations.len() as u64;
+        let change = change(&edit.by, 1, first, None, operations);
+        self.left = self.left.saturating_sub(1);
+        caught(|| {
+            let fails = is(Mutation::PanicOnDescription)
+                && edit.fields.iter().any(|(path, _)| path == "description");
+            assert!(!fails, "a fault in descriptions");
+            doc.apply_changes([change])
+        })?;
+        if self.left == 0 { self.begin_anew() } else { Ok(()) }
+    }
+
+    /// Makes a document of what there is, and so forgets what was replaced.
+    fn begin_anew(&mut self) -> Result<(), Broken> {
+        let mut values = BTreeMap::new();
+        for path in self.paths() {
+            let beside = self.values(&path).len().saturating_sub(1);
+            let forgotten = if is(Mutation::ForgetBeside) { beside } else { 0 };
+            for it in self.values(&path).into_iter().skip(forgotten) {
+                values.insert((it.by, it.counter), (path.clone(), it.leaf));
+            }
+        }
+        let mut values = values.into_iter().peekable();
+        let (mut changes, mut last) = (Vec::new(), None::<(Author, u64, ChangeHash)>);
+        while let Some(((by, first), (path, leaf))) = values.next() {
+            let put =
+                |path: &str, leaf: &Leaf| operation(path, OpType::Put(scalar(leaf)), Vec::new());
+            let mut operations = vec![put(&path, &leaf)];
+            // The operations of a change have numbers without gaps.
+            while let Some((_, (path, leaf))) =
+                values.next_if(|(key, _)| *key == (by, first + operations.len() as u64))
+            {
+                operations.push(put(&path, &leaf));
+            }
+            let before = last.filter(|it| it.0 == by);
+            let seq = before.map_or(0, |it| it.1) + 1;
+            let change = change(&by, seq, first, before.map(|it| it.2), operations);
+            last = Some((by, seq, change.hash()));
+            changes.push(change);
+        }
+        let left = EDITS_MAX.max(changes.len() as u32);
+        let mut doc = Automerge::new();
+        caught(|| doc.apply_changes(changes))?;
+        *self = Self { content: Content::Merged(Box::new(doc)), left };
+        Ok(())
+    }
+}
+
+/// The values that an edit writes, by path: its operations have consecutive numbers, of which its entry says the highest.
+pub fn written_by(edit: &Edit<'_>) -> BTreeMap<String, Written> {
+    let set = edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
+    let first = u64::from(edit.counter) + 1 - set.clone().count() as u64;
+    let values = set.zip(first..).map(|((path, leaf), counter)| {
+        (path.clone(), Written { leaf: leaf.clone(), counter, by: edit.by })
+    });
+    values.collect()
+}
+
+fn change(
+    by: &Author,
+    seq: u64,
+    first: u64,
+    before: Option<ChangeHash>,
+    operations: Vec<Op>,
+) -> Change {
+    ExpandedChange {
+        operations,
+        actor_id: ActorId::from(&by[..]),
+        hash: None,
+        seq,
+        start_op: NonZeroU64::new(first).unwrap_or(NonZeroU64::MIN),
+        time: 0,
+        message: None,
+        deps: before.into_iter().collect(),
+        extra_bytes: Vec::new(),
+        author: None,
+    }
+    .into()
+}
+
+fn operation(path: &str, action: OpType, replaced: Vec<OpId>) -> Op {
+    let (obj, key) = (ObjectId::Root, Key::Map(path.into()));
+    Op { action, obj, key, pred: replaced.into(), insert: false }
+}
+
+fn written(value: &Value<'_>, id: &ExId) -> Option<Written> {
+    let ExId::Id(counter, actor, _) = id else { return None };
+    let by = actor.to_bytes().try_into().ok()?;
+    Some(Written { leaf: leaf_of(value)?, counter: *counter, by })
+}
+
+fn scalar(leaf: &Leaf) -> ScalarValue {
+    match leaf {
+        Leaf::Bool(value) => ScalarValue::Boolean(*value),
+        Leaf::Int(value) => ScalarValue::Int(*value),
+        Leaf::Float(value) => ScalarValue::F64(*value),
+        Leaf::Text(value) => ScalarValue::Str(value.as_str().into()),
+        Leaf::Json(bytes) => ScalarValue::Bytes(bytes.clone()),
+    }
+}
+
+fn leaf_of(value: &Value<'_>) -> Option<Leaf> {
+    let Value::Scalar(scalar) = value else { return None };
+    match scalar.as_ref() {
+        ScalarValue::Boolean(value) => Some(Leaf::Bool(*value)),
+        ScalarValue::Int(value) => Some(Leaf::Int(*value)),
+        ScalarValue::F64(value) => Some(Leaf::Float(*value)),
+        ScalarValue::Str(value) => Some(Leaf::Text(value.to_string())),
+        ScalarValue::Bytes(bytes) => Some(Leaf::Json(bytes.clone())),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(value: &str) -> Option<Leaf> {
+        Some(Leaf::Text(value.into()))
+    }
+
+    fn edit(by: u8, counter: u32, fields: &[(String, Option<Leaf>)]) -> Edit<'_> {
+        Edit { by: [by; 16], counter, fields }
+    }
+
+    /// As it is read from the disk again. What one edit made is read from that.
+    fn stored(document: &Document) -> Document {
+        match document.save() {
+            Some(bytes) => Document::load(&bytes, document.left()).unwrap(),
+            None => document.clone(),
+        }
+    }
+
+    fn shown(document: &Document, path: &str) -> String {
+        let values = document.values(path).into_iter();
+        let values = values.map(|it| format!("{}@{}", it.leaf.to_json(), it.by[0]));
+        values.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn concurrent_edits_leave_both_values_in_any_order() {
+        let made = [("a".into(), text("a")), ("b".into(), text("b"))];
+        let one = [("a".into(), text("one")), ("b".into(), None)];
+        let other = [("a".into(), text("other"))];
+        let edits = [edit(1, 2, &made), edit(2, 4, &one), edit(3, 3, &other), edit(4, 9, &other)];
+        for order in [[0, 1, 2], [0, 2, 1]] {
+            let mut document = Document::new();
+            for at in order {
+                document.edit(&edits[at], |by| by[0] == 1).unwrap();
+                document = stored(&document);
+            }
+            assert_eq!(shown(&document, "a"), "\"other\"@3 \"one\"@2");
+            assert_eq!(shown(&document, "b"), "");
+            // One that knows only one of them leaves the other.
+            document.edit(&edits[3], |by| by[0] == 2).unwrap();
+            assert_eq!(shown(&document, "a"), "\"other\"@3 \"other\"@4");
+        }
+    }
+
+    /// An edit that comes after the last number has it again.
+    #[test]
+    fn numbers_that_have_come_to_their_end_end_no_event() {
+        let mut document = Document::new();
+        for by in 0..100 {
+            let fields = [("a".into(), text(&by.to_string())), ("b".into(), text("b"))];
+            document.edit(&edit(by, u32::MAX, &fields), |old| old[0] % 7 != 3).unwrap();
+            document = stored(&document);
+        }
+        let values = document.values("a").into_iter().map(|it| it.by[0]);
+        let others = (0..99).filter(|by| by % 7 == 3).chain([99]);
+        assert_eq!(values.collect::<Vec<_>>(), others.collect::<Vec<_>>());
+        assert_eq!(document.fields().0["a"].by[0], 99);
+    }
+
+    #[test]
+    fn what_was_replaced_is_forgotten_and_what_remains_keeps_its_names() {
+        let made: Vec<_> = (0..9).map(|at| (format!("f{at}"), text("made"))).collect();
+        let mut document = Document::new();
+        document.edit(&edit(1, 9, &made), |_| true).unwrap();
+        document.edit(&edit(2, 10, &[("f4".into(), text("beside"))]), |_| false).unwrap();
+        let before = document.fields().0;
+        for at in 0..100 {
+            let fields = [("f7".into(), text("again"))];
+            document.edit(&edit(3 + at, 11 + u32::from(at), &fields), |_| true).unwrap();
+        }
+        assert!(document.save().unwrap().len() < 1000, "{:?}", document.save());
+        let document = stored(&document);
+        assert_eq!(shown(&document, "f4"), "\"made\"@1 \"beside\"@2");
+        let mut after = document.fields().0;
+        after.insert("f7".into(), before["f7"].clone());
+        assert_eq!(after, before);
+    }
+}

@@ -1,0 +1,99 @@
+//! The note that tells a calendar's user what became of an edit. Only that calendar shows it, and inputs remove it.
+
+use fasti_base::error::Object;
+use fasti_calendar::ical::KEPT;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::event;
+use super::overrides::{self, OVERRIDES};
+use super::time_fields::{RULES, START};
+
+const OPENING: &str = "[Fasti] An edit in this calendar ";
+
+/// The note on a pending edit that replaces another.
+pub const SUBMITTED_IN_PLACE: &str =
+    "was submitted for approval in place of an earlier change, and takes effect if it is approved";
+
+/// A line for the description of a copy that does not show an edit as it was saved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct EditNote {
+    /// The event that gets the note.
+    pub uid: String,
+    /// Completes the sentence "An edit in this calendar …".
+    pub text: String,
+    /// The Unix time of the edit, in milliseconds.
+    pub time: i64,
+    /// Whether the edit was dropped, in whole or in part.
+    pub is_undone: bool,
+    /// Whether the edit awaits approval. The note ends with the decision.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub is_pending: bool,
+    /// The first day that a shortened meeting lost. The edit may be half of "this and following".
+    ///
+    /// Internal: outside the compatibility promise.
+    pub cut: Option<String>,
+    /// The note disappears with this version of the event.
+    version: String,
+}
+
+impl EditNote {
+    /// The note on an undone edit. `event` is the version that calendars show afterward.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn new(uid: &str, event: &Object, text: String, time: i64) -> Self {
+        let (uid, version) = (uid.to_owned(), version(event));
+        Self { uid, text, time, is_undone: true, is_pending: false, cut: None, version }
+    }
+
+    /// Puts the note before the description, unless the event has changed since.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn add_to(&self, event: &mut Object) {
+        if version(event) == self.version {
+            set_edit_note(event, &self.text);
+        }
+    }
+}
+
+/// Puts a note before the description, in place of any other. `text` completes the sentence "An edit in this calendar …".
+pub fn set_edit_note(event: &mut Object, text: &str) {
+    remove_from(event);
+    let own = event.get("description").and_then(Value::as_str).unwrap_or_default();
+    let text = format!("{OPENING}{}.\n\n{own}", text.replace(char::is_control, " "));
+    event.insert("description".into(), json!(text.trim_end()));
+}
+
+/// Removes notes from the descriptions of an event and its occurrences.
+pub fn remove_edit_notes(event: &mut Object) {
+    if remove_from(event) && event["description"] == "" {
+        event.shift_remove("description");
+    }
+    let patches = event.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten();
+    for patch in patches.filter_map(|(_, patch)| patch.as_object_mut()) {
+        remove_from(patch);
+    }
+    if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
+        lines.retain(|key, pair| {
+            !(key.ends_with("#DESCRIPTION") && pair.to_string().contains(OPENING))
+        });
+    }
+}
+
+/// Returns whether the description had a note.
+fn remove_from(event: &mut Object) -> bool {
+    let Some(Value::String(text)) = event.get_mut("description") else { return false };
+    let Some((head, rest)) = text.split_once(OPENING) else { return false };
+    let tail = rest.split_once('\n').map_or("", |(_, tail)| tail.trim_start_matches(['\r', '\n']));
+    *text = format!("{head}{tail}");
+    true
+}
+
+/// `updated` alone misses a change within the same second.
+fn version(event: &Object) -> String {
+    let starts = Vec::from_iter(overrides::all(event).filter_map(|(_, patch)| patch.get(START)));
+    let members = json!([event.get("updated"), event.get(START), event.get(RULES), starts]);
+    event::etag(&Object::from_iter([(String::new(), members)]))
+}

@@ -1,0 +1,167 @@
+//! The three-way merge of one field's values, from feature level 4 on.
+//!
+//! Texts merge by sentence and lists by item, through Automerge. Offices, documents and skipped days merge as sets.
+//! The result is part of the protocol: "Merging values" in `docs/protocol.md` specifies it.
+
+mod diff;
+mod hunks;
+mod passages;
+mod sequence;
+mod sets;
+mod spacing;
+#[cfg(test)]
+mod tests;
+mod tokens;
+
+use fasti_base::mutation::{Mutation, is};
+use serde_json::Value;
+
+pub use self::passages::Passage;
+pub use self::passages::passages;
+pub use self::sets::{DOCUMENTS_MAX, SKIPPED_DAYS_MAX};
+use self::tokens::Tokens;
+use super::event::{AMENDMENTS, canonical};
+
+/// The limit on concurrent values that are merged.
+pub const SIDES_MAX: usize = 8;
+/// The limit on the base, each side and each result, which must fit into an entry when it is edited.
+const BYTES_MAX: usize = 120 * 1024;
+
+/// How a field's values merge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shape {
+    /// An event's or occurrence's description, or an amendment's title.
+    Text,
+    /// A publisher's own field, or `description` in a payload or amendment: a text or a list, depending on its value.
+    Custom,
+    /// The offices that a policy applies to. Null means all.
+    Audience,
+    /// The offices for which a policy is suspended. `true` means all.
+    Stay,
+    /// A policy's documents.
+    Documents,
+    /// A list of one recurring meeting.
+    Meeting,
+}
+
+impl Shape {
+    /// The shape of a stored field. `None` if its values never merge.
+    pub fn of(path: &str) -> Option<Self> {
+        if let Some(rest) = path.strip_prefix(AMENDMENTS) {
+            return match rest.split_once('/')?.1 {
+                "title" => Some(Self::Text),
+                "fasti:offices" => Some(Self::Audience),
+                "fasti:suspended" => Some(Self::Stay),
+                "fasti:documents" => Some(Self::Documents),
+                "fasti:meeting" => Some(Self::Meeting),
+                "fasti:implement_by" | "fasti:request" | "fasti:edited" | "fasti:removed" => None,
+                _ => Some(Self::Custom),
+            };
+        }
+        if let Some(rest) = path.strip_prefix("recurrenceOverrides/") {
+            return (rest.split_once('/')?.1 == "description").then_some(Self::Text);
+        }
+        match path {
+            "description" => Some(Self::Text),
+            "fasti:policy/offices" => Some(Self::Audience),
+            "fasti:policy/documents" => Some(Self::Documents),
+            "fasti:policy/meetings" => Some(Self::Meeting),
+            _ => path.starts_with("fasti:policy/payload/").then_some(Self::Custom),
+        }
+    }
+
+    /// Whether an author can change one part of the value and leave another.
+    pub fn has_parts(self, value: &Value) -> bool {
+        match (self, value) {
+            (Self::Text | Self::Custom, Value::String(text)) => {
+                tokens::sentences(text).nth(1).is_some()
+            }
+            (Self::Text | Self::Custom, _) => value.is_array() && self.accepts(value),
+            _ => true,
+        }
+    }
+
+    /// Whether the value has a type that merges. Numbers and booleans in a list are positional.
+    pub fn accepts(self, value: &Value) -> bool {
+        match (self, value) {
+            (_, Value::Null)
+            | (Self::Text | Self::Custom, Value::String(_))
+            | (Self::Stay, Value::Bool(_)) => true,
+            (Self::Text, _) => false,
+            (_, Value::Array(items)) => {
+                items.iter().all(|item| item.is_string() || item.is_object())
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether the value is one of the spellings of an absent field.
+    fn is_absent(self, value: &Value) -> bool {
+        match value {
+            Value::Null | Value::Bool(false) => true,
+            Value::Array(items) => items.is_empty() && self != Self::Custom,
+            _ => false,
+        }
+    }
+}
+
+/// Merges stored values. `base` is null if the field was absent, and `sides` are ordered newest first.
+///
+/// Returns one variant for each side: the merge in which that side wins the clashes. If all variants are equal, there is
+/// no conflict. `None` means that the sides clash whole.
+pub fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
+    let values = || sides.iter().copied().chain([base]);
+    if sides.len() > SIDES_MAX || !values().all(|value| shape.accepts(value)) {
+        return None;
+    }
+    let mut changed: Vec<&Value> = Vec::new();
+    for side in sides {
+        let is_unchanged = *side == base || shape.is_absent(side) && shape.is_absent(base);
+        if !is_unchanged && !changed.contains(side) {
+            changed.push(side);
+        }
+    }
+    if changed.len() < 2 {
+        return Some(vec![(*changed.first().or(sides.first())?).clone(); sides.len()]);
+    }
+    if !values().all(fits) {
+        return None;
+    }
+    let for_all = |merged: Value| vec![merged; changed.len()];
+    let variants = match shape {
+        _ if is(Mutation::MergeNewestOnly) => for_all(changed[0].clone()),
+        _ if is(Mutation::ConcatenateLists) && base.is_array() => {
+            for_all(changed.iter().filter_map(|side| side.as_array()).flatten().cloned().collect())
+        }
+        Shape::Custom if base.is_array() => merge_lists(base, &changed)?,
+        Shape::Text | Shape::Custom => merge_texts(base, &changed)?,
+        Shape::Audience => for_all(sets::audience(base, &changed)?),
+        Shape::Stay => for_all(sets::stay(base, &changed)?),
+        Shape::Documents => for_all(sets::documents(base, &changed)?),
+        Shape::Meeting => sets::meeting(base, &changed)?,
+    };
+    // An unchanged side has no clash to win, so it gets the newest side's variant.
+    let variant = |side| changed.iter().position(|other| other == side).unwrap_or(0);
+    let by_side = sides.iter().map(|side| variants[variant(side)].clone());
+    variants.iter().all(fits).then(|| by_side.collect())
+}
+
+fn fits(value: &Value) -> bool {
+    value.as_str().map_or_else(|| canonical(value).len(), str::len) <= BYTES_MAX
+}
+
+fn merge_texts(base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
+    // Two texts that replace a blank one are alternatives, like two new texts.
+    let base = Some(Tokens::of_text(base.as_str()?)).filter(|base| !base.items.is_empty())?;
+    let sides = sides.iter().map(|side| side.as_str().map(Tokens::of_text));
+    let variants = sequence::merge(base, sides.collect::<Option<_>>()?)?;
+    Some(variants.iter().map(|variant| Value::from(variant.to_text())).collect())
+}
+
+fn merge_lists(base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
+    let base = tokens::encode_items(base)?;
+    let sides: Vec<_> = sides.iter().copied().map(tokens::encode_items).collect::<Option<_>>()?;
+    let sides = sides.iter().map(|side| Tokens::of_list(side)).collect();
+    let variants = sequence::merge(Tokens::of_list(&base), sides)?;
+    variants.iter().map(|variant| tokens::decode_items(&variant.items)).collect()
+}

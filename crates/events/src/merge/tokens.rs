@@ -1,0 +1,104 @@
+//! Splits a text into sentences and a list into items.
+
+use std::iter;
+use std::ops::Range;
+
+use serde_json::Value;
+
+use crate::event::canonical;
+
+const STOPS: [char; 4] = ['.', '?', '!', ';'];
+const FULL_WIDTH_STOPS: [char; 4] = ['。', '？', '！', '；'];
+
+/// A text's sentences, or a list's items as canonical JSON.
+#[derive(Clone)]
+pub(super) struct Tokens<'a> {
+    pub(super) items: Vec<&'a str>,
+    /// The whitespace before each item, and then after the last.
+    pub(super) gaps: Vec<&'a str>,
+    pub(super) is_list: bool,
+}
+
+impl<'a> Tokens<'a> {
+    pub(super) fn of_text(text: &'a str) -> Self {
+        let (mut items, mut gaps, mut end) = (Vec::new(), Vec::new(), 0);
+        for sentence in sentences(text) {
+            gaps.push(&text[end..sentence.start]);
+            end = sentence.end;
+            items.push(&text[sentence]);
+        }
+        gaps.push(&text[end..]);
+        Self { items, gaps, is_list: false }
+    }
+
+    /// Treats each of the [encoded](encode_items) items as a line.
+    pub(super) fn of_list(items: &'a [String]) -> Self {
+        let gaps = vec!["\n"; items.len() + 1];
+        Self { items: items.iter().map(String::as_str).collect(), gaps, is_list: true }
+    }
+
+    pub(super) fn to_text(&self) -> String {
+        let items = self.items.iter().chain([&""]);
+        self.gaps.iter().zip(items).flat_map(|(gap, item)| [*gap, *item]).collect()
+    }
+
+    /// The whitespace between an item and the previous one. `None` at the start and the end.
+    pub(super) fn inner_gap(&self, index: usize) -> Option<&'a str> {
+        (1..self.items.len()).contains(&index).then(|| self.gaps[index])
+    }
+
+    /// The index of each line's first item, and then the number of items.
+    pub(super) fn line_starts(&self) -> Vec<usize> {
+        let starts_line =
+            |index: &usize| self.inner_gap(*index).is_none_or(|gap| gap.contains('\n'));
+        (0..=self.items.len()).filter(starts_line).collect()
+    }
+}
+
+/// The byte ranges of a text's sentences, without the whitespace around them.
+pub(super) fn sentences(text: &str) -> impl Iterator<Item = Range<usize>> {
+    let mut end = 0;
+    iter::from_fn(move || {
+        let rest = text[end..].trim_ascii_start();
+        let start = text.len() - rest.len();
+        end = start + first_sentence(rest).len();
+        (start < end).then_some(start..end)
+    })
+}
+
+/// Whether a sentence still ends where it does if this whitespace and another sentence follow it.
+pub(super) fn separates(sentence: &str, gap: &str) -> bool {
+    gap.contains('\n')
+        || sentence.ends_with(FULL_WIDTH_STOPS)
+        || !gap.is_empty() && sentence.ends_with(STOPS) && !is_number(sentence)
+}
+
+pub(super) fn encode_items(list: &Value) -> Option<Vec<String>> {
+    list.as_array()?.iter().map(|item| String::from_utf8(canonical(item)).ok()).collect()
+}
+
+pub(super) fn decode_items(items: &[&str]) -> Option<Value> {
+    items.iter().map(|item| serde_json::from_str::<Value>(item).ok()).collect()
+}
+
+fn first_sentence(text: &str) -> &str {
+    for (index, letter) in text.char_indices() {
+        let (sentence, rest) = text.split_at(index + letter.len_utf8());
+        let is_last = match letter {
+            '\n' => true,
+            _ if STOPS.contains(&letter) => {
+                rest.starts_with(|next: char| next.is_ascii_whitespace()) && !is_number(sentence)
+            }
+            _ => FULL_WIDTH_STOPS.contains(&letter),
+        };
+        if is_last {
+            return sentence.trim_ascii_end();
+        }
+    }
+    text.trim_ascii_end()
+}
+
+/// A clause number such as `3.` belongs to its sentence. As a token, it would count as a duplicate if two sides added a third clause.
+fn is_number(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
+}

@@ -1,0 +1,80 @@
+//! Changes to single occurrences.
+//!
+//! An override is *orphaned* when its occurrence no longer exists: a concurrent edit moved the series,
+//! or an edit removed that day. It is hidden until a user decides, or the occurrence would take place twice.
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::Object;
+use fasti_calendar::lost;
+use serde_json::{Value, json};
+
+use super::event::{self, Flat};
+use super::status::Status;
+
+pub const OVERRIDES: &str = "recurrenceOverrides";
+
+/// The prefix of an override's fields.
+pub fn prefix(recurrence_id: &str) -> String {
+    format!("{OVERRIDES}/{recurrence_id}/")
+}
+
+/// The recurrence ID of the override that a field belongs to.
+pub fn recurrence_id(path: &str) -> Option<&str> {
+    path.strip_prefix(OVERRIDES)?.strip_prefix('/')?.split('/').next()
+}
+
+/// A field's path inside its override.
+pub fn field_of(path: &str) -> Option<&str> {
+    Some(path.strip_prefix(OVERRIDES)?.strip_prefix('/')?.split_once('/')?.1)
+}
+
+/// An event's overrides, by recurrence ID.
+pub fn all(event: &Object) -> impl Iterator<Item = (&String, &Value)> {
+    event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten()
+}
+
+pub fn is_excluded(patch: &Value) -> bool {
+    patch["excluded"] == true
+}
+
+/// Those of these recurrence IDs that follow neither from the event's start nor from its rules.
+pub fn not_in_rules<'a>(event: &Object, ids: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
+    let changes: Object = ids.map(|id| (id.to_owned(), json!({ "title": "" }))).collect();
+    if changes.is_empty() {
+        return BTreeSet::new();
+    }
+    let mut probe = event.clone();
+    probe.insert(OVERRIDES.into(), changes.into());
+    lost(&probe).into_iter().collect()
+}
+
+pub fn remove_orphans(event: &mut Object) {
+    let orphans = lost(event);
+    if let Some(Value::Object(overrides)) = event.get_mut(OVERRIDES) {
+        overrides.retain(|id, _| !orphans.contains(id));
+        if overrides.is_empty() && !orphans.is_empty() {
+            event.shift_remove(OVERRIDES);
+        }
+    }
+}
+
+/// Like [`remove_orphans`], for flattened fields.
+pub fn without_orphans(mut fields: Flat) -> Flat {
+    let start = format!("{OVERRIDES}/");
+    if fields.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start)) {
+        for id in lost(&event::unflatten(&fields)) {
+            let prefix = prefix(&id);
+            fields.retain(|path, _| !path.starts_with(&prefix));
+        }
+    }
+    fields
+}
+
+/// The recurrence IDs of the excluded and the canceled occurrences.
+pub fn dropped(event: &Object) -> BTreeSet<&String> {
+    let is_dropped = |patch: &Value| {
+        is_excluded(patch) || patch.as_object().is_some_and(Status::has_cancellation)
+    };
+    all(event).filter(|(_, patch)| is_dropped(patch)).map(|(id, _)| id).collect()
+}

@@ -1,0 +1,16 @@
+//! The mark by which an edit says that it overwrites a value that its author had not seen.
+//!
+//! The mark removes a field that never exists. It is therefore no part of any content, and older releases ignore it.
+
+use sha2::{Digest as _, Sha256};
+
+const PREFIX: &str = "fasti:overwrote/";
+
+/// The path that an edit removes to mark its write of a field.
+pub fn mark(path: &str) -> String {
+    format!("{PREFIX}{}", hex::encode(&Sha256::digest(path)[..8]))
+}
+
+pub fn is_mark(path: &str) -> bool {
+    path.starts_with(PREFIX)
+}

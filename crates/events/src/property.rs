@@ -1,0 +1,162 @@
+//! Names of an event's properties: those of JSCalendar, and what others call their own. A misspelt one would be kept, and
+//! mean nothing to anybody.
+
+use fasti_base::error::CommandError;
+
+/// Properties of events and tasks (RFC 8984, sections 4 and 5), and Fasti's own.
+const PROPERTIES: [&str; 48] = [
+    "@type",
+    "alerts",
+    "categories",
+    "color",
+    "created",
+    "description",
+    "descriptionContentType",
+    "due",
+    "duration",
+    "estimatedDuration",
+    "excluded",
+    "excludedRecurrenceRules",
+    "fasti:calendar",
+    "fasti:icalendar",
+    "fasti:policy",
+    "freeBusyStatus",
+    "keywords",
+    "links",
+    "locale",
+    "localizations",
+    "locations",
+    "method",
+    "participants",
+    "percentComplete",
+    "priority",
+    "privacy",
+    "prodId",
+    "progress",
+    "progressUpdated",
+    "recurrenceId",
+    "recurrenceIdTimeZone",
+    "recurrenceOverrides",
+    "recurrenceRules",
+    "relatedTo",
+    "replyTo",
+    "requestStatus",
+    "sentBy",
+    "sequence",
+    "showWithoutTime",
+    "start",
+    "status",
+    "timeZone",
+    "timeZones",
+    "title",
+    "uid",
+    "updated",
+    "useDefaultAlerts",
+    "virtualLocations",
+];
+
+/// Letters that differ between a name and the one that was meant, at most.
+const TYPOS_MAX: usize = 2;
+
+/// Refuses a name that is none of a property, unless it has the prefix of whoever made it up (RFC 8984, 3.3).
+pub(crate) fn check(name: &str) -> Result<(), CommandError> {
+    if PROPERTIES.contains(&name) {
+        return Ok(());
+    }
+    if let Some(nested) = nested_form(name) {
+        let problem = format!("a property name cannot be a path; nest it instead: {nested}");
+        return Err(CommandError::Invalid { path: name.into(), problem });
+    }
+    let problem = match closest(name) {
+        _ if name == "end" => "events have no end; give a duration such as \"PT1H30M\"".into(),
+        Some(meant) => format!("unknown event property; did you mean {meant:?}?"),
+        None if name.contains([':', '.']) => return Ok(()),
+        None => format!(
+            "unknown event property (RFC 8984); custom properties need a prefix, such as \"example.org:{name}\""
+        ),
+    };
+    Err(CommandError::Invalid { path: name.into(), problem })
+}
+
+/// The property with this name or a very similar one.
+fn closest(name: &str) -> Option<&'static str> {
+    let (typos, known) = PROPERTIES.iter().map(|known| (typos(name, known), *known)).min()?;
+    (typos <= TYPOS_MAX && name.len() > TYPOS_MAX).then_some(known)
+}
+
+/// The JSON that a path into a property stands for, as in a PatchObject (RFC 8984, section 1.4.9).
+/// Such paths often contain a colon or a dot, and would pass for custom properties.
+fn nested_form(name: &str) -> Option<String> {
+    let (first, rest) = name.trim_start_matches('/').split_once('/')?;
+    // A name with a vendor prefix may contain slashes.
+    let property = closest(first).filter(|property| !property.contains(':'))?;
+    let unescape = |key: &str| key.replace("~1", "/").replace("~0", "~");
+    let mut keys = vec![property.to_owned()];
+    match (property, rest.split_once('/')) {
+        // Their values are PatchObjects, whose keys are paths.
+        ("recurrenceOverrides" | "localizations", Some((id, path))) => {
+            keys.extend([unescape(id), path.to_owned()]);
+        }
+        _ => keys.extend(rest.split('/').map(unescape)),
+    }
+    Some(keys.iter().rev().fold("...".into(), |inner, key| format!("{{{key:?}: {inner}}}")))
+}
+
+/// How many letters have to be put in, taken out or changed to make one name of the other (Levenshtein's distance). Upper and
+/// lower case are the same.
+pub fn typos(one: &str, other: &str) -> usize {
+    let other: Vec<char> = other.to_lowercase().chars().collect();
+    let mut row: Vec<usize> = (0..=other.len()).collect();
+    for (at, letter) in one.to_lowercase().chars().enumerate() {
+        let mut changed = at;
+        let mut before = at + 1;
+        for (cell, expected) in row.iter_mut().skip(1).zip(&other) {
+            let best = (changed + usize::from(letter != *expected)).min(before + 1).min(*cell + 1);
+            changed = std::mem::replace(cell, best);
+            before = best;
+        }
+        if let Some(first) = row.first_mut() {
+            *first = at + 1;
+        }
+    }
+    row.last().copied().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn misspelt_properties_are_named_rightly() {
+        for (wrong, right) in [
+            ("discription", "description"),
+            ("tilte", "title"),
+            ("Title", "title"),
+            ("timezone", "timeZone"),
+            ("location", "locations"),
+            ("fasti:calender", "fasti:calendar"),
+        ] {
+            let said = check(wrong).unwrap_err().to_string();
+            assert!(said.contains(wrong) && said.contains(&format!("{right:?}")), "{said}");
+        }
+        assert!(check("budget").unwrap_err().to_string().contains("example.org:budget"));
+    }
+
+    #[test]
+    fn what_others_call_their_own_is_theirs() {
+        for name in
+            ["title", "example.org:budget", "fasti:icalendar", "x:y", "example.org/a", "x.org:a/b"]
+        {
+            check(name).unwrap();
+        }
+    }
+
+    #[test]
+    fn typos_are_counted() {
+        for (one, other, count) in
+            [("", "", 0), ("", "abc", 3), ("abc", "", 3), ("kitten", "sitting", 3)]
+        {
+            assert_eq!(typos(one, other), count, "{one} {other}");
+        }
+    }
+}

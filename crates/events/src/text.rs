@@ -1,0 +1,199 @@
+//! Merges concurrent versions of a text through an Automerge Text.
+//!
+//! The result is part of the protocol, so the line diff is specified exactly and uses no
+//! heuristics. `docs/protocol.md` has the rules.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use automerge::transaction::Transactable as _;
+use automerge::{ActorId, AutoCommit, AutomergeError, ObjType, ROOT, ReadDoc as _, TextEncoding};
+
+use super::document::{Author, caught};
+use super::overrides;
+
+/// The limit on concurrent versions that are merged.
+pub const SIDES_MAX: usize = 8;
+/// The limit on the product of the line counts that a diff compares.
+const COMPARISONS_MAX: usize = 1 << 20;
+/// The limit on a merged text, which must fit into an entry when it is edited.
+const BYTES_MAX: usize = 120 * 1024;
+
+/// A text and the entry that wrote it.
+pub type Version<'a> = (Author, &'a str);
+
+/// Whether concurrent strings in this field are merged.
+pub fn is_mergeable(path: &str) -> bool {
+    overrides::field_of(path).unwrap_or(path) == "description"
+        || path.starts_with("fasti:policy/payload/")
+        || path.starts_with(super::event::AMENDMENTS)
+}
+
+/// Applies each side's changes to the base. `None` if they overlap or exceed a limit.
+pub fn merge(base: Version<'_>, sides: &[Version<'_>]) -> Option<String> {
+    let terminated = format!("{}\n", base.1);
+    let lines: Vec<&str> = terminated.split_inclusive('\n').collect();
+    let mut offsets = vec![0];
+    for line in &lines {
+        offsets.push(offsets[offsets.len() - 1] + line.chars().count());
+    }
+
+    let mut hunks: BTreeMap<Hunk, Author> = BTreeMap::new();
+    for (author, text) in sides {
+        let text = format!("{text}\n");
+        let changed: Vec<&str> = text.split_inclusive('\n').collect();
+        for (old, new) in diff(&lines, &changed)? {
+            let text = changed[new].concat();
+            let hunk = Hunk { start: offsets[old.start], end: offsets[old.end], text };
+            hunks.entry(hunk).or_insert(*author);
+        }
+    }
+    if hunks.keys().zip(hunks.keys().skip(1)).any(|(first, next)| first.overlaps(next)) {
+        return None;
+    }
+    let mut merged = caught(|| apply((base.0, &terminated), sides, &hunks)).ok()?;
+    merged.pop();
+    (merged.len() <= BYTES_MAX).then_some(merged)
+}
+
+/// Whole lines that replace a range of the base's characters.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Hunk {
+    start: usize,
+    end: usize,
+    text: String,
+}
+
+impl Hunk {
+    /// Where the text is inserted. Inside the replaced range, it cannot swap places with a neighbor's.
+    fn insertion_point(&self) -> usize {
+        self.end.min(self.start + 1)
+    }
+
+    fn overlaps(&self, next: &Self) -> bool {
+        next.start < self.end || next.insertion_point() == self.insertion_point()
+    }
+}
+
+fn apply(
+    base: Version<'_>,
+    sides: &[Version<'_>],
+    hunks: &BTreeMap<Hunk, Author>,
+) -> Result<String, AutomergeError> {
+    let actor = |author: &Author| ActorId::from(&author[..]);
+    let mut original =
+        AutoCommit::new_with_encoding(TextEncoding::UnicodeCodePoint).with_actor(actor(&base.0));
+    let text = original.put_object(ROOT, "text", ObjType::Text)?;
+    original.splice_text(&text, 0, 0, base.1)?;
+    let mut merged = original.fork();
+    for (author, _) in sides {
+        let mut side = original.fork().with_actor(actor(author));
+        // From the end, so that the offsets of the remaining hunks stay valid.
+        for (hunk, _) in hunks.iter().rev().filter(|(_, by)| *by == author) {
+            let point = hunk.insertion_point();
+            side.splice_text(&text, point, (hunk.end - point) as isize, "")?;
+            side.splice_text(&text, point, 0, &hunk.text)?;
+            side.splice_text(&text, hunk.start, (point - hunk.start) as isize, "")?;
+        }
+        merged.merge(&mut side)?;
+    }
+    merged.text(&text)
+}
+
+/// The ranges of old lines that are replaced by ranges of new lines, around a longest common subsequence.
+fn diff(old: &[&str], new: &[&str]) -> Option<Vec<(Range<usize>, Range<usize>)>> {
+    let prefix = old.iter().zip(new).take_while(|(a, b)| a == b).count();
+    let (old, new) = (&old[prefix..], &new[prefix..]);
+    let suffix = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
+    let (old, new) = (&old[..old.len() - suffix], &new[..new.len() - suffix]);
+    if old.len().saturating_mul(new.len()) > COMPARISONS_MAX {
+        return None;
+    }
+
+    // The length of a longest common subsequence of `old[i..]` and `new[j..]`.
+    let cell = |i: usize, j: usize| i * (new.len() + 1) + j;
+    let mut common = vec![0_u16; cell(old.len(), new.len()) + 1];
+    for i in (0..old.len()).rev() {
+        for j in (0..new.len()).rev() {
+            common[cell(i, j)] = if old[i] == new[j] {
+                common[cell(i + 1, j + 1)] + 1
+            } else {
+                common[cell(i + 1, j)].max(common[cell(i, j + 1)])
+            };
+        }
+    }
+
+    let (mut hunks, mut from, mut i, mut j) = (Vec::new(), (0, 0), 0, 0);
+    while i < old.len() && j < new.len() {
+        if old[i] == new[j] {
+            hunks.push((prefix + from.0..prefix + i, prefix + from.1..prefix + j));
+            (i, j) = (i + 1, j + 1);
+            from = (i, j);
+        } else if common[cell(i + 1, j)] >= common[cell(i, j + 1)] {
+            i += 1;
+        } else {
+            j += 1;
+        }
+    }
+    hunks.push((prefix + from.0..prefix + old.len(), prefix + from.1..prefix + new.len()));
+    hunks.retain(|(old, new)| !old.is_empty() || !new.is_empty());
+    Some(hunks)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The base, two sides and the result, with `|` for a line feed. Changing one changes the protocol.
+    const VECTORS: &[(&str, &str, &str, Option<&str>)] = &[
+        ("a||b||c", "A||b||c", "a||b||C", Some("A||b||C")),
+        ("a|b", "A|b", "a|B", Some("A|B")),
+        ("a|b", "a|b|c", "a|B", Some("a|B|c")),
+        ("a|b", "a|x|b", "a|B", Some("a|x|B")),
+        ("a|b", "a|x|b", "A|b", Some("A|x|b")),
+        ("a|b|c", "a|c", "a|b|C", Some("a|C")),
+        ("a|b|c", "A|b|C", "A|B|c", None),
+        ("a|b|c|d|e", "A|b|C|d|e", "A|b|c|d|E", Some("A|b|C|d|E")),
+        ("é\r|😀\r|z", "É\r|😀\r|z", "é\r|😀\r|😀", Some("É\r|😀\r|😀")),
+        // A tie deletes the old line first: `a` moves down, and `b` stays.
+        ("a|b", "b|a", "a|B", Some("B|a")),
+        ("a|b", "b|a", "A|b", None),
+        ("a|b", "a|x|b", "a|y|b", None),
+        ("a|b|c", "a|c", "a|B|c", None),
+        ("a|b|c|d", "a|d", "a|b|x|c|d", None),
+        ("a||b", "a|x|b", "a||y|b", None),
+        ("one two", "1 two", "one 2", None),
+    ];
+
+    #[test]
+    fn vectors_hold_for_either_order_of_actors() {
+        for (base, one, other, expected) in VECTORS {
+            let [base, one, other] = [base, one, other].map(|text| text.replace('|', "\n"));
+            for [a, b] in [[1, 2], [2, 1]] {
+                let merged = merge(([9; 16], &base), &[([a; 16], &one), ([b; 16], &other)]);
+                let merged = merged.map(|text| text.replace('\n', "|"));
+                assert_eq!(merged.as_deref(), *expected, "{base:?} {one:?} {other:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn texts_beyond_the_limits_are_not_merged() {
+        let merged = |base: &str, one: &str, other: &str| {
+            merge(([0; 16], base), &[([1; 16], one), ([2; 16], other)])
+        };
+        let lines = "x\n".repeat(1024);
+        let around =
+            |first: &str, last: &str, tail: &str| format!("{first}\n{lines}{last}\n{tail}");
+        assert_eq!(
+            merged(&around("a", "b", "c"), &around("A", "B", "c"), &around("a", "b", "C")),
+            None
+        );
+        assert!(
+            merged(&around("a", "b", "c"), &around("A", "b", "c"), &around("a", "b", "C"))
+                .is_some()
+        );
+        let long = "x".repeat(BYTES_MAX / 2);
+        assert_eq!(merged("a\nb", &format!("{long}\nb"), &format!("a\n{long}")), None);
+    }
+}

@@ -1,0 +1,192 @@
+//! Warnings about an edit of a policy that may do less than its author expects.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::error::Object;
+use fasti_events::event::{self, FieldEdits};
+use jiff::civil::Date;
+use serde_json::Value;
+
+use super::amendments::{self, ORIGINAL, locate};
+use super::dating::Dated;
+use super::display::label;
+use super::duties::Request;
+use super::fields::{DUE, END, FROM, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
+use super::timeline::Timeline;
+use super::{PolicyEvent, carry, parse_day, parts};
+
+/// Warns if a publication's undated stay is not in the working copy `after`.
+pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<String> {
+    Dated::of(publication, Some(after)).ok()?.stay.filter(|stay| !stay.is_null())?;
+    amendments::values(after, &SUSPENDED).all(|(day, _)| day != today).then(|| {
+        format!(
+            "{} repeats today's value and was not recorded; to record it, publish it without the first day",
+            SUSPENDED.name
+        )
+    })
+}
+
+fn after_last_day(timeline: &Timeline, from: Date) -> Option<String> {
+    timeline.last.filter(|last| *last < from).map(|last| {
+        format!(
+            "the amendment from {from} binds no office, because the policy ends on {last}; unless you remove it, the ended policy shows its values from that day on, also in systems"
+        )
+    })
+}
+
+/// Warns if a later amendment sets a field too. `is_new` says whether the same write sets it there.
+fn overridden(
+    all: &BTreeMap<Date, &Object>,
+    period: Date,
+    path: &str,
+    is_new: &dyn Fn(&Date) -> bool,
+) -> Option<String> {
+    let mut later = all.range(period..).filter(|(day, _)| **day > period && !is_new(day));
+    let (day, _) = later.find(|(_, fields)| amendments::sets(fields, path))?;
+    let label = label(path.split('/').next().unwrap_or(path));
+    Some(format!("the amendment from {day} overrides this change to {label:?} from that day on"))
+}
+
+/// Warns about the overridden fields of a publication with `fasti:from`. [`on_edit`] misses those that it only repeats.
+pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
+    let from = publication.terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
+    let dated = Dated::of(publication, Some(after)).map(|dated| dated.amendments);
+    let (given, all) = (dated.unwrap_or_default(), amendments::all(after));
+    let Some((from, Some(fields))) = from.and_then(|from| given.get_key_value(&from)) else {
+        return BTreeSet::new();
+    };
+    let warning = |path: String| {
+        let is_new = |day: &Date| {
+            given.get(day).into_iter().flatten().any(|fields| amendments::sets(fields, &path))
+        };
+        overridden(&all, *from, &path, &is_new)
+    };
+    let paths = event::flatten(fields).unwrap_or_default().into_keys();
+    paths.filter(|path| path != DUE.name).filter_map(warning).collect()
+}
+
+/// `before` and `after` are the working copy.
+pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<String> {
+    let (all, timeline, mut warnings) =
+        (amendments::all(after), Timeline::of(after), BTreeSet::new());
+    let mut changes_terms = false;
+    for (period, path) in edits.keys().filter_map(|path| locate(path)) {
+        let name = path.split('/').next().unwrap_or(path);
+        let is_removal = period != ORIGINAL && !all.contains_key(&period);
+        if is_removal
+            || name == DUE.name
+            || Term::named(name).is_some_and(|term| term.kind == Kind::Internal)
+        {
+            continue;
+        }
+        changes_terms |= name != SUSPENDED.name;
+        let is_new = |day: &Date| edits.contains_key(&amendments::path_in(*day, path));
+        warnings.extend(overridden(&all, period, path, &is_new));
+        warnings.extend(after_last_day(&timeline, period));
+    }
+    let previous = Timeline::of(before);
+    warnings.extend(on_delay(previous.first, timeline.first, after));
+    if previous.last != timeline.last {
+        warnings.extend(all.keys().find_map(|day| after_last_day(&timeline, *day)));
+    }
+    let changes_stay =
+        edits.keys().any(|path| locate(path).is_some_and(|(_, name)| name == SUSPENDED.name));
+    for request in Request::all(after).iter().filter(|_| changes_stay) {
+        let stay =
+            amendments::values(after, &SUSPENDED).filter(|(from, _)| *from <= request.due).last();
+        if stay.is_some_and(|(_, stay)| stay != false) {
+            warnings.insert(format!("a sign-off is due on {}, during a stay; unless you move that date, it is overdue when the stay ends", request.due));
+        }
+    }
+    let ids =
+        |event| BTreeSet::from_iter(Request::all(event).into_iter().map(|request| request.id));
+    if changes_terms && !ids(after).is_empty() && ids(after).is_subset(&ids(before)) {
+        warnings.insert(format!(
+            "no new sign-off was requested, and existing ones stay; to request one, change the terms together with a new {}",
+            DUE.name
+        ));
+    }
+    let is_about_meetings = |path: &String| {
+        Term::at(path).is_some_and(|term| [MEETING.name, MOVES.name].contains(&term.name))
+    };
+    if edits.keys().any(is_about_meetings) {
+        let stray = parts::stray_moves(after).into_iter();
+        warnings.extend(
+            stray.map(|day| format!("there is no meeting on {day}, so moving it has no effect")),
+        );
+    }
+    warnings
+}
+
+/// `before` is the working copy.
+pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<String> {
+    let Ok(dated) = Dated::of(publication, Some(before)) else { return Vec::new() };
+    let existing = amendments::all(before);
+    let warning = |(day, fields): (Date, Option<Object>)| match fields {
+        None if !existing.contains_key(&day) => {
+            Some(format!("there is no amendment from {day} to remove"))
+        }
+        Some(fields) if fields.is_empty() => Some(format!(
+            "nothing was amended from {day}: the first day, last day and deadlines are never dated, and a repeated due date is ignored"
+        )),
+        _ => None,
+    };
+    let is_set =
+        |term: &&Term| term.value(before).is_some_and(|value| *value != publication.policy);
+    let kept = nulls(publication).filter(is_set).map(|term| match term.kind {
+        Kind::LastDay => {
+            format!("{:?}: null keeps the last day; to remove it, send \"\"", term.name)
+        }
+        _ => format!("{:?}: cannot be cleared", term.name),
+    });
+    dated.amendments.into_iter().filter_map(warning).chain(kept).collect()
+}
+
+/// The fields that a publication sets to null, although null does not clear them.
+pub fn nulls(publication: &PolicyEvent) -> impl Iterator<Item = &'static Term> {
+    let is_null = |term: &&Term| publication.verbatim.get(term.name) == Some(&Value::Bool(true));
+    [&START, &END, &TITLE].into_iter().filter(is_null)
+}
+
+/// Names the first due date and the first amendment that the first day passes in moving from `old` to `new`.
+fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
+    let is_passed = |day: &Date| (old..new).contains(day);
+    let due = Request::all(after)
+        .iter()
+        .map(|request| request.due)
+        .find(is_passed)
+        .map(|day| format!("a sign-off is still due on {day}, before the new first day"));
+    let amendment = amendments::all(after)
+        .into_keys()
+        .find(is_passed)
+        .map(|day| format!("the amendment from {day} now applies from the first day, {new}"));
+    due.into_iter().chain(amendment).collect()
+}
+
+/// Names the first later amendment whose text or documents keep a change that a removed one made. From level 4, the
+/// write itself carries the removal into later amendments.
+pub fn on_removal(before: &Object, after: &Object) -> Vec<String> {
+    let (mut removed, kept) = (amendments::all(before), amendments::all(after));
+    removed.retain(|day, _| !kept.contains_key(day));
+    if removed.is_empty() {
+        return Vec::new();
+    }
+    let fields = [before, after].map(|content| event::flatten(content).unwrap_or_default());
+    let mut warnings = Vec::new();
+    for name in carry::FIELDS {
+        let [old, new] = fields.each_ref().map(|fields| carry::periods(fields, name));
+        for gone in removed.keys().filter(|day| old.contains_key(*day)) {
+            let unedited = new.range(*gone..).find(|(day, leaf)| old.get(*day) == Some(*leaf));
+            let Some((&day, leaf)) = unedited else { continue };
+            let [base, preceding] = [&old, &new].map(|periods| carry::preceding(periods, day));
+            let own = leaf.to_json();
+            if !own.is_null() && carry::apply(name, &base, &preceding, &own) != Some(own) {
+                warnings.push(format!(
+                    "the amendment from {day} may still contain the change to {:?} from {gone}; check it and any later ones",
+                    label(name)
+                ));
+            }
+        }
+    }
+    warnings
+}

@@ -1,0 +1,70 @@
+//! Compares a policy's values with spreadsheet cells.
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::Object;
+use fasti_base::person::Tag;
+use serde_json::{Value, json};
+
+use super::NO_END;
+use super::fields::{FROM, OFFICES, SUSPENDED};
+
+/// Stands for an amendment's null, which removes a field, whereas an empty cell leaves the field alone.
+pub const REMOVED: &str = "(removed)";
+/// The field and column header that mark the exported rows of a canceled policy. Imports skip the column.
+pub const CANCELED_MARK: &str = "Canceled (read-only)";
+
+pub fn is_unset(name: &str, value: &Value) -> bool {
+    value.is_null() || value == "" || *value == json!([]) || name == "end_date" && value == NO_END
+}
+
+/// Equal for values that look the same in a cell.
+pub fn tag(name: &str, value: &Value) -> Tag {
+    match value {
+        _ if is_unset(name, value) => Tag::of(""),
+        Value::String(text) => Tag::of(&text.trim().replace("\r\n", "\n").replace('\r', "\n")),
+        // A cell has names, and the policy has each name with its key.
+        Value::Array(offices) if [OFFICES.name, SUSPENDED.name].contains(&name) => {
+            let names = offices
+                .iter()
+                .map(|office| office.get("name").unwrap_or(office).to_string().to_lowercase());
+            Tag::of(&String::from_iter(BTreeSet::from_iter(names)))
+        }
+        other => Tag::of(&other.to_string()),
+    }
+}
+
+pub fn mark_removals(fields: &mut Object) {
+    for (name, value) in fields {
+        if value.is_null() || name == OFFICES.name && *value == json!([]) {
+            *value = json!(REMOVED);
+        }
+    }
+}
+
+/// Hashes of an exported row's values, from which an import tells which cells were edited.
+pub fn cell_digests(row: &Object) -> String {
+    let mut row = row.clone();
+    if row.contains_key(FROM.name) {
+        mark_removals(&mut row);
+    }
+    let digests =
+        row.iter().map(|(name, value)| [label(name), hex::encode(tag(name, value).0)].concat());
+    Vec::from_iter(digests).join(" ")
+}
+
+/// A field's [`tag`] in [`cell_digests`]. A field that is not listed was empty.
+pub fn exported_tag(digests: &str, name: &str) -> Tag {
+    let label = label(name);
+    let digest = digests.split(' ').find_map(|digest| digest.strip_prefix(label.as_str()));
+    let bytes = digest.and_then(|digest| <[u8; 12]>::try_from(hex::decode(digest).ok()?).ok());
+    bytes.map_or_else(|| Tag::of(""), Tag)
+}
+
+pub fn is_marked_canceled(digests: &str) -> bool {
+    digests.contains(&label(CANCELED_MARK))
+}
+
+fn label(name: &str) -> String {
+    hex::encode(&Tag::of(name).0[..6]) + "="
+}

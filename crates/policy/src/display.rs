@@ -1,0 +1,103 @@
+//! A policy's terms as text, by the table of terms.
+
+use fasti_base::error::Object;
+use fasti_events::event::flatten;
+use fasti_events::policy_terms::Policy;
+use fasti_events::schedule::Schedule;
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::amendments::{self, ORIGINAL};
+use super::fields::{CUSTOM, Kind, Term};
+use super::marks;
+use super::meeting::Meeting;
+use super::{paragraphs, text};
+
+const ABSENT: &str = "none";
+
+/// The paragraphs that only the old text has, and those that only the new one has.
+pub(super) fn changed_paragraphs(old: &str, new: &str) -> Option<[String; 2]> {
+    let changes = paragraphs::changed(old, new);
+    let side = |added: bool| {
+        let own = changes.iter().filter(|change| change.added == added);
+        own.fold("[...]".to_owned(), |all, change| all + " " + &change.text + " [...]")
+    };
+    ((old.contains('\n') || new.contains('\n')) && !changes.is_empty())
+        .then(|| [false, true].map(side))
+}
+
+/// The fields that an approval covers beside the terms, such as a location or a time of day, by path.
+pub(super) fn other_fields(event: &Object) -> Vec<(String, Value)> {
+    let (is_policy, schedule) = (event.contains_key(Policy::FIELD), Schedule::of(event));
+    let rest = event.iter().filter(|(name, _)| match name.as_str() {
+        "status" | "uid" | "created" | "updated" | "fasti:icalendar" | Policy::FIELD => false,
+        "title" | text::FIELD => !is_policy,
+        "start" | "duration" => !is_policy || !schedule.is_all_day() || schedule.has_rules(),
+        _ => true,
+    });
+    let rest = Object::from_iter(rest.map(|(name, value)| (name.clone(), value.clone())));
+    // The prefix keeps them apart from a publisher's fields.
+    let prefix = if is_policy { "Event " } else { "" };
+    let fields = flatten(&rest).unwrap_or_default().into_iter();
+    fields.map(|(path, leaf)| (format!("{prefix}{path}"), leaf.to_json())).collect()
+}
+
+/// One line of text for a policy's meeting, audience, stay or documents, given its field path. `None` for other fields.
+pub fn describe_term(event: &Object, path: &str) -> Option<String> {
+    let term = Term::at(path).filter(|term| {
+        matches!(term.kind, Kind::Meeting | Kind::Offices | Kind::Stay | Kind::Documents)
+    })?;
+    let (first, rest) = path.split_once('/')?;
+    Some(describe(term.name, term.in_payload(event.get(first)?.pointer(&format!("/{rest}"))?)))
+}
+
+/// The label of a payload field.
+pub fn label(name: &str) -> &str {
+    Term::named(name).map_or(if name == text::FIELD { "Text" } else { name }, |term| term.label)
+}
+
+/// The label of a field path. `None` if it is no term.
+#[doc(hidden)]
+pub fn path_label(path: &str) -> Option<String> {
+    if marks::is_mark(path) {
+        return marks::removal(path).map(|day| format!("Removal of the amendment from {day}"));
+    }
+    let name = match (Term::at(path), amendments::locate(path)) {
+        (Some(term), _) if term.kind == Kind::Internal => return None,
+        (_, Some((day, name))) if day != ORIGINAL => {
+            let label = Term::at(path).map_or_else(|| label(name), |term| term.label);
+            return Some(format!("{label} from {day}"));
+        }
+        (Some(term), _) => term.name,
+        _ if path == "status" => "Status",
+        _ if path == text::FIELD => path,
+        _ => path.strip_prefix(CUSTOM)?,
+    };
+    Some(label(name).to_owned())
+}
+
+/// The value of a payload field.
+pub fn describe(name: &str, value: &Value) -> String {
+    let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    match (Term::named(name).map(|term| term.kind), value) {
+        (Some(Kind::Offices), Value::Null) | (Some(Kind::Stay), Value::Bool(true)) => {
+            "all offices".into()
+        }
+        (_, Value::Null) | (Some(Kind::Stay), Value::Bool(false)) => ABSENT.into(),
+        (Some(Kind::Offices | Kind::Stay), Value::Array(offices)) => {
+            Vec::from_iter(offices.iter().map(|office| plain(&office["name"]))).join(", ")
+        }
+        (Some(Kind::Documents), _) => {
+            Vec::from_iter(super::documents::listed(value).map(|document| document.to_string()))
+                .join(", ")
+        }
+        (Some(Kind::Meeting), _) => {
+            Meeting::deserialize(value).map_or_else(|_| plain(value), |meeting| meeting.to_string())
+        }
+        (Some(Kind::Deadlines | Kind::Moves), Value::Object(days)) => {
+            Vec::from_iter(days.iter().map(|(name, day)| format!("{name}: {}", plain(day))))
+                .join("; ")
+        }
+        _ => plain(value),
+    }
+}

@@ -1,0 +1,149 @@
+//! Sign-off requests, and their state at an office.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::policy_terms::Policy;
+use jiff::ToSpan as _;
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::amendments::{self, ORIGINAL};
+use super::fields::{DUE, REQUEST};
+use super::timeline::{Standing, Timeline};
+use super::{comparable, parse_day};
+
+/// The time that an office gets after it is added, and how early a sign-off answers a request by default.
+const GRACE_DAYS: i32 = 30;
+
+/// The state of a sign-off request at an office. The worst sorts first.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum DutyState {
+    /// The due date has passed.
+    Overdue,
+    /// It was overdue when the policy stopped binding the office.
+    Missed,
+    /// The office still has time.
+    Open,
+    /// The office signed off after the due date.
+    Late,
+    /// The office signed off in time.
+    Signed,
+    /// The policy does not bind the office.
+    NotRequired,
+}
+
+impl fmt::Display for DutyState {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.pad(match self {
+            Self::Overdue => "overdue",
+            Self::Missed => "missed",
+            Self::Open => "open",
+            Self::Late => "late",
+            Self::Signed => "signed",
+            Self::NotRequired => "not required",
+        })
+    }
+}
+
+/// A request to sign off the terms of one period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Request {
+    /// The value that sign-offs store. It changes when new terms come with a new due date.
+    pub id: String,
+    pub period: Date,
+    pub due: Date,
+}
+
+impl Request {
+    /// The requests of a version, by period.
+    pub fn all(event: &Object) -> Vec<Self> {
+        let stamps: BTreeMap<Date, &Value> = amendments::values(event, &REQUEST).collect();
+        let read = |(period, due): (Date, &Value)| {
+            let stamp = stamps.get(&period).and_then(|stamp| stamp.as_str()).unwrap_or_default();
+            Some(Self {
+                id: format!("{}/{stamp:.16}", name(period)),
+                period,
+                due: parse_day(due.as_str()?)?,
+            })
+        };
+        amendments::values(event, &DUE).filter_map(read).collect()
+    }
+
+    pub fn name(&self) -> String {
+        name(self.period)
+    }
+
+    /// Whether a sign-off that names no request answers this one.
+    pub fn is_current(&self, timeline: &Timeline, today: Date) -> bool {
+        self.period <= today.max(timeline.first) || self.due <= after_grace(today)
+    }
+
+    /// The request for an office that joined, or entered the audience, on a day after the first publication.
+    pub fn extended(&self, added: Option<Date>) -> Self {
+        Self {
+            due: added.map_or(self.due, |added| self.due.max(after_grace(added))),
+            ..self.clone()
+        }
+    }
+
+    /// `signed` is the day of the office's first answer.
+    pub fn state(
+        &self,
+        timeline: &Timeline,
+        office: &OfficeIdentity,
+        day: Date,
+        signed: Option<Date>,
+    ) -> DutyState {
+        let binds = |on: Date| timeline.standing(office, on.max(self.period)).binds();
+        // A request that falls due during a stay becomes overdue when the stay ends.
+        let resumed = || {
+            timeline
+                .periods(office)
+                .iter()
+                .any(|period| (self.due..day).contains(&period.from) && binds(period.from))
+        };
+        match signed {
+            Some(signed) if signed > self.due => DutyState::Late,
+            Some(_) => DutyState::Signed,
+            None if binds(day) && day > self.due => DutyState::Overdue,
+            None if binds(day) => DutyState::Open,
+            None if day > self.due && (binds(self.due) || resumed()) => DutyState::Missed,
+            None => DutyState::NotRequired,
+        }
+    }
+}
+
+/// Whether an office can sign off: the policy binds it now or later, or ran until its last day.
+pub fn may_sign(timeline: &Timeline, office: &OfficeIdentity, today: Date) -> bool {
+    timeline.nearest_standing(office, today) <= Standing::Suspended
+        || timeline
+            .periods(office)
+            .iter()
+            .any(|period| period.from > today && period.standing.binds())
+}
+
+/// Whether a version has a new due date together with other changes. Below feature level 3, only this shows a new request.
+pub fn renews_request(before: &Object, after: &Object) -> bool {
+    let [before, after] = [before, after].map(|event| {
+        let mut rest = comparable(event);
+        let terms = rest.get_mut(Policy::FIELD).and_then(Value::as_object_mut);
+        (terms.and_then(|terms| terms.shift_remove(DUE.member)), rest)
+    });
+    after.0.is_some() && before.0 != after.0 && before.1 != after.1
+}
+
+fn name(period: Date) -> String {
+    if period == ORIGINAL { "original".into() } else { period.to_string() }
+}
+
+fn after_grace(day: Date) -> Date {
+    day.saturating_add(GRACE_DAYS.days())
+}

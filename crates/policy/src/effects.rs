@@ -1,0 +1,287 @@
+//! The effects of a change to a policy: each term, standing and duty in which two states differ.
+
+mod offices;
+mod surprises;
+mod terms;
+
+use std::collections::BTreeMap;
+
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::status::Status;
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use self::offices::{Duty, OfficeChanges};
+pub use self::surprises::Named;
+use super::fields::AMENDMENTS;
+use super::timeline::Timeline;
+
+/// The maximum length of a list of effects.
+const EFFECTS_MAX: usize = 100;
+/// The size of the whole values in a list of effects, as JSON.
+const VALUES_BYTES_MAX: usize = 4 << 20;
+/// The number of offices that a line of text names.
+const NAMES_MAX: usize = 10;
+
+/// A bounded list of effects.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Effects {
+    /// Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<PolicyEffect>,
+    /// The number of further effects. Absent if the list is complete.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub omitted_effects: u64,
+}
+
+/// A change to one term, standing or duty of a policy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Effect")]
+#[non_exhaustive]
+pub struct PolicyEffect {
+    /// The policy ID.
+    pub policy: String,
+    /// The kind of change.
+    pub kind: EffectKind,
+    /// A term's payload field, such as `title` or `fasti:deadlines/Inspect`; `standing`; or a sign-off request's name.
+    pub field: String,
+    /// The offices' names. Null for all offices.
+    pub offices: Option<Vec<String>>,
+    /// The first day that it affects. Null if there is no limit.
+    pub from: Option<String>,
+    /// The last day that it affects. Null if there is no limit.
+    pub until: Option<String>,
+    /// The old value as text, shortened if it is long. Null if there was none.
+    pub before: Option<String>,
+    /// The new value. Null if it was removed.
+    pub after: Option<String>,
+    /// Whether it applies only after an approval.
+    pub pending: bool,
+    /// The effect in one line, such as `Erie, from 2027-03-01: suspended -> in force`.
+    pub text: String,
+    /// Only on request, and for up to 4 MiB in a list: the whole old and new value. A term has its form in a payload, and a
+    /// duty has `state`, `due` and `signed`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values: Option<Vec<Value>>,
+}
+
+/// Whether effects have their whole values beside the text.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    Text,
+    Values,
+}
+
+/// The part of a policy that an effect changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum EffectKind {
+    /// A field.
+    Term,
+    /// Whether the policy binds an office.
+    Standing,
+    /// The state of a sign-off request at an office.
+    Duty,
+}
+
+impl Effects {
+    /// Appends another list, as far as it fits.
+    pub fn append(&mut self, other: Self) {
+        self.omitted_effects += other.omitted_effects;
+        other.effects.into_iter().for_each(|effect| self.push(|| effect));
+    }
+
+    /// One line for each effect, and one for the omitted ones.
+    pub fn lines(&self) -> Vec<String> {
+        let omitted = self.omitted_effects;
+        let rest = (omitted > 0).then(|| format!("and {omitted} more effects"));
+        self.effects.iter().map(|effect| effect.text.clone()).chain(rest).collect()
+    }
+
+    /// Marks the effects as awaiting approval.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn into_pending(mut self) -> Self {
+        for effect in &mut self.effects {
+            effect.pending = true;
+            effect.text.push_str(" (if approved)");
+        }
+        self
+    }
+
+    fn push(&mut self, effect: impl FnOnce() -> PolicyEffect) {
+        if self.effects.len() < EFFECTS_MAX {
+            self.effects.push(effect());
+        } else {
+            self.omitted_effects += 1;
+        }
+    }
+}
+
+/// One version of a policy, with everything that decides its standings and duties.
+pub struct Facts {
+    pub id: String,
+    pub content: Object,
+    pub timeline: Timeline,
+    /// The members, sorted by name. May be empty if the policy treats all of them alike and requests no sign-off.
+    pub offices: Vec<Office>,
+    /// False for a draft or a first proposal, which has no past.
+    pub has_applied: bool,
+}
+
+pub struct Office {
+    pub identity: OfficeIdentity,
+    pub name: String,
+    pub answers: Answers,
+}
+
+/// The facts about an office that decide its duties.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Answers {
+    pub is_auditor: bool,
+    /// The day on which it joined or entered the audience, if that was after the first publication.
+    pub added: Option<Date>,
+    /// The day of its first sign-off, by request ID.
+    pub signed: BTreeMap<String, Date>,
+}
+
+/// The effects of going from one state to another. `None` is a policy that does not exist.
+pub fn effects(before: Option<&Facts>, after: Option<&Facts>, today: Date) -> Effects {
+    Comparison::new(before, after, today).effects(Detail::Text)
+}
+
+/// The terms in which two versions differ: each label, with the old and the new value. Unlike effects, these are not
+/// shortened, because approvers review them.
+#[doc(hidden)]
+pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> {
+    let [before, after] = [old, new]
+        .map(|version| version.get("status").and_then(Value::as_str).unwrap_or("none").to_owned());
+    let status = (before != after).then(|| ("Status".to_owned(), before, after));
+    let changes = terms::changes([Some(old), Some(new)]);
+    status.into_iter().chain(changes.iter().map(terms::Change::difference)).collect()
+}
+
+/// Whether two versions differ in a term or in their cancellation.
+pub fn differs(old: &Object, new: &Object) -> bool {
+    AMENDMENTS.value(old) != AMENDMENTS.value(new)
+        || Status::has_cancellation(old) != Status::has_cancellation(new)
+        || !terms::changes([Some(old), Some(new)]).is_empty()
+}
+
+/// Two states of a policy, and their differences at each office.
+pub struct Comparison<'a> {
+    sides: [Option<&'a Facts>; 2],
+    today: Date,
+    offices: OfficeChanges<'a>,
+}
+
+impl<'a> Comparison<'a> {
+    pub fn new(before: Option<&'a Facts>, after: Option<&'a Facts>, today: Date) -> Self {
+        let sides = [before, after];
+        Self { sides, today, offices: OfficeChanges::between(sides, today) }
+    }
+
+    pub fn effects(&self, detail: Detail) -> Effects {
+        let ([before, after], mut list) = (self.sides, Effects::default());
+        let Some(policy) = after.or(before).map(|facts| &facts.id) else { return list };
+        // A draft's terms first apply with its approval.
+        let before =
+            before.filter(|old| old.has_applied || after.is_none_or(|new| !new.has_applied));
+        let mut size = 0;
+        let mut detailed = |effect: PolicyEffect, values: &dyn Fn() -> [Value; 2]| {
+            let values = (detail == Detail::Values && size <= VALUES_BYTES_MAX).then(values);
+            size += values.iter().flatten().map(|value| value.to_string().len()).sum::<usize>();
+            PolicyEffect {
+                values: values.filter(|_| size <= VALUES_BYTES_MAX).map(Vec::from),
+                ..effect
+            }
+        };
+        for change in terms::changes([before, after].map(|side| side.map(|facts| &facts.content))) {
+            list.push(|| detailed(change.effect(policy), &|| change.values.clone()));
+        }
+        for (change, offices) in &self.offices.standings {
+            let values = || change.standings.map(|standing| json!(standing));
+            list.push(|| detailed(change.effect(policy, self.offices.names(offices)), &values));
+        }
+        for (change, offices) in &self.offices.duties {
+            let values = || change.duties.map(|duty| duty.map_or(Value::Null, Duty::value));
+            list.push(|| detailed(change.effect(policy, self.offices.names(offices)), &values));
+        }
+        list
+    }
+
+    /// A warning for each effect that does not follow from the request.
+    pub fn surprises(&self, named: &Named) -> Vec<String> {
+        surprises::find(self.sides, &self.offices, named, self.today)
+    }
+}
+
+/// Consecutive days. `Date::MIN` and `Date::MAX` mean that there is no limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Days {
+    from: Date,
+    until: Date,
+}
+
+impl Days {
+    const ALL: Self = Self { from: Date::MIN, until: Date::MAX };
+
+    /// Joins consecutive days with equal values. `values` has each day from which another value can apply.
+    fn runs<T: PartialEq>(values: impl Iterator<Item = (Date, T)>) -> Vec<(Self, T)> {
+        let mut runs: Vec<(Self, T)> = Vec::new();
+        for (from, value) in values {
+            match runs.last_mut() {
+                Some((_, last)) if *last == value => continue,
+                Some((days, _)) => days.until = from.yesterday().unwrap_or(from),
+                None => {}
+            }
+            runs.push((Self { from, ..Self::ALL }, value));
+        }
+        runs
+    }
+
+    fn contains(self, day: Date) -> bool {
+        (self.from..=self.until).contains(&day)
+    }
+
+    fn intersection(self, other: Self) -> Option<Self> {
+        let (from, until) = (self.from.max(other.from), self.until.min(other.until));
+        (from <= until).then_some(Self { from, until })
+    }
+
+    fn limits(self) -> [Option<String>; 2] {
+        [(self.from, Date::MIN), (self.until, Date::MAX)]
+            .map(|(day, unlimited)| (day != unlimited).then(|| day.to_string()))
+    }
+}
+
+impl std::fmt::Display for Days {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match (self.from, self.until) {
+            (Date::MIN, Date::MAX) => out.write_str("all days"),
+            (Date::MIN, until) => write!(out, "until {until}"),
+            (from, Date::MAX) => write!(out, "from {from}"),
+            (from, until) if from == until => write!(out, "on {from}"),
+            (from, until) => write!(out, "{from} to {until}"),
+        }
+    }
+}
+
+/// `None` stands for all offices.
+fn office_list(names: Option<&[String]>) -> String {
+    match names.map(|names| names.split_at(names.len().min(NAMES_MAX))) {
+        None => "All offices".into(),
+        Some((first, [])) => first.join(", "),
+        Some((first, rest)) => format!("{} and {} more", first.join(", "), rest.len()),
+    }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}

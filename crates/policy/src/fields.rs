@@ -1,0 +1,254 @@
+//! The table of the payload fields that Fasti interprets. Parsing, validation, warnings, the schema, spreadsheet headers
+//! and display all read it.
+
+use fasti_base::error::Object;
+use fasti_base::level::Level;
+use fasti_events::event;
+use fasti_events::policy_terms::Policy;
+use fasti_events::property::typos;
+use serde_json::Value;
+
+/// Keeps the optional terms apart from publishers' own fields.
+const PREFIX: &str = "fasti:";
+
+/// The prefix of the field paths of publishers' own fields.
+pub(crate) const CUSTOM: &str = "fasti:policy/payload/";
+
+/// A payload field that Fasti interprets.
+#[derive(Clone, Copy, Debug)]
+pub struct Term {
+    /// Its name in a payload and in an amendment.
+    pub name: &'static str,
+    /// Its member in `fasti:policy`. Empty if it is a member of the event.
+    pub member: &'static str,
+    /// Its name for display.
+    pub label: &'static str,
+    /// Its column names in a spreadsheet: best first, in lowercase, without punctuation and separated by spaces.
+    pub columns: &'static str,
+    /// Internal: outside the compatibility promise.
+    pub kind: Kind,
+    /// Internal: outside the compatibility promise.
+    pub scope: Scope,
+    /// The feature level that introduces it.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub level: Level,
+    /// Its description in the schema.
+    pub(crate) about: &'static str,
+}
+
+/// The type of a term's value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Id,
+    Text,
+    Day,
+    LastDay,
+    Offices,
+    Meeting,
+    Deadlines,
+    Documents,
+    Stay,
+    Moves,
+    Amendments,
+    Review,
+    /// Fasti sets it, and payloads never have it.
+    Internal,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// An amendment can change it.
+    Dated,
+    /// It has one value for all days.
+    Undated,
+    /// It says how to apply a publication.
+    Directive,
+}
+
+macro_rules! terms {
+    ($(
+        $constant:ident: $name:literal, $member:literal, $label:literal, $kind:ident, $scope:ident, level $level:literal,
+        $columns:literal, $about:literal;
+    )*) => {
+        $(#[doc = concat!("The field `", $name, "`.")]
+        pub const $constant: Term = Term {
+            name: $name,
+            member: $member,
+            label: $label,
+            columns: $columns,
+            kind: Kind::$kind,
+            scope: Scope::$scope,
+            level: Level($level),
+            about: $about,
+        };)*
+
+        /// All terms, in the order of display.
+        pub const TERMS: &[Term] = &[$($constant),*];
+    };
+}
+
+terms! {
+    ID: "policy_id", "id", "Policy ID", Id, Undated, level 1,
+        "policyid policynumber policyno id number policy nummer numéro número ordinancenumber ordinanceno resolutionnumber resolutionno documentnumber documentno ordernumber orderno nr",
+        "At most 200 bytes, without control characters or surrounding spaces.";
+    START: "start_date", "start", "First day", Day, Undated, level 1,
+        "startdate start effectivedate effectivefrom effective validfrom firstday from dateeffective effectiveon gültigab datedeffet datededébut entradaenvigor fechadeinicio inkrafttreten entréeenvigueur",
+        "The first day. Required for `policy_start`.";
+    END: "end_date", "end", "Last day", LastDay, Undated, level 1,
+        "enddate end expirationdate expirydate expires validuntil validto lastday until to expiration expiry sunsetdate gültigbis datedefin fechadefin außerkrafttreten ausserkrafttreten datedexpiration fechadevencimiento",
+        "The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end.";
+    TITLE: "title", "", "Title", Text, Dated, level 1,
+        "title policytitle policyname name subject shorttitle titel titre título",
+        "The title in calendars.";
+    OFFICES: "fasti:offices", "offices", "Offices", Offices, Dated, level 2,
+        "fastioffices offices",
+        "The offices that the policy applies to. Null or empty means all.";
+    MEETING: "fasti:meeting", "meetings", "Meeting", Meeting, Dated, level 2,
+        "",
+        "A recurring meeting between the first and last day. Null removes it.";
+    DEADLINES: "fasti:deadlines", "deadlines", "Deadlines", Deadlines, Undated, level 2,
+        "",
+        "Days by name. Names that are not listed stay, and null removes one or all.";
+    DUE: "fasti:implement_by", "implementBy", "Sign-off due", Day, Dated, level 2,
+        "fastiimplementby implementby signoffdue",
+        "The day by which offices must sign off.";
+    DOCUMENTS: "fasti:documents", "documents", "Documents", Documents, Dated, level 3,
+        "",
+        "All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them.";
+    SUSPENDED: "fasti:suspended", "suspended", "Suspended for", Stay, Dated, level 3,
+        "fastisuspended suspendedfor",
+        "A stay for all offices or the listed ones, from today by default. False ends it.";
+    MOVES: "fasti:moved_meetings", "movedMeetings", "Moved meetings", Moves, Undated, level 3,
+        "",
+        "New local start times, by the meeting's regular day. Null moves one or all back.";
+    REPLACES: "fasti:replaces", "replaces", "Replaces", Text, Undated, level 3,
+        "",
+        "The ID of the policy that this one supersedes once it is approved. Requires `fasti:review`.";
+    REQUEST: "fasti:request", "request", "Sign-off request", Internal, Dated, level 3,
+        "",
+        "";
+    FROM: "fasti:from", "from", "Amended from", Day, Directive, level 3,
+        "fastifrom amendedfrom",
+        "Makes the publication an amendment that applies from this day.";
+    AMENDMENTS: "fasti:amendments", "amendments", "Amendments", Amendments, Directive, level 3,
+        "",
+        "The fields of amendments, by day. Null removes that amendment.";
+    REVIEW: "fasti:review", "review", "Review", Review, Directive, level 3,
+        "",
+        "Makes the publication await approval, as a new draft or as a proposal.";
+}
+
+impl Term {
+    /// Internal: outside the compatibility promise.
+    pub fn named(name: &str) -> Option<&'static Self> {
+        TERMS.iter().find(|term| term.name == name)
+    }
+
+    /// The term that a field path belongs to, in any period.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn at(path: &str) -> Option<&'static Self> {
+        match path.strip_prefix(event::AMENDMENTS) {
+            Some(rest) => Self::named(rest.split('/').nth(1)?),
+            None => TERMS.iter().find(|term| term.rest_of(path).is_some()),
+        }
+    }
+
+    /// Whether its value is a day.
+    pub const fn is_day(&self) -> bool {
+        matches!(self.kind, Kind::Day | Kind::LastDay)
+    }
+
+    /// Its field path in the original terms.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn path(&self) -> String {
+        format!("{}/{}", Policy::FIELD, self.member)
+    }
+
+    /// The part of a field path that follows this term's path.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn rest_of<'a>(&self, path: &'a str) -> Option<&'a str> {
+        let rest = match self.member {
+            "" => path.strip_prefix(self.name)?,
+            member => path.strip_prefix(Policy::FIELD)?.strip_prefix('/')?.strip_prefix(member)?,
+        };
+        (rest.is_empty() || rest.starts_with('/')).then_some(rest)
+    }
+
+    /// Its stored value, without amendments.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn value<'a>(&self, event: &'a Object) -> Option<&'a Value> {
+        match self.member {
+            "" => event.get(self.name),
+            member => event.get(Policy::FIELD)?.get(member),
+        }
+    }
+
+    /// Converts a value from a payload.
+    pub(crate) fn stored(&self, value: Value) -> Value {
+        if self.kind == Kind::Meeting && !value.is_null() {
+            Value::Array(vec![value])
+        } else {
+            value
+        }
+    }
+
+    /// Reverses [`Self::stored`].
+    pub(crate) fn in_payload<'a>(&self, stored: &'a Value) -> &'a Value {
+        if self.kind == Kind::Meeting { &stored[0] } else { stored }
+    }
+
+    /// Whether delivered payloads have it.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn is_delivered(&self) -> bool {
+        self.scope != Scope::Directive && self.kind != Kind::Internal
+    }
+}
+
+/// The terms that a payload can have beside the ID, the days and the title.
+pub(super) fn optional() -> impl Iterator<Item = &'static Term> {
+    TERMS.iter().filter(|term| term.name.starts_with(PREFIX) && term.kind != Kind::Internal)
+}
+
+/// The fields that were probably meant for Fasti, each with the valid names for it.
+pub(super) fn near_misses(payload: &Object) -> Vec<(String, String)> {
+    let miss = |found: &String| {
+        let plain = plain(found);
+        let meant =
+            TERMS.iter().find(|term| resembles(&plain, term) && !payload.contains_key(term.name));
+        let valid = match meant {
+            Some(term) if !term.name.starts_with(PREFIX) => term.name.to_owned(),
+            None if !found.to_lowercase().starts_with(PREFIX) => return None,
+            _ => Vec::from_iter(optional().map(|term| term.name)).join(", "),
+        };
+        Some((found.clone(), valid))
+    };
+    let custom = payload.keys().filter(|found| Term::named(found).is_none());
+    custom.filter_map(miss).take(TERMS.len()).collect()
+}
+
+/// Without case and punctuation.
+fn plain(name: &str) -> String {
+    let mut plain = name.to_lowercase();
+    plain.retain(char::is_alphanumeric);
+    plain
+}
+
+/// Compares a [`plain`] name with a term's, and allows one typo or swapped letters. A basic field may also be shortened.
+fn resembles(found: &str, &Term { name, member, .. }: &Term) -> bool {
+    let sorted = |text: &str| {
+        let mut letters: Vec<char> = text.chars().collect();
+        letters.sort_unstable();
+        letters
+    };
+    let known = plain(name);
+    let is_short = name.split_once('_').is_some_and(|(word, _)| found == word || found == member);
+    is_short
+        || found.len().abs_diff(known.len()) <= 1
+            && (typos(found, &known) <= 1 || sorted(found) == sorted(&known))
+}

@@ -1,0 +1,421 @@
+//! The rules for policies: publications, terms by day, standing and duties. None of them reads the log or a clock.
+//!
+//! A policy is the event `policy-<ID>`. Publications change it field by field, so concurrent changes to different
+//! fields merge.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+pub mod advice;
+pub mod amendments;
+pub mod carry;
+pub mod cells;
+pub mod dating;
+pub mod days;
+pub mod display;
+pub mod documents;
+pub mod duties;
+pub mod effects;
+pub mod fields;
+mod id;
+pub mod marks;
+pub mod meeting;
+pub mod meeting_edit;
+pub mod outcomes;
+pub mod paragraphs;
+pub mod parts;
+pub mod paths;
+mod payload;
+pub mod readable;
+pub mod schemas;
+pub mod selection;
+pub mod sender_time;
+mod succession;
+pub mod term_edits;
+pub mod text;
+pub mod timeline;
+pub mod write_back;
+
+use fasti_base::error::{CommandError, Condition, Object, invalid};
+pub use fasti_base::level::TIMELINES;
+use fasti_base::mutation::{Mutation, is};
+use fasti_events::event::Flat;
+use fasti_events::place::NAME;
+use fasti_events::policy_terms::Policy;
+pub use fasti_events::policy_terms::PolicyKind;
+use jiff::civil::Date;
+use serde_json::{Value, json};
+
+#[doc(hidden)]
+pub use self::amendments::published_amendments;
+#[doc(hidden)]
+pub use self::cells::{CANCELED_MARK, cell_digests};
+pub use self::days::{complete_edit, new_first_day};
+#[doc(hidden)]
+pub use self::display::path_label;
+pub use self::duties::DutyState;
+pub use self::effects::{EffectKind, Effects, PolicyEffect, differences};
+#[doc(hidden)]
+pub use self::fields::{TERMS, Term};
+use self::id::ID_BYTES_MAX;
+pub use self::id::{candidate_id, id_in, id_of, is_policy, uid};
+pub use self::outcomes::{FieldOutcome, OutcomeKind};
+pub use self::paragraphs::ChangedParagraph;
+#[doc(hidden)]
+pub use self::parts::family as part_family;
+pub use self::payload::{amended_fields, name_in_payload, payload, published};
+pub use self::succession::{end_by, fit_span};
+pub use self::timeline::Standing;
+
+/// The calendar that policies are in.
+pub const POLICIES: &str = "policies";
+
+/// The payload field in which deliveries say why a policy does not simply apply. It is never stored.
+pub const STATUS: &str = "fasti:status";
+
+/// The payload field that names the delivery which a publication edits. It is never stored.
+pub const BASE: &str = "fasti:base";
+
+/// The end date that databases use for "no end".
+pub const NO_END: &str = "9999-12-31";
+
+/// The members that a plain publication can have beside its payload, including a delivery's metadata.
+const ENVELOPE: &[&str] = &[
+    "type", "base", "time", "changed", "id", "source", "uid", "version", "state", "conflict",
+    "approval",
+];
+
+/// A publication about a policy.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PolicyEvent {
+    /// What happened.
+    pub kind: PolicyKind,
+    /// The publisher's number for the policy, such as `YSP-2024`.
+    pub policy: String,
+    /// Its first day.
+    pub start: Option<Date>,
+    /// Its last day.
+    pub end: Option<Date>,
+    /// What people call it.
+    pub title: Option<String>,
+    /// Whatever else the publisher says; kept as it is. With `fasti:base`, this is the whole payload, which the node parses after
+    /// comparing it with that base.
+    pub data: Object,
+    /// The payload's `fasti:` fields, under their member names in `fasti:policy`. `sent` holds the sender's time.
+    pub terms: Box<Object>,
+    /// Whether the publisher said that the policy has no end, which removes an earlier end date.
+    pub open_ended: bool,
+    /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get nulls and
+    /// placeholders back as they were published.
+    pub verbatim: Object,
+    /// Probable mistakes that do not prevent the publication.
+    pub warnings: Vec<String>,
+    /// The precondition on the policy's event.
+    pub condition: Condition,
+}
+
+impl PolicyEvent {
+    /// From `{"type", "payload": {"policy_id", "start_date", ...}}`, or from a CloudEvent 1.0 in JSON,
+    /// where the payload is called `data`.
+    ///
+    /// # Errors
+    /// [`CommandError::Invalid`] naming the field.
+    pub fn from_json(value: Value) -> Result<Self, CommandError> {
+        let Value::Object(mut envelope) = value else {
+            return Err(invalid("", "expected a JSON object with \"type\" and \"payload\""));
+        };
+        let is_cloud_event = envelope.contains_key("specversion");
+        if is_cloud_event {
+            if envelope.get("specversion") != Some(&json!("1.0")) {
+                return Err(invalid("specversion", "only CloudEvents 1.0 is supported"));
+            }
+            for required in ["id", "source"] {
+                let text = envelope.get(required).and_then(Value::as_str);
+                if text.is_none_or(str::is_empty) {
+                    return Err(invalid(required, "CloudEvents require a non-empty string"));
+                }
+            }
+        }
+        let payload_key = if is_cloud_event { "data" } else { "payload" };
+        let kind = match envelope.get("type") {
+            Some(Value::String(kind)) => kind.parse()?,
+            _ => return Err(invalid("type", "missing; for example \"policy_start\"")),
+        };
+        let Some(Value::Object(mut payload)) = envelope.remove(payload_key) else {
+            return Err(invalid(
+                payload_key,
+                "expected an object such as {\"policy_id\": \"YSP-2024\", \"start_date\": \"2024-04-01\"}",
+            ));
+        };
+        if let Some(base) = envelope.remove("base").filter(|base| !base.is_null())
+            && let Some(other) = payload.insert(BASE.into(), base.clone())
+            && !other.is_null()
+            && other != base
+        {
+            return Err(invalid("base", "differs from the payload's fasti:base; send only one"));
+        }
+        let has_base = payload.get(BASE).is_some_and(Value::is_string);
+        if has_base {
+            write_back::Copies::carry(&mut envelope, &mut payload);
+        }
+        let mut publication = Self::new(kind, payload).map_err(|error| match error {
+            CommandError::Invalid { path, problem } => {
+                invalid(&format!("{payload_key}/{path}"), problem)
+            }
+            other => other,
+        })?;
+        let source = envelope.get("source").and_then(Value::as_str);
+        let is_delivery = source.is_some_and(|source| source.starts_with("/fasti/"));
+        sender_time::Sent::attach(&envelope, is_delivery, &mut publication);
+        let is_ignored = |(name, value): &(&String, &Value)| match name.as_str() {
+            "event" | "amendments" if is_delivery => false,
+            // No CloudEvent attribute is an object.
+            _ if is_cloud_event => value.is_object(),
+            name => !value.is_null() && !ENVELOPE.contains(&name),
+        };
+        let reason = format!("ignored; a policy's fields belong in {payload_key:?}");
+        let ignored = envelope.iter().filter(is_ignored);
+        let ignored = ignored.map(|(name, _)| OutcomeKind::NotApplied.of(name, Some(&reason)));
+        publication.warnings.extend(outcomes::warnings(&Vec::from_iter(ignored)));
+        Ok(publication)
+    }
+
+    /// From the fields of a payload.
+    ///
+    /// # Errors
+    /// [`CommandError::Invalid`] naming the field.
+    pub fn new(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
+        payload.shift_remove(STATUS);
+        payload.shift_remove(fields::REQUEST.name);
+        match payload.get(BASE) {
+            None | Some(Value::Null) => drop(payload.shift_remove(BASE)),
+            Some(Value::String(_)) => {
+                let id = Object::from_iter(payload.shift_remove_entry(fields::ID.name));
+                return Ok(Self { kind, data: payload, ..Self::parse(PolicyKind::Update, id)? });
+            }
+            Some(_) => return Err(invalid(BASE, "expected the string that was delivered")),
+        }
+        let misses = fields::near_misses(&payload);
+        if is(Mutation::DropTitleWithWarning) && !misses.is_empty() {
+            payload.shift_remove(fields::TITLE.name);
+        }
+        let mut parsed = Self::parse(kind, payload);
+        for (found, expected) in misses {
+            match &mut parsed {
+                Ok(event) => event.warnings.push(format!(
+                    "{found:?} was stored as a custom field and has no effect on the calendar. Did you mean: {expected}?"
+                )),
+                Err(CommandError::Invalid { path, problem }) if *path == expected => {
+                    problem.push_str(&format!("; rename {found:?} to {expected:?}"));
+                }
+                Err(_) => {}
+            }
+        }
+        parsed
+    }
+
+    fn parse(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
+        let terms = Box::new(payload::take_terms(&mut payload));
+        let mut verbatim = payload::null_marks(&payload);
+        let policy = match payload.shift_remove("policy_id") {
+            Some(Value::String(id)) if id::is_valid(&id) => id,
+            Some(_) => {
+                return Err(invalid(
+                    "policy_id",
+                    format!(
+                        "expected a string of 1 to {ID_BYTES_MAX} bytes, without control characters or surrounding spaces"
+                    ),
+                ));
+            }
+            None => return Err(invalid("policy_id", "missing; for example \"YSP-2024\"")),
+        };
+        let start = take_date(&mut payload, "start_date")?;
+        let open_ended = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
+        if payload.get("end_date").is_some_and(|end| end == "") {
+            verbatim.extend(payload.shift_remove_entry("end_date"));
+        }
+        // NO_END stays among the custom fields, where Fasti 0.1 also delivers it.
+        let end = if open_ended { None } else { take_date(&mut payload, "end_date")? };
+        let title = match payload.shift_remove("title") {
+            None | Some(Value::Null) => None,
+            Some(Value::String(title)) => Some(title),
+            Some(_) => return Err(invalid("title", "expected a string")),
+        };
+        if kind == PolicyKind::Start && start.is_none() {
+            return Err(invalid(
+                "start_date",
+                "missing: policy_start requires a date, such as \"2024-04-01\"",
+            ));
+        }
+        if kind == PolicyKind::End && end.is_none() && !open_ended {
+            return Err(invalid(
+                "end_date",
+                "missing: policy_end requires a date, such as \"2024-12-31\"",
+            ));
+        }
+        if let (Some(start), Some(end)) = (start, end)
+            && end < start
+        {
+            return Err(invalid("end_date", format!("{end} is before the start, {start}")));
+        }
+        if title.as_ref() == Some(&policy) {
+            verbatim.insert("title".into(), json!(policy));
+        }
+        let mut warnings = Vec::new();
+        if kind == PolicyKind::End && open_ended {
+            warnings.push("this policy_end has an end_date that means \"no end\", so the policy stays in effect".into());
+        }
+        let (data, condition) = (payload, Condition::Always);
+        Ok(Self {
+            kind,
+            policy,
+            start,
+            end,
+            title,
+            data,
+            terms,
+            open_ended,
+            verbatim,
+            warnings,
+            condition,
+        })
+    }
+
+    /// The payload that it was parsed from, without the ID and the nulls that have no effect.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn fields(&self) -> Object {
+        let end = self.end.map(|day| day.to_string()).or(self.open_ended.then(String::new));
+        let start = self.start.map(|day| day.to_string());
+        let basic =
+            [(fields::START, start), (fields::END, end), (fields::TITLE, self.title.clone())];
+        let basic = basic.into_iter().filter_map(|(term, text)| Some((term.name, json!(text?))));
+        let terms = fields::optional().filter_map(|term| {
+            Some((term.name, term.in_payload(self.terms.get(term.member)?).clone()))
+        });
+        let known = basic.chain(terms).map(|(name, value)| (name.to_owned(), value));
+        known.chain(self.data.clone()).collect()
+    }
+
+    /// A publication of other fields of the same policy. They need not include the day that its type requires.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn with_fields(&self, kind: PolicyKind, fields: &Flat) -> Result<Self, CommandError> {
+        let mut payload = paths::nest(fields);
+        payload.insert(fields::ID.name.into(), json!(self.policy));
+        let condition = self.condition.clone();
+        Ok(Self { kind, condition, ..Self::new(PolicyKind::Update, payload)? })
+    }
+
+    /// The base of a write-back.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn base(&self) -> Option<&str> {
+        self.data.get(BASE)?.as_str()
+    }
+
+    /// The event that it is about.
+    pub fn uid(&self) -> String {
+        uid(&self.policy)
+    }
+
+    /// What it changes, as a JSON Merge Patch, given the event as it is now.
+    ///
+    /// # Errors
+    /// [`CommandError::UnknownEvent`] for anything but a start, if there is no such policy;
+    /// [`CommandError::Invalid`] if it would end before it starts.
+    pub fn patch(&self, present: Option<&Object>) -> Result<Object, CommandError> {
+        if self.base().is_some() {
+            return Err(invalid(BASE, "only a publication can return a base; remove this field"));
+        }
+        let mut patch = Object::new();
+        match present {
+            None if self.kind != PolicyKind::Start => {
+                return Err(CommandError::UnknownEvent(self.uid()));
+            }
+            None => {
+                patch.insert("@type".into(), json!("Event"));
+                patch.insert("title".into(), json!(self.title.as_deref().unwrap_or(&self.policy)));
+                patch.insert("showWithoutTime".into(), json!(true));
+                patch.insert("fasti:calendar".into(), json!(POLICIES));
+                patch
+                    .extend(id::resource_name(&self.policy).map(|name| (NAME.into(), json!(name))));
+            }
+            Some(_) => {
+                if let Some(title) = &self.title {
+                    patch.insert("title".into(), json!(title));
+                }
+            }
+        }
+        let known = present.and_then(Policy::of);
+        let start = self.start.or_else(|| known.as_ref()?.start());
+        let end = self.end.or_else(|| known.as_ref()?.end().filter(|_| !self.open_ended));
+        let mut policy = sender_time::terms_only(&self.terms);
+        policy.insert("id".into(), json!(self.policy));
+        policy.insert("type".into(), json!(self.kind.as_str()));
+        if let Some(start) = self.start {
+            policy.insert("start".into(), json!(start.to_string()));
+        }
+        let mut data = self.data.clone();
+        text::publish(present, &mut data, &mut patch);
+        if self.end.is_some() || self.open_ended {
+            data.entry("end_date").or_insert(Value::Null);
+            policy.insert("end".into(), json!(self.end.map(|end| end.to_string())));
+        }
+        if self.start.is_some() || self.end.is_some() || self.open_ended {
+            days::check_order(start, end, "end_date")?;
+            let previous_end = known.as_ref().and_then(Policy::end);
+            let event = present.unwrap_or(&patch);
+            patch.extend(days::schedule_patch(event, self.start, end, previous_end));
+        }
+        if !data.is_empty() {
+            policy.insert("payload".into(), Value::Object(data));
+        }
+        if !self.verbatim.is_empty() {
+            policy.insert(payload::VERBATIM.into(), Value::Object(self.verbatim.clone()));
+        }
+        patch.insert(Policy::FIELD.into(), Value::Object(policy));
+        let status = if self.kind == PolicyKind::Cancel { "cancelled" } else { "confirmed" };
+        // An update of a cancelled policy doesn't bring it back: only a new start does.
+        if matches!(self.kind, PolicyKind::Start | PolicyKind::Cancel) {
+            patch.insert("status".into(), json!(status));
+        }
+        Ok(patch)
+    }
+}
+
+/// An event in the form in which versions of a policy are compared: with the text in `description` only, and without the
+/// type of the last publication.
+pub fn comparable(event: &Object) -> Object {
+    let mut event = event.clone();
+    text::remove_copy(&mut event);
+    if let Some(Value::Object(policy)) = event.get_mut(Policy::FIELD) {
+        policy.shift_remove("type");
+    }
+    event
+}
+
+/// A policy's fields under their published names, for the policy workbook. `None` for an ordinary event.
+#[doc(hidden)]
+pub fn published_fields(event: &Object) -> Option<Object> {
+    published(event)
+}
+
+/// Reads exactly `YYYY-MM-DD`.
+pub fn parse_day(text: &str) -> Option<Date> {
+    text.parse().ok().filter(|_| text.len() == "YYYY-MM-DD".len())
+}
+
+fn take_date(payload: &mut Object, field: &str) -> Result<Option<Date>, CommandError> {
+    match payload.shift_remove(field) {
+        None | Some(Value::Null) => Ok(None),
+        Some(Value::String(text)) if text.len() == 10 => match text.parse() {
+            Ok(date) => Ok(Some(date)),
+            Err(_) => Err(not_a_date(field)),
+        },
+        Some(_) => Err(not_a_date(field)),
+    }
+}
+
+fn not_a_date(field: &str) -> CommandError {
+    invalid(field, "expected a valid date as YYYY-MM-DD")
+}

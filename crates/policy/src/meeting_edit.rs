@@ -1,0 +1,446 @@
+//! Reads an edit of a policy's meeting in a calendar as a change to the policy's terms.
+//!
+//! Series are compared by their upcoming occurrences, so the way in which an app words a rule does not matter.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fasti_base::error::Object;
+use fasti_calendar::{Series, Zone, ical};
+use fasti_events::overrides::{self, OVERRIDES};
+use fasti_events::privacy::Privacy;
+use fasti_events::schedule::Schedule;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{OF_SERIES, RULES, START};
+use fasti_events::timing;
+use jiff::civil::{Date, DateTime};
+use jiff::{Timestamp, ToSpan as _};
+use serde_json::{Value, json};
+
+use super::fields::{AMENDMENTS, MEETING, MOVES};
+use super::meeting::Meeting;
+use super::parts;
+use super::timeline::Timeline;
+
+/// How many upcoming occurrences are compared.
+const COMPARED_MAX: usize = 1000;
+/// How many days are tried as the first day of a rule that skips weeks or months.
+const FIRST_DAYS_MAX: usize = 62;
+/// Marks an override that also changes all later occurrences (RFC 5545, section 3.2.13).
+const RANGE: &str = "fasti:range";
+
+/// Members that apps and servers change on their own.
+const BOOKKEEPING: [&str; 13] = [
+    "@type",
+    "uid",
+    "created",
+    "updated",
+    "sequence",
+    "prodId",
+    "method",
+    "replyTo",
+    "relatedTo",
+    "timeZones",
+    "descriptionContentType",
+    ical::KEPT,
+    parts::PART_OF,
+];
+
+/// One series of a policy's meeting.
+pub struct MeetingSeries {
+    pub uid: String,
+    /// The series as calendars show it now.
+    pub event: Object,
+    /// The version of the policy that it comes from.
+    pub shown: Object,
+    /// The version that an edit changes.
+    pub working: Object,
+    pub today: Date,
+}
+
+/// The meaning of an edit.
+#[derive(Default)]
+pub struct MeetingEdit {
+    /// New starts by regular day. `None` moves a meeting back.
+    moves: BTreeMap<Date, Option<DateTime>>,
+    pub amendment: Option<(Date, Meeting)>,
+    /// The days of later amendments that only repeat the old meeting, and so get the new one too.
+    repeats: Vec<Date>,
+    /// Whether it overwrites a change that its editor could not see.
+    pub replaces_pending: bool,
+    /// Whether the edit also gave meetings before the amendment a new time.
+    pub reaches_back: bool,
+    /// The first day that a shortened series lost. The edit may be half of "this and following".
+    pub cut: Option<Date>,
+    pub dropped: BTreeSet<Dropped>,
+}
+
+/// Why the terms cannot take a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub enum Dropped {
+    #[error("its meetings cannot be deleted in a calendar")]
+    Deletion,
+    #[error("its terms set the number of meetings and the last one")]
+    Count,
+    #[error("only the time of its meetings can be changed in a calendar")]
+    Details,
+    #[error("its meeting needs a time of day, an IANA time zone and a daily to yearly rule")]
+    Schedule,
+    #[error("a moved meeting has no day under the new rule")]
+    Moved,
+    #[error("past meetings keep their time")]
+    Past,
+    #[error("the meeting was changed or canceled in the meantime")]
+    Outdated,
+    #[error("changing its meetings in a calendar needs feature level 3")]
+    Level,
+}
+
+/// A regular occurrence.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Slot {
+    day: Date,
+    start: Timestamp,
+    end: Timestamp,
+}
+
+impl MeetingEdit {
+    pub fn dropped(reason: Dropped) -> Self {
+        Self { dropped: [reason].into(), ..Self::default() }
+    }
+
+    /// The fields of the publication that makes the change. Empty if the terms stay.
+    pub fn payload(&self) -> Object {
+        let moves = self.moves.iter().map(|(day, start)| {
+            (day.to_string(), json!(start.map(|start| start.strftime("%FT%R").to_string())))
+        });
+        let mut payload = Object::new();
+        if !self.moves.is_empty() {
+            payload.insert(MOVES.name.into(), Object::from_iter(moves).into());
+        }
+        if let Some((from, meeting)) = &self.amendment {
+            let days = self.repeats.iter().chain([from]);
+            let all = days.map(|day| (day.to_string(), json!({ MEETING.name: meeting })));
+            payload.insert(AMENDMENTS.name.into(), Object::from_iter(all).into());
+        }
+        payload
+    }
+}
+
+impl MeetingSeries {
+    /// `before` is the version that the editor had. A change that the series already has is no edit.
+    pub fn edit(&self, before: &Object, after: &Object) -> MeetingEdit {
+        match (Status::has_cancellation(&self.event), Status::has_cancellation(after)) {
+            (true, true) => return MeetingEdit::default(),
+            (true, false) => return MeetingEdit::dropped(Dropped::Outdated),
+            (false, true) => return MeetingEdit::dropped(Dropped::Deletion),
+            (false, false) => {}
+        }
+        if let Some((cut, following)) = as_split(after) {
+            let edit = self.continuation(cut, before, &following);
+            return edit.unwrap_or_else(|| MeetingEdit::dropped(Dropped::Schedule));
+        }
+        let [old, new, current] =
+            [before, after, &self.event].map(|event| self.slots(event, self.today));
+        let is_same = timing::is_same_time(before, after, None)
+            && timing::has_same_occurrences(before, after);
+        let mut edit = match () {
+            () if is_same || new == current && new != old => MeetingEdit::default(),
+            () if new == old || old.is_empty() => MeetingEdit::dropped(Dropped::Past),
+            () if current.is_empty() || !is_prefix(&old, &current) => {
+                MeetingEdit::dropped(Dropped::Outdated)
+            }
+            () if old.starts_with(&new) => MeetingEdit {
+                cut: Some(old[new.len()].day),
+                ..MeetingEdit::dropped(Dropped::Deletion)
+            },
+            () if new.starts_with(&old) => MeetingEdit::dropped(Dropped::Count),
+            () => self.reschedule(self.today, after),
+        };
+        self.compare_days(before, after, is_same, &mut edit);
+        edit
+    }
+
+    /// "This and following": the series was ended before `cut`. `None` if `following` cannot take its place.
+    pub fn continuation(
+        &self,
+        cut: Date,
+        before: &Object,
+        following: &Object,
+    ) -> Option<MeetingEdit> {
+        let (lost, wanted) = (self.slots(&self.event, cut), self.slots(following, self.today));
+        let from = wanted.first()?.day.min(cut).max(self.today);
+        if !following.contains_key(RULES) {
+            // Apps save the last meeting of a series as a single event.
+            let [last] = lost[..] else { return None };
+            let (start, mut edit) = (self.zone().to_local(wanted[0].start), MeetingEdit::default());
+            let length = |slot: Slot| slot.end.duration_since(slot.start);
+            edit.moves.insert(cut, (wanted[0].start != last.start).then_some(start));
+            let is_edited =
+                length(wanted[0]) != length(last) || details(following) != details(before);
+            edit.dropped.extend(is_edited.then_some(Dropped::Details));
+            return (!Schedule::of(following).is_all_day()).then_some(edit);
+        }
+        if self.slots(&self.event, from).first()?.day < cut {
+            return None;
+        }
+        let mut edit = self.reschedule(from, following);
+        self.compare_days(before, following, false, &mut edit);
+        Some(edit)
+    }
+
+    /// Finds the amendment that gives the meeting the edited series' occurrences, as early as possible.
+    fn reschedule(&self, earliest: Date, edited: &Object) -> MeetingEdit {
+        let first_day = Timeline::of(&self.working).first;
+        let earliest = earliest.max(parts::series_day(&self.uid).unwrap_or(first_day));
+        let wanted = self.slots(edited, earliest);
+        let Some(next) = wanted.first() else { return MeetingEdit::dropped(Dropped::Deletion) };
+        let periods = Meeting::by_period(&self.working, first_day);
+        let last_day = self.event.get(RULES).and_then(|rules| rules[0]["until"].as_str());
+        let last_day = last_day.and_then(|until| until.parse().ok());
+        let attempt = |from: Date| {
+            let (meeting, anchor) = periods.range(..=from).next_back()?.1.as_ref()?;
+            let previous = periods.range(..from).next_back().and_then(|(_, one)| one.as_ref());
+            let retimed = meeting.at_time_of(&Schedule::of(edited))?;
+            let reworded = pattern(edited).and_then(|rule| retimed.repeating(&rule, *anchor, from));
+            [Some(retimed), reworded].into_iter().flatten().find_map(|candidate| {
+                let anchor = candidate.anchor_after(previous, from);
+                let series = candidate.schedule(anchor, (from, last_day), &BTreeMap::new())?;
+                let slots = self.slots(&series, from);
+                (!slots.is_empty() && is_prefix(&slots, &wanted))
+                    .then_some((from, candidate, slots))
+            })
+        };
+        let days = earliest.series(1.day()).take_while(|day| *day < next.day).take(FIRST_DAYS_MAX);
+        let Some((from, meeting, slots)) = days.chain([next.day]).find_map(attempt) else {
+            return MeetingEdit::dropped(Dropped::Schedule);
+        };
+        let mut edit = MeetingEdit::default();
+        if self.slots(&self.event, earliest).first().is_some_and(|slot| slot.day < from) {
+            edit.dropped.insert(Dropped::Deletion);
+        }
+        edit.dropped.extend((slots.len() != wanted.len()).then_some(Dropped::Count));
+        if slots != self.slots(&self.event, from) {
+            let start = Schedule::of(edited).local_span();
+            edit.reaches_back = start.is_some_and(|(start, _)| start.date() < from);
+            let shown = Meeting::by_period(&self.shown, first_day);
+            let old = shown.range(..=from).next_back().map(|(_, period)| period);
+            let later = periods.iter().filter(|(day, _)| **day > from);
+            edit.repeats =
+                later.take_while(|(_, one)| Some(*one) == old).map(|(day, _)| *day).collect();
+            edit.replaces_pending = periods.get(&from) != shown.get(&from);
+            edit.amendment = Some((from, meeting));
+        }
+        edit
+    }
+
+    /// Adds the changes to single days and to details. With a new schedule, apps drop or shift exceptions on their own.
+    fn compare_days(
+        &self,
+        before: &Object,
+        after: &Object,
+        keeps_schedule: bool,
+        edit: &mut MeetingEdit,
+    ) {
+        let zone = self.zone();
+        let [old, new, current] = [before, after, &self.event].map(|event| Days::of(event, &zone));
+        let is_edited = ![before, &self.event].map(details).contains(&details(after));
+        let checks = [
+            (is_edited || new.has_details || keeps_schedule && new.has_lengths, Dropped::Details),
+            (!new.deleted.is_subset(&(&old.deleted | &current.deleted)), Dropped::Deletion),
+            (keeps_schedule && new.has_additions, Dropped::Count),
+            (
+                keeps_schedule && !(&old.deleted & &current.deleted).is_subset(&new.deleted),
+                Dropped::Count,
+            ),
+        ];
+        edit.dropped.extend(checks.into_iter().filter(|(is, _)| *is).map(|(_, reason)| reason));
+        let (stored, has_meeting) = (parts::moves(&self.shown), parts::meeting_days(&self.shown));
+        let from = edit.amendment.as_ref().map_or(Date::MAX, |(from, _)| *from);
+        let mut amended = current.moved.clone().split_off(&from);
+        let moved_back =
+            old.moved.keys().filter(|day| keeps_schedule && !new.deleted.contains(day));
+        for day in BTreeSet::from_iter(new.moved.keys().chain(moved_back)) {
+            let [was, wanted, now] = [&old.moved, &new.moved, &stored].map(|all| all.get(day));
+            if wanted == was || wanted == now || current.deleted.contains(day) {
+                continue;
+            }
+            if was == now && *day >= from {
+                amended.extend(wanted.map(|start| (*day, *start)));
+            } else if was == now && has_meeting(*day) {
+                edit.moves.insert(*day, wanted.copied());
+            } else {
+                edit.dropped.insert(Dropped::Outdated);
+            }
+        }
+        if !amended.is_empty() {
+            self.carry_moves(amended, after, from, edit);
+        }
+        edit.moves.retain(|day, start| stored.get(day) != start.as_ref());
+        let working = parts::moves(&self.working);
+        edit.replaces_pending |= edit
+            .moves
+            .iter()
+            .any(|(day, start)| ![stored.get(day), start.as_ref()].contains(&working.get(day)));
+    }
+
+    /// A moved meeting keeps its moment under a new zone or rule. It stands in for the new meeting that is nearest to its old day.
+    fn carry_moves(
+        &self,
+        moves: BTreeMap<Date, DateTime>,
+        edited: &Object,
+        from: Date,
+        edit: &mut MeetingEdit,
+    ) {
+        let (old, new) = (self.slots(&self.event, from), self.slots(edited, from));
+        let nearest = |slots: &[Slot], day: Date| {
+            slots.iter().map(|slot| slot.day).min_by_key(|other| other.duration_since(day).abs())
+        };
+        let zones = (self.zone(), Schedule::of(edited).zone().unwrap_or_else(Zone::utc));
+        for (day, start) in moves {
+            let start = zones.0.to_timestamp(start).map(|at| zones.1.to_local(at));
+            match nearest(&new, day) {
+                Some(next) if next == day => {
+                    edit.moves.insert(day, start);
+                }
+                Some(next) if nearest(&old, next) == Some(day) => {
+                    edit.moves.insert(day, None);
+                    // The app may have moved the exception itself.
+                    edit.moves.entry(next).or_insert(start);
+                }
+                _ => {
+                    edit.moves.insert(day, None);
+                    edit.dropped.insert(Dropped::Moved);
+                }
+            }
+        }
+    }
+
+    fn zone(&self) -> Zone {
+        Schedule::of(&self.event).zone().unwrap_or_else(Zone::utc)
+    }
+
+    /// The regular occurrences from a day on.
+    fn slots(&self, event: &Object, from: Date) -> Vec<Slot> {
+        let (zone, mut plain) = (self.zone(), event.clone());
+        plain.shift_remove(OVERRIDES);
+        plain.insert("@type".into(), json!("Event"));
+        let from = zone.to_timestamp(from.into()).unwrap_or(Timestamp::MIN);
+        let Ok(series) = Series::new(Arc::new(plain)) else { return Vec::new() };
+        // The first one may have begun on the day before.
+        let found = series.occurrences(from..Timestamp::MAX, &zone, COMPARED_MAX + 1).occurrences;
+        let slots = found.into_iter().filter(|one| one.starts_at >= from).map(|one| Slot {
+            day: zone.to_local(one.starts_at).date(),
+            start: one.starts_at,
+            end: one.ends_at,
+        });
+        slots.take(COMPARED_MAX).collect()
+    }
+}
+
+/// A series' exceptions, by regular day.
+#[derive(Default)]
+struct Days {
+    moved: BTreeMap<Date, DateTime>,
+    deleted: BTreeSet<Date>,
+    has_additions: bool,
+    has_details: bool,
+    has_lengths: bool,
+}
+
+impl Days {
+    fn of(event: &Object, zone: &Zone) -> Self {
+        let (mut days, schedule) = (Self::default(), Schedule::of(event));
+        let Ok(series) = Series::new(Arc::new(event.clone())) else { return days };
+        let local = |schedule: &Schedule, time: DateTime| {
+            let own = schedule.zone().filter(|_| !schedule.is_floating());
+            own.and_then(|own| own.to_timestamp(time)).map_or(time, |at| zone.to_local(at))
+        };
+        let length =
+            |one: &Schedule| one.local_span().map(|(start, end)| end.duration_since(start));
+        let (dropped, shared) = (overrides::dropped(event), details(event));
+        let added = overrides::not_in_rules(event, overrides::all(event).map(|(id, _)| &**id));
+        for (id, _) in overrides::all(event) {
+            let Ok(regular) = id.parse::<DateTime>() else { continue };
+            let instance = series.instance(regular);
+            let (regular, own) = (local(&schedule, regular), Schedule::of(&instance));
+            if dropped.contains(id) {
+                days.deleted.insert(regular.date());
+                continue;
+            }
+            days.has_additions |= added.contains(id);
+            // Some apps leave the series' other properties out of an exception.
+            let is_own = |(name, value): (&str, Value)| shared.get(name) != Some(&value);
+            days.has_details |= own.is_all_day() || details(&instance).into_iter().any(is_own);
+            days.has_lengths |= length(&own) != length(&schedule);
+            let start = own.local_span().map(|(start, _)| local(&own, start));
+            let start = start.filter(|start| *start != regular && !own.is_all_day());
+            days.moved.extend(start.map(|start| (regular.date(), start)));
+        }
+        days
+    }
+}
+
+/// Whether two versions of a policy set and move the same meetings.
+pub fn has_same_meetings(one: &Object, other: &Object) -> bool {
+    let terms = |policy| (Meeting::by_period(policy, Date::MIN), parts::moves(policy));
+    terms(one) == terms(other)
+}
+
+/// Whether the shorter list begins the longer one.
+fn is_prefix(one: &[Slot], other: &[Slot]) -> bool {
+    one.starts_with(other) || other.starts_with(one)
+}
+
+/// Everything but the schedule, without the defaults that apps spell out.
+fn details(event: &Object) -> BTreeMap<&str, Value> {
+    let value = |name: &str, value: &Value| match (name, value) {
+        _ if BOOKKEEPING.contains(&name) || OF_SERIES.contains(&name) => None,
+        _ if name.starts_with("recurrence") => None,
+        ("status", _) => (Status::of(event) != Status::Confirmed).then(|| value.clone()),
+        ("privacy", _) => (Privacy::of(event) != Privacy::Public).then(|| value.clone()),
+        ("freeBusyStatus", _) => (value != "busy").then(|| value.clone()),
+        // RFC 5545, section 3.8.1.9: 0 is undefined and 5 is normal.
+        ("priority", _) => (*value != 0 && *value != 5).then(|| value.clone()),
+        ("locations", Value::Object(all)) => {
+            Some(all.values().map(|one| one["name"].clone()).collect())
+        }
+        (_, Value::String(text)) => Some(json!(Vec::from_iter(text.split_whitespace()))),
+        _ => Some(value.clone()),
+    };
+    event.iter().filter_map(|(name, own)| Some((name.as_str(), value(name, own)?))).collect()
+}
+
+/// The value of the series' only RRULE, without its end. It names the day that the start implies.
+fn pattern(event: &Object) -> Option<String> {
+    let [Value::Object(rule)] = event.get(RULES)?.as_array()?.as_slice() else { return None };
+    let (mut rule, (start, _)) = (rule.clone(), Schedule::of(event).local_span()?);
+    rule.retain(|name, _| name != "until" && name != "count");
+    let plain = [(START.to_owned(), json!(start.to_string())), (RULES.to_owned(), json!([rule]))];
+    let text = ical::write(&[Object::from_iter(plain)]).replace("\r\n ", "");
+    let rule = text.lines().find_map(|line| line.strip_prefix("RRULE:"))?;
+    Some(match rule.split(';').next()? {
+        _ if rule.contains(";BY") => rule.to_owned(),
+        "FREQ=WEEKLY" => {
+            format!("{rule};BYDAY={}", start.strftime("%a").to_string()[..2].to_uppercase())
+        }
+        "FREQ=MONTHLY" => format!("{rule};BYMONTHDAY={}", start.day()),
+        _ => rule.to_owned(),
+    })
+}
+
+/// An override for "this and future" as the day that it replaces and a series of its own.
+fn as_split(event: &Object) -> Option<(Date, Object)> {
+    let (id, _) = overrides::all(event).find(|(_, patch)| patch.get(RANGE).is_some())?;
+    let regular: DateTime = id.parse().ok()?;
+    let mut following = Series::new(Arc::new(event.clone())).ok()?.instance(regular);
+    following.retain(|name, _| !name.starts_with("recurrence"));
+    let (mut rules, mut others) = (event.get(RULES)?.clone(), event[OVERRIDES].clone());
+    others.as_object_mut()?.shift_remove(id);
+    // The shift also applies to the weekday.
+    if rules[0]["frequency"] == "weekly" && rules[0]["byDay"][1].is_null() {
+        rules[0].as_object_mut()?.shift_remove("byDay");
+    }
+    following.extend([(RULES.to_owned(), rules), (OVERRIDES.to_owned(), others)]);
+    Some((regular.date(), following))
+}

@@ -1,0 +1,60 @@
+//! The result of each change in a save, a write-back, or a publication with a time or an ETag.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The most fields that one warning names.
+const NAMED_MAX: usize = 20;
+
+/// The result of a change to one field.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct FieldOutcome {
+    /// Its path in the payload or the event, such as `limits/meals`. `fasti:status` stands for a cancellation or reinstatement.
+    pub field: String,
+    /// What happened to the change.
+    pub outcome: OutcomeKind,
+    /// Why the result may differ from the sender's intent. It is also a warning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// What happened to a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum OutcomeKind {
+    /// The policy or event has the value.
+    Applied,
+    /// The value awaits approval.
+    Pending,
+    /// The value replaced a change that its sender had not seen.
+    Conflict,
+    /// The value was not written.
+    NotApplied,
+}
+
+impl OutcomeKind {
+    /// Internal: outside the compatibility promise.
+    pub fn of(self, field: &str, reason: Option<&str>) -> FieldOutcome {
+        FieldOutcome { field: field.into(), outcome: self, reason: reason.map(Into::into) }
+    }
+}
+
+/// One warning for each reason.
+pub fn warnings(outcomes: &[FieldOutcome]) -> Vec<String> {
+    let mut by_reason: BTreeMap<&String, Vec<String>> = BTreeMap::new();
+    for FieldOutcome { field, reason, .. } in outcomes {
+        reason.iter().for_each(|key| by_reason.entry(key).or_default().push(format!("{field:?}")));
+    }
+    let warning = |(reason, mut fields): (&String, Vec<String>)| {
+        if fields.len() > NAMED_MAX {
+            let more = fields.drain(NAMED_MAX..).count();
+            fields.push(format!("and {more} more"));
+        }
+        format!("{}: {reason}", fields.join(", "))
+    };
+    by_reason.into_iter().map(warning).collect()
+}

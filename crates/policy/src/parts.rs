@@ -1,0 +1,240 @@
+//! The events that show a policy's meetings, deadlines, amendments and stays in calendars.
+//!
+//! These parts are not in the log. Each node derives them from the policy's effective version, so
+//! they cannot disagree with it.
+
+use std::collections::BTreeMap;
+
+use fasti_base::error::Object;
+use fasti_base::ids::{OfficeIdentity, ResourceId};
+use fasti_events::place::{CALENDAR, REMOVED};
+use fasti_events::policy_terms::Policy;
+use fasti_events::status::Status;
+use jiff::civil::{Date, DateTime};
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+
+use super::fields::{MOVES, SUSPENDED, TITLE};
+use super::meeting::Meeting;
+use super::timeline::{Period, Standing, Timeline};
+use super::{amended_fields, amendments, display, parse_day};
+
+/// Part UIDs begin with this. Users cannot write such events.
+pub const UID_PREFIX: &str = "fasti-part-";
+pub const MOVES_MAX: usize = 500;
+pub const DEADLINES_MAX: usize = 32;
+
+/// The member of a part that names its policy.
+pub const PART_OF: &str = "fasti:partOf";
+const MEETING_SUFFIX: &str = "-meeting";
+const DAY_SUFFIX: &str = "-%Y%m%d";
+
+/// Whether a UID is reserved for a policy's meeting or deadline.
+pub fn is_part(uid: &str) -> bool {
+    uid.starts_with(UID_PREFIX)
+}
+
+pub fn is_meeting(uid: &str) -> bool {
+    is_part(uid) && uid.contains(MEETING_SUFFIX)
+}
+
+/// The prefix that the UIDs of a policy's parts share, given the policy's UID or a part's.
+pub fn family(uid: &str) -> String {
+    match uid.strip_prefix(UID_PREFIX).and_then(|rest| rest.split_once('-')) {
+        Some((policy, _)) => format!("{UID_PREFIX}{policy}"),
+        None => format!("{UID_PREFIX}{}", digest(uid)),
+    }
+}
+
+/// The UID of a part's policy.
+pub fn parent(part: &Object) -> Option<&str> {
+    part.get(PART_OF)?.get("uid")?.as_str()
+}
+
+/// The room that a meeting books.
+pub fn room(part: &Object) -> Option<ResourceId> {
+    part.get(PART_OF)?.get("room")?.as_str()?.parse().ok()
+}
+
+/// The parts of one version of a policy at an office, with their UIDs. Each follows the terms and standing of its own day.
+pub fn of(
+    uid: &str,
+    policy: &Object,
+    timeline: &Timeline,
+    office: &OfficeIdentity,
+) -> Vec<(String, Object)> {
+    let Some(terms) = Policy::of(policy) else { return Vec::new() };
+    let id = terms.id().unwrap_or(uid);
+    let titles =
+        amendments::values(policy, &TITLE).filter_map(|(day, title)| Some((day, title.as_str()?)));
+    let titles = BTreeMap::from_iter(titles);
+    let title = |day: Date| {
+        titles.range(..=day.max(timeline.first)).next_back().map_or(id, |(_, title)| title)
+    };
+    let part = |suffix: &str, title: &str, takes_place: bool, mut event: Object| {
+        let part_uid = family(uid) + suffix;
+        for name in ["status", CALENDAR, REMOVED, "created", "updated"] {
+            event.extend(policy.get(name).map(|value| (name.to_owned(), value.clone())));
+        }
+        if !takes_place {
+            Status::cancel(&mut event);
+        } else if Status::has_cancellation(&event) {
+            event.insert("status".into(), json!("confirmed"));
+            event.shift_remove(REMOVED);
+        }
+        let link = event.entry(PART_OF).or_insert(json!({}));
+        (link["uid"], link["policy"]) = (json!(uid), json!(id));
+        event.insert("@type".into(), json!("Event"));
+        event.insert("uid".into(), json!(part_uid));
+        event.insert("title".into(), json!(title));
+        event.entry("description").or_insert_with(|| json!(format!("Required by policy {id}.")));
+        (part_uid, event)
+    };
+    let (periods, mut parts) = (timeline.periods(office), Vec::new());
+
+    let mut series = meetings(policy, &periods, &title);
+    let takes_place = !series.is_empty();
+    if !takes_place && periods[0].standing != Standing::InForce {
+        let whole =
+            Period { from: timeline.first, until: timeline.last, standing: Standing::InForce };
+        series = meetings(policy, &[whole], &title);
+    }
+    for (from, title, event) in series.into_iter().filter(|_| terms.start().is_some()) {
+        let day = if from == timeline.first { String::new() } else { day_suffix(from) };
+        parts.push(part(&format!("{MEETING_SUFFIX}{day}"), &title, takes_place, event));
+    }
+    for (name, day) in deadlines(policy) {
+        let applies = timeline.deadline_applies(office, day);
+        parts.push(part(
+            &format!("-{}", digest(name)),
+            &format!("{name}: {}", title(day)),
+            applies,
+            all_day(day),
+        ));
+    }
+    for (day, change, fields) in markers(policy, &periods) {
+        let mut event = all_day(day);
+        event.insert(
+            "description".into(),
+            json!(format!("Policy {id} changes on this day.{fields}")),
+        );
+        parts.push(part(
+            &format!("-from{}", day_suffix(day)),
+            &format!("{change}: {}", title(day)),
+            true,
+            event,
+        ));
+    }
+    parts
+}
+
+/// The days in `fasti:moved_meetings` that have no meeting.
+pub fn stray_moves(policy: &Object) -> Vec<Date> {
+    let has_meeting = meeting_days(policy);
+    moves(policy).into_keys().filter(|day| !has_meeting(*day)).collect()
+}
+
+/// Tells whether the terms have a regular meeting on a day.
+pub(super) fn meeting_days(policy: &Object) -> impl Fn(Date) -> bool {
+    let timeline = Timeline::of(policy);
+    let meetings = Meeting::by_period(policy, timeline.first);
+    move |day| {
+        let meeting = meetings.range(..=day).next_back().and_then(|(_, meeting)| meeting.as_ref());
+        timeline.last.is_none_or(|last| day <= last)
+            && meeting.is_some_and(|(meeting, anchor)| {
+                meeting.schedule(*anchor, (day, Some(day)), &BTreeMap::new()).is_some()
+            })
+    }
+}
+
+/// The day on which a meeting's series takes over, unless that is the policy's first day.
+pub(super) fn series_day(uid: &str) -> Option<Date> {
+    Date::strptime(DAY_SUFFIX, uid.split_once(MEETING_SUFFIX)?.1).ok()
+}
+
+/// One series for each run of days in force with the same meeting: its first day, title and event.
+fn meetings<'a>(
+    policy: &Object,
+    periods: &[Period],
+    title: &dyn Fn(Date) -> &'a str,
+) -> Vec<(Date, String, Object)> {
+    let (meetings, moves) = (Meeting::by_period(policy, periods[0].from), moves(policy));
+    let meeting_in = |period: &Period| {
+        let (meeting, anchor) = meetings.range(..=period.from).next_back()?.1.as_ref()?;
+        let title = meeting.title.clone().unwrap_or_else(|| title(period.from).to_owned());
+        (period.standing == Standing::InForce).then_some((meeting, *anchor, title))
+    };
+    let series = |run: &[Period]| {
+        let (meeting, anchor, title) = meeting_in(&run[0])?;
+        let mut event = meeting.schedule(anchor, (run[0].from, run.last()?.until), &moves)?;
+        if let Some(room) = &meeting.room {
+            let location = json!({ "@type": "Location", "name": room.name });
+            event.insert("locations".into(), json!({ "1": location }));
+            event.insert(PART_OF.into(), json!({ "room": room.id }));
+        }
+        Some((run[0].from, title, event))
+    };
+    periods.chunk_by(|a, b| meeting_in(a) == meeting_in(b)).filter_map(series).collect()
+}
+
+/// The amendments and interruptions that concern an office: each day, the kind of change, and a line for each amended field.
+fn markers(policy: &Object, periods: &[Period]) -> Vec<(Date, &'static str, String)> {
+    let amendments = amendments::all(policy);
+    let last_in_force = periods.iter().rposition(|period| period.standing == Standing::InForce);
+    let marker = |(nth, period): (usize, &Period)| {
+        let before =
+            nth.checked_sub(1).map_or(Standing::InForce, |previous| periods[previous].standing);
+        let mut fields =
+            amendments.get(&period.from).map(|fields| amended_fields(fields)).unwrap_or_default();
+        fields.shift_remove(SUSPENDED.name);
+        let change = match period.standing {
+            Standing::InForce if before != Standing::InForce => "In force",
+            Standing::InForce if !fields.is_empty() => "Amended",
+            Standing::Suspended if before != Standing::Suspended => "Suspended",
+            // The policy's own event shows where it begins and ends.
+            standing if standing == before || nth == 0 || Some(nth) > last_in_force => return None,
+            _ => "Not in force",
+        };
+        let line = |(name, value): (&String, &Value)| {
+            format!("\n{}: {}", display::label(name), display::describe(name, value))
+        };
+        Some((period.from, change, fields.iter().map(line).collect()))
+    };
+    periods.iter().enumerate().filter_map(marker).collect()
+}
+
+pub(super) fn moves(policy: &Object) -> BTreeMap<Date, DateTime> {
+    let all =
+        MOVES.value(policy).and_then(Value::as_object).into_iter().flatten().take(2 * MOVES_MAX);
+    all.filter_map(|(day, start)| Some((parse_day(day)?, start.as_str()?.parse().ok()?))).collect()
+}
+
+fn all_day(day: Date) -> Object {
+    Object::from_iter([
+        ("start".to_owned(), json!(format!("{day}T00:00:00"))),
+        ("duration".to_owned(), json!("P1D")),
+        ("showWithoutTime".to_owned(), json!(true)),
+        ("freeBusyStatus".to_owned(), json!("free")),
+    ])
+}
+
+fn day_suffix(day: Date) -> String {
+    day.strftime(DAY_SUFFIX).to_string()
+}
+
+/// The readable deadlines, by name. Concurrent edits can exceed the limit for one edit.
+pub fn deadlines(policy: &Object) -> Vec<(&str, Date)> {
+    let all = policy.get(Policy::FIELD).and_then(|terms| terms.get("deadlines")?.as_object());
+    let mut deadlines: Vec<(&str, Date)> = all
+        .into_iter()
+        .flatten()
+        .filter_map(|(name, day)| Some((name.as_str(), parse_day(day.as_str()?)?)))
+        .collect();
+    deadlines.sort_unstable();
+    deadlines.truncate(4 * DEADLINES_MAX);
+    deadlines
+}
+
+fn digest(text: &str) -> String {
+    hex::encode(&Sha256::digest(text)[..12])
+}

@@ -1,0 +1,98 @@
+//! The publisher's payload: extracting its terms, and rebuilding it from the event.
+
+use fasti_base::error::Object;
+use fasti_events::policy_terms::Policy;
+use serde_json::Value;
+
+use super::fields::{TERMS, Term, optional};
+use super::{STATUS, text};
+
+/// The member of `fasti:policy` that records published values which the event cannot represent.
+/// It mirrors the payload: `true` stands for null, and a string stands for itself.
+pub(super) const VERBATIM: &str = "verbatim";
+
+/// The fields published so far, exactly as published, or `None` for an ordinary event.
+pub fn payload(event: &Object) -> Option<Object> {
+    let policy = event.get(Policy::FIELD)?.as_object()?;
+    let mut payload = published(event)?;
+    // Fasti uses the ID as the title of a policy that was published without one.
+    let given = policy.get(VERBATIM).and_then(|verbatim| verbatim.get("title"));
+    if payload.get("title") == payload.get("policy_id") && payload.get("title") != given {
+        payload.shift_remove("title");
+    }
+    if let Some(Value::Object(verbatim)) = policy.get(VERBATIM) {
+        restore(&mut payload, verbatim);
+    }
+    Some(payload)
+}
+
+/// The policy's fields under their published names, always with a title and without nulls.
+pub fn published(event: &Object) -> Option<Object> {
+    let policy = event.get(Policy::FIELD)?.as_object()?;
+    let mut fields = Object::new();
+    for term in TERMS.iter().filter(|term| term.is_delivered()) {
+        let value =
+            term.value(event).map(|value| term.in_payload(value)).filter(|value| !value.is_null());
+        fields.extend(value.map(|value| (term.name.to_owned(), value.clone())));
+    }
+    for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
+        fields.entry(name).or_insert_with(|| value.clone());
+    }
+    if fields.get(text::FIELD).is_none_or(Value::is_string) {
+        fields.extend(text::of(event).map(|text| (text::FIELD.to_owned(), text.into())));
+    }
+    // Release 0.2 stores it if a system publishes a delivered payload.
+    fields.shift_remove(STATUS);
+    fields.shift_remove(super::BASE);
+    Some(fields)
+}
+
+/// Moves the optional terms out of a payload, into a merge patch for `fasti:policy`.
+pub(super) fn take_terms(payload: &mut Object) -> Object {
+    let take =
+        |term: &Term| Some((term.member.to_owned(), term.stored(payload.shift_remove(term.name)?)));
+    optional().filter_map(take).collect()
+}
+
+/// An amendment's fields as they were published.
+pub fn amended_fields(amendment: &Object) -> Object {
+    let field = |(name, value): (&String, &Value)| match Term::named(name) {
+        Some(term) => term.is_delivered().then(|| (name.clone(), term.in_payload(value).clone())),
+        None => Some((name.clone(), value.clone())),
+    };
+    amendment.iter().filter_map(field).collect()
+}
+
+/// The publisher's name for a field path in the optional terms.
+pub fn name_in_payload(path: &str) -> Option<String> {
+    optional().find_map(|term| Some(format!("{}{}", term.name, term.rest_of(path)?)))
+}
+
+/// Whether a field path of an event is inside [`VERBATIM`].
+pub(super) fn is_verbatim(path: &str) -> bool {
+    path.starts_with("fasti:policy/verbatim/")
+}
+
+/// A merge patch for [`VERBATIM`] that marks the payload's nulls and unmarks its other fields.
+pub(super) fn null_marks(payload: &Object) -> Object {
+    let mark = |value: &Value| match value {
+        Value::Null => Value::Bool(true),
+        Value::Object(inner) if !inner.is_empty() => Value::Object(null_marks(inner)),
+        _ => Value::Null,
+    };
+    payload.iter().map(|(name, value)| (name.clone(), mark(value))).collect()
+}
+
+fn restore(payload: &mut Object, verbatim: &Object) {
+    for (name, mark) in verbatim {
+        let value = payload.entry(name).or_insert_with(|| match (name.as_str(), mark) {
+            (_, Value::Object(_)) => Value::Object(Object::new()),
+            // Approvers are not shown this member, so it must not be able to supply content.
+            ("end_date", Value::String(text)) if text.is_empty() => mark.clone(),
+            _ => Value::Null,
+        });
+        if let (Value::Object(inner), Value::Object(marks)) = (value, mark) {
+            restore(inner, marks);
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! The labels, notes, text and links that make a policy readable in calendar apps.
+//!
+//! Apps send these additions back with their edits, so each one can also be removed again.
+
+use fasti_base::error::Object;
+use fasti_events::policy_terms::Policy;
+use serde_json::{Value, json};
+
+use super::fields::DOCUMENTS;
+use super::{documents, text};
+
+pub const PROPOSED: &str = "[Proposed] ";
+pub const DISPUTED: &str = "[Disputed] ";
+
+const NOTE: &str = "[Fasti] ";
+const LINK: &str = "Link: ";
+const LINKS_MAX: usize = 20;
+
+pub fn add_label(event: &mut Object, label: &str) {
+    let title = format!("{label}{}", member(event, "title"));
+    event.insert("title".into(), json!(title));
+}
+
+/// The description that calendars show, if it differs from the event's own.
+pub fn description(event: &Object, notes: &[String]) -> Option<String> {
+    let text = text(event);
+    let note = |note: &String| format!("{NOTE}{}", note.replace(char::is_control, " "));
+    let documents = DOCUMENTS.value(event).into_iter().flat_map(documents::listed);
+    let documents =
+        Vec::from_iter(documents.map(|document| format!("Document: {}", document.name)));
+    let notes: Vec<String> = notes.iter().chain(&documents).map(note).collect();
+    let links = links(event).into_iter().filter(|link| !text.contains(link));
+    let links: Vec<String> = links.take(LINKS_MAX).map(|link| format!("{LINK}{link}")).collect();
+    let sections = [notes.join("\n"), text.to_owned(), links.join("\n")];
+    let sections: Vec<String> = sections.into_iter().filter(|text| !text.is_empty()).collect();
+    Some(sections.join("\n\n")).filter(|shown| shown != member(event, "description"))
+}
+
+/// An edited title without the label that its editor was shown.
+pub fn without_label<'a>(edited: &'a str, shown: &str) -> &'a str {
+    let label = [PROPOSED, DISPUTED].into_iter().find(|label| shown.starts_with(label));
+    label.and_then(|label| edited.strip_prefix(label)).unwrap_or(edited)
+}
+
+/// An edited description without the lines that were added to the text of the working copy.
+pub fn without_additions(edited: &str, shown: &str, working_copy: &Object) -> String {
+    let has_line = |text: &str, line: &str| text.lines().any(|other| other.trim_end() == line);
+    let is_added = |line: &str| {
+        (line.starts_with(NOTE) || line.starts_with(LINK) && has_line(shown, line))
+            && !has_line(text(working_copy), line)
+    };
+    let lines: Vec<&str> = edited.lines().filter(|line| !is_added(line.trim_end())).collect();
+    lines.join("\n").trim().to_owned()
+}
+
+fn text(event: &Object) -> &str {
+    text::of(event).unwrap_or_default()
+}
+
+fn member<'a>(event: &'a Object, name: &str) -> &'a str {
+    event.get(name).and_then(Value::as_str).unwrap_or_default()
+}
+
+fn payload(event: &Object) -> Option<&Value> {
+    event.get(Policy::FIELD)?.get("payload")
+}
+
+/// The web addresses in a policy's payload and links, sorted.
+fn links(event: &Object) -> Vec<&str> {
+    let links = event.get("links").filter(|_| event.contains_key(Policy::FIELD));
+    let fields = payload(event).and_then(Value::as_object).into_iter().flatten();
+    let custom = fields.filter(|(name, value)| *name != text::FIELD || !value.is_string());
+    let mut pending: Vec<&Value> = custom.map(|(_, value)| value).chain(links).collect();
+    let mut found = Vec::new();
+    while let Some(value) = pending.pop() {
+        match value {
+            Value::String(text) if is_link(text) => found.push(text.as_str()),
+            Value::Array(items) => pending.extend(items),
+            Value::Object(members) => pending.extend(members.values()),
+            _ => {}
+        }
+    }
+    found.sort_unstable();
+    found.dedup();
+    found
+}
+
+fn is_link(text: &str) -> bool {
+    (text.starts_with("https://") || text.starts_with("http://"))
+        && !text.contains(|letter: char| letter.is_whitespace() || letter.is_control())
+}

@@ -1,0 +1,213 @@
+//! The time at which a sender made a publication, and the changes that it makes too late to apply.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use fasti_base::error::Object;
+use fasti_base::ids::EntryHash;
+use fasti_base::person::Tag;
+use fasti_events::event::Flat;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::fields::{END, START};
+use super::outcomes::{FieldOutcome, OutcomeKind};
+use super::{PolicyEvent, PolicyKind, STATUS, paths};
+
+/// The member of [`PolicyEvent::terms`] that carries a [`Sent`]. It is never stored.
+const MEMBER: &str = "sent";
+
+/// How far a sender's clock can be ahead, in microseconds.
+pub const LEAD_MAX: i64 = 5 * 60 * 1_000_000;
+
+pub const OUTDATED: &str =
+    "not applied, because Fasti has a change that is newer than this edit's time";
+const OVERTAKEN: &str =
+    "not applied, because Fasti has a value that is newer than this publication's time";
+pub const AHEAD: &str = "\"time\" is more than five minutes ahead of this node's clock, so it counts as now; check the sender's clock";
+const SUPERSEDED: &str =
+    "not applied, because it was set by a publication from the same source with a later time";
+const UNREADABLE: &str = "\"time\" was ignored; expected an RFC 3339 time with an offset, such as \"2027-03-01T09:00:00Z\"";
+
+/// When and where a publication was made, according to its envelope.
+#[derive(Serialize, Deserialize)]
+pub struct Sent {
+    /// Unix time in microseconds.
+    pub time: i64,
+    /// A CloudEvent's `source`, or empty.
+    pub source: String,
+    /// Whether the envelope is a delivery's, so that the time may be too.
+    pub is_delivery: bool,
+}
+
+/// One policy's times, as Unix times in microseconds. Stored with postcard.
+#[derive(Default, Serialize, Deserialize)]
+pub struct SentTimes {
+    /// The latest time at which a source set a path, by the hash of both, and at which any source repeated a value.
+    pub fields: BTreeMap<Tag, i64>,
+    /// The senders' times of the latest entries that have one, newest first.
+    pub entries: VecDeque<(EntryHash, i64)>,
+}
+
+/// Compares a publication's time with those of other changes. The default has no time, and is never late.
+///
+/// Its methods take the paths of one field, in every period that a change to it can reach.
+#[derive(Default)]
+pub struct Sender {
+    pub time: Option<i64>,
+    /// The credential and the CloudEvent's source. Without one, the sender's own changes are not ordered by their times.
+    pub source: Option<String>,
+    /// The salt of the policy's first edit. Once that is erased, no repeated value can be guessed from its hash.
+    pub salt: [u8; 16],
+    pub times: SentTimes,
+    /// The paths that newer changes have set.
+    pub newer: BTreeSet<String>,
+}
+
+impl Sender {
+    /// Notes that this publication sets a field. A parent with a trailing slash says that something inside it was set.
+    pub fn record(&mut self, paths: &[String]) {
+        for path in paths {
+            for path in parents(path).map(|parent| format!("{parent}/")).chain([path.clone()]) {
+                let Some((time, tag)) = self.time.zip(self.tag(&path)) else { return };
+                let latest = self.times.fields.entry(tag).or_insert(time);
+                *latest = time.max(*latest);
+            }
+        }
+    }
+
+    /// Notes that this publication repeats the adopted value at a path. No entry records that.
+    pub fn record_repeat(&mut self, path: &str, value: Option<&Value>) {
+        let Some(time) = self.time else { return };
+        let tag = self.repeat_tag(path, value);
+        let latest = self.times.fields.entry(tag).or_insert(time);
+        *latest = time.max(*latest);
+    }
+
+    /// Counts the adopted value at a path as newer if a later publication has repeated it.
+    pub fn compare_repeat(&mut self, path: &str, value: Option<&Value>) {
+        if self.times.fields.get(&self.repeat_tag(path, value)).copied() > self.time {
+            self.newer.insert(path.to_owned());
+        }
+    }
+
+    /// Whether a later publication of the same source has set a field.
+    fn is_superseded(&self, paths: &[String]) -> bool {
+        let is_later = |path: &str| {
+            self.tag(path).and_then(|tag| self.times.fields.get(&tag).copied()) > self.time
+        };
+        paths.iter().any(|path| {
+            is_later(path) || is_later(&format!("{path}/")) || parents(path).any(is_later)
+        })
+    }
+
+    /// Whether any change to a field is newer.
+    pub(super) fn is_outdated(&self, paths: &[String]) -> bool {
+        paths.iter().any(|path| {
+            let prefix = format!("{path}/");
+            self.newer
+                .range(prefix.clone()..)
+                .next()
+                .is_some_and(|other| other.starts_with(&prefix))
+                || parents(path).chain([path.as_str()]).any(|path| self.newer.contains(path))
+        })
+    }
+
+    /// A repeat holds publications back only while the field has the repeated value.
+    fn repeat_tag(&self, path: &str, value: Option<&Value>) -> Tag {
+        Tag::of(&format!("\0{}\0{path}\0{}", hex::encode(self.salt), json!(value)))
+    }
+
+    fn tag(&self, path: &str) -> Option<Tag> {
+        Some(Tag::of(&format!("{}\0{path}", self.source.as_ref()?)))
+    }
+}
+
+impl Sent {
+    /// Gives a publication the time in its envelope, or a warning if that is unreadable.
+    pub(super) fn attach(envelope: &Object, is_delivery: bool, publication: &mut PolicyEvent) {
+        let Some(time) = envelope.get("time").filter(|time| !time.is_null()) else { return };
+        let Some(time) = time.as_str().and_then(|text| text.parse::<Timestamp>().ok()) else {
+            return publication.warnings.push(UNREADABLE.into());
+        };
+        let source =
+            envelope.get("specversion").and(envelope.get("source")).and_then(Value::as_str);
+        let source = source.filter(|_| !is_delivery).unwrap_or_default().to_owned();
+        Self { time: time.as_microsecond(), source, is_delivery }.add_to(publication);
+    }
+
+    pub fn add_to(self, publication: &mut PolicyEvent) {
+        publication.terms.insert(MEMBER.into(), json!(self));
+    }
+
+    pub fn of(publication: &PolicyEvent) -> Option<Self> {
+        Self::deserialize(publication.terms.get(MEMBER)?).ok()
+    }
+}
+
+/// A publication's terms without its time.
+pub fn terms_only(terms: &Object) -> Object {
+    let mut terms = terms.clone();
+    terms.shift_remove(MEMBER);
+    terms
+}
+
+/// The paths that a publication sets. [`STATUS`] stands for whether the policy is canceled.
+pub fn set_by(kind: PolicyKind, fields: &Flat) -> impl Iterator<Item = &str> {
+    let status = matches!(kind, PolicyKind::Start | PolicyKind::Cancel).then_some(STATUS);
+    fields.keys().map(String::as_str).filter(|path| !paths::is_directive(path)).chain(status)
+}
+
+pub fn is_empty(kind: PolicyKind, fields: &Flat) -> bool {
+    set_by(kind, fields).next().is_none()
+}
+
+/// Removes the changes that a later publication of the same source has superseded. `aliases` lists a field's paths.
+pub fn drop_superseded(
+    kind: &mut PolicyKind,
+    fields: &mut Flat,
+    event: &Object,
+    sender: &Sender,
+    aliases: &dyn Fn(&str) -> Vec<String>,
+) -> Vec<FieldOutcome> {
+    let late = drop_late(kind, fields, event, &|path| sender.is_superseded(&aliases(path)));
+    late.iter().map(|path| OutcomeKind::NotApplied.of(path, Some(SUPERSEDED))).collect()
+}
+
+/// Removes the changes that would replace a newer value. `repeats` has the paths at which the publication changes nothing.
+pub fn drop_overtaken(
+    kind: &mut PolicyKind,
+    fields: &mut Flat,
+    event: &Object,
+    (sender, repeats): (&Sender, &BTreeSet<String>),
+    aliases: &dyn Fn(&str) -> Vec<String>,
+) -> Vec<FieldOutcome> {
+    let is_late = |path: &str| !repeats.contains(path) && sender.is_outdated(&aliases(path));
+    let late = drop_late(kind, fields, event, &is_late);
+    late.iter().map(|path| OutcomeKind::NotApplied.of(path, Some(OVERTAKEN))).collect()
+}
+
+/// Removes and returns the late paths, and a day that would then cross a newer one. `event` is the working copy.
+pub(super) fn drop_late(
+    kind: &mut PolicyKind,
+    fields: &mut Flat,
+    event: &Object,
+    is_late: &dyn Fn(&str) -> bool,
+) -> Vec<String> {
+    let mut late =
+        Vec::from_iter(set_by(*kind, fields).filter(|path| is_late(path)).map(String::from));
+    late.iter().for_each(|path| drop(fields.remove(path)));
+    let days = [START.name, END.name];
+    if paths::crosses_days(fields, event) && days.into_iter().any(is_late) {
+        late.extend(days.into_iter().filter_map(|day| Some(fields.remove_entry(day)?.0)));
+    }
+    let purpose = if *kind == PolicyKind::End { END.name } else { STATUS };
+    if late.iter().any(|path| path == purpose) {
+        *kind = PolicyKind::Update;
+    }
+    late
+}
+
+fn parents(path: &str) -> impl Iterator<Item = &str> {
+    path.match_indices('/').map(|(end, _)| &path[..end])
+}

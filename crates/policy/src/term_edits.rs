@@ -1,0 +1,95 @@
+//! Turns the values before and after an edit of terms into the record and the base of a write-back.
+
+use fasti_base::error::{CommandError, Object};
+use fasti_events::event::{self, Flat};
+use serde_json::Value;
+
+use super::fields::{AMENDMENTS, ID, MEETING, REQUEST, Scope, Term};
+use super::outcomes::FieldOutcome;
+use super::outcomes::OutcomeKind::NotApplied;
+use super::write_back::{ENVELOPE, PAYLOAD};
+use super::{BASE, STATUS, amendments, display, paths, published_amendments};
+
+/// The names in a payload that only Fasti sets.
+const MARKS: [&str; 6] = [ID.name, STATUS, BASE, REQUEST.name, PAYLOAD, ENVELOPE];
+
+const READ_ONLY: &str = "this field is read-only";
+
+/// The changes of an edit.
+pub struct Edited {
+    /// The changed fields and the directives. Null clears a field or a key.
+    pub record: Object,
+    /// The values before the edit, by path.
+    pub base: Flat,
+    /// The paths that the edit changes.
+    pub paths: Vec<String>,
+    /// The outcomes of changes to read-only fields.
+    pub refused: Vec<FieldOutcome>,
+}
+
+impl Edited {
+    pub fn between(policy: &str, mut base: Object, terms: Object) -> Result<Self, CommandError> {
+        base.retain(|name, _| Term::named(name).is_none_or(|term| term.scope != Scope::Directive));
+        let mut record = with_removals(&base, terms);
+        record.retain(|name, value| base.get(name).unwrap_or(&Value::Null) != value);
+        let mut refused = Vec::new();
+        for name in MARKS {
+            let is_changed = |value: Value| name != ID.name || value != policy;
+            if record.shift_remove(name).is_some_and(is_changed) {
+                refused.push(NotApplied.of(name, Some(READ_ONLY)));
+            }
+        }
+        base.insert(ID.name.into(), policy.into());
+        let base = paths::flatten(base)?;
+        let changed = paths::flatten(record.clone())?
+            .into_iter()
+            .filter(|(path, leaf)| !paths::is_directive(path) && base.get(path) != Some(leaf));
+        let paths = changed.map(|(path, _)| path).collect();
+        Ok(Self { record, base, paths, refused })
+    }
+}
+
+/// The value at `path` within the value of the field `name`, as a flat record has it. Null if it lacks that path.
+pub fn value_within(name: &str, value: &Value, path: &str) -> Option<Value> {
+    let rest = path.strip_prefix(name).filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+    let value = value.pointer(rest).cloned().unwrap_or_default();
+    Some(if path == MEETING.name { MEETING.stored(value) } else { value })
+}
+
+/// The amendments of a version that a timeline shows with the same values: each field, and each amendment as a whole.
+pub fn shown_amendments(version: &Object, timeline: &Value) -> Vec<(String, Value)> {
+    let items = |list: &'_ Value| list.as_array().cloned().unwrap_or_default();
+    let (periods, mut shown) = (items(timeline), Vec::new());
+    for (day, fields) in published_amendments(version) {
+        let period = periods
+            .iter()
+            .find(|period| items(&period["amendments"]).contains(&day.as_str().into()));
+        let (Some(period), Value::Object(mut fields)) = (period, fields) else { continue };
+        let (changes, count) = (items(&period["changes"]), fields.len());
+        fields.retain(|name, value| {
+            let text = display::describe(name, value);
+            changes.iter().any(|change| change["name"] == *name && change["text"] == text)
+        });
+        let is_whole = fields.len() == count;
+        let flat = paths::flatten(fields).unwrap_or_default();
+        if is_whole {
+            shown.push((event::join(AMENDMENTS.name, &day), event::unflatten(&flat).into()));
+        }
+        let values = flat.into_iter().filter(|(_, leaf)| *leaf != amendments::null());
+        shown.extend(values.map(|(path, leaf)| (paths::in_amendment(&day, &path), leaf.to_json())));
+    }
+    shown
+}
+
+/// `new` with a null for each key that only `old` has, at any depth. A meeting is replaced whole.
+fn with_removals(old: &Object, mut new: Object) -> Object {
+    for (name, before) in old {
+        let after = new.entry(name).or_insert(Value::Null);
+        if let (Value::Object(before), Value::Object(after)) = (before, after)
+            && name != MEETING.name
+        {
+            *after = with_removals(before, std::mem::take(after));
+        }
+    }
+    new
+}

@@ -1,0 +1,336 @@
+//! A policy's standing at an office on a day. Every output asks this module.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use fasti_base::error::Object;
+use fasti_base::ids::OfficeIdentity;
+use fasti_events::policy_terms::{Policy, office_keys};
+use fasti_events::schedule::Schedule;
+use jiff::civil::Date;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::amendments;
+use super::fields::{OFFICES, SUSPENDED, Term};
+
+/// Whether a policy binds an office on a day. The most binding standing sorts first.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub enum Standing {
+    /// Its terms apply.
+    InForce,
+    /// Its first day is still to come.
+    Upcoming,
+    /// A stay applies.
+    Suspended,
+    /// A successor applies instead.
+    Superseded,
+    /// Its last day has passed.
+    Ended,
+    /// It was canceled or withdrawn.
+    Cancelled,
+    /// It is a draft or a first proposal.
+    Draft,
+    /// The office is outside its audience.
+    NotApplicable,
+}
+
+impl Standing {
+    /// Whether the office has to implement the policy: it is in force or upcoming.
+    pub fn binds(self) -> bool {
+        self <= Self::Upcoming
+    }
+}
+
+impl fmt::Display for Standing {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.pad(match self {
+            Self::InForce => "in force",
+            Self::Upcoming => "upcoming",
+            Self::Suspended => "suspended",
+            Self::Superseded => "superseded",
+            Self::Ended => "ended",
+            Self::Cancelled => "canceled",
+            Self::Draft => "draft",
+            Self::NotApplicable => "not applicable",
+        })
+    }
+}
+
+/// The dated facts of one version of a policy.
+#[derive(Clone, Debug)]
+pub struct Timeline {
+    pub first: Date,
+    pub last: Option<Date>,
+    /// Whether it has never been adopted.
+    pub is_draft: bool,
+    /// By day. False reinstates the policy.
+    pub cancellations: BTreeMap<Date, bool>,
+    /// Includes the successors of successors.
+    pub successors: Vec<Successor>,
+    pub amendments: BTreeSet<Date>,
+    /// By the day from which each applies.
+    audiences: BTreeMap<Date, Offices>,
+    stays: BTreeMap<Date, Offices>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Successor {
+    pub id: String,
+    pub title: String,
+    pub timeline: Timeline,
+}
+
+/// Consecutive days with the same terms and standing.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Period {
+    pub from: Date,
+    pub until: Option<Date>,
+    pub standing: Standing,
+}
+
+/// `None` stands for all offices.
+type Offices = Option<Vec<OfficeIdentity>>;
+
+impl Timeline {
+    /// The timeline of some content, without cancellations and successors. An ordinary event begins with its start.
+    pub fn of(event: &Object) -> Self {
+        let terms = Policy::of(event);
+        let start = || Some(Schedule::of(event).local_span()?.0.date());
+        let by_day = |term: &'static Term, read: fn(&Value) -> Offices| {
+            amendments::values(event, term).map(|(day, value)| (day, read(value))).collect()
+        };
+        Self {
+            first: terms.as_ref().and_then(Policy::start).or_else(start).unwrap_or(Date::MIN),
+            last: terms.as_ref().and_then(Policy::end),
+            is_draft: false,
+            cancellations: BTreeMap::new(),
+            successors: Vec::new(),
+            amendments: amendments::all(event).into_keys().collect(),
+            audiences: by_day(&OFFICES, offices_in),
+            stays: by_day(&SUSPENDED, |stay| {
+                (stay != true).then(|| offices_in(stay).unwrap_or_default())
+            }),
+        }
+    }
+
+    pub fn standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
+        if self.is_draft {
+            Standing::Draft
+        } else if !self.covers(office, day) {
+            Standing::NotApplicable
+        } else if self.is_canceled(day) {
+            Standing::Cancelled
+        } else if self.last.is_some_and(|last| last < day) {
+            Standing::Ended
+        } else if self.successor(office, day).is_some() {
+            Standing::Superseded
+        } else if self.is_suspended(office, day) {
+            Standing::Suspended
+        } else if day < self.first {
+            Standing::Upcoming
+        } else {
+            Standing::InForce
+        }
+    }
+
+    /// The standing on the nearest day of the policy's term, for deliveries and deadlines, which can precede or follow it.
+    /// It is never `Upcoming` or `Ended`.
+    pub fn nearest_standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
+        let nearest = day.min(self.last.unwrap_or(day)).max(self.first);
+        match self.standing(office, nearest) {
+            standing @ (Standing::NotApplicable | Standing::Draft) => standing,
+            _ if self.is_canceled(day) => Standing::Cancelled,
+            standing @ (Standing::Superseded | Standing::Suspended) => standing,
+            _ => Standing::InForce,
+        }
+    }
+
+    /// Whether a deadline on this day binds an office. A stay leaves earlier deadlines alone, even before the first day.
+    pub fn deadline_applies(&self, office: &OfficeIdentity, day: Date) -> bool {
+        match self.nearest_standing(office, day) {
+            Standing::Suspended if day < self.first => {
+                !listed_on(&self.stays, office, day).unwrap_or(false)
+            }
+            standing => standing.binds(),
+        }
+    }
+
+    /// The latest successor that displaces this policy.
+    pub fn successor(&self, office: &OfficeIdentity, day: Date) -> Option<&Successor> {
+        let active = self.successors.iter().filter(|later| later.timeline.replaces(office, day));
+        active.max_by_key(|later| (later.timeline.first, &later.id))
+    }
+
+    /// The periods from the first day on. Never empty.
+    pub fn periods(&self, office: &OfficeIdentity) -> Vec<Period> {
+        self.periods_among(&[*office])
+    }
+
+    /// The most binding standing among several offices.
+    pub fn standing_among(&self, offices: &[OfficeIdentity], day: Date) -> Standing {
+        offices
+            .iter()
+            .map(|office| self.standing(office, day))
+            .min()
+            .unwrap_or(Standing::NotApplicable)
+    }
+
+    /// Like [`Self::periods`], with each day's most binding standing.
+    pub fn periods_among(&self, offices: &[OfficeIdentity]) -> Vec<Period> {
+        let mut periods: Vec<Period> = Vec::new();
+        for from in self.turning_days().split_off(&self.first) {
+            let standing = self.standing_among(offices, from);
+            match periods.last_mut() {
+                Some(last) if last.standing == standing && !self.amendments.contains(&from) => {
+                    continue;
+                }
+                Some(last) => last.until = from.yesterday().ok(),
+                None => {}
+            }
+            periods.push(Period { from, until: None, standing });
+        }
+        periods
+    }
+
+    /// The first day of the supersession that applies on a day, or else of the next one.
+    pub fn superseded_from(&self, office: &OfficeIdentity, day: Date) -> Option<Date> {
+        self.successors.first()?;
+        let (periods, day) = (self.periods(office), day.min(self.last.unwrap_or(day)));
+        let mut runs = periods.chunk_by(|a, b| a.standing == b.standing);
+        let run = runs.find(|run| {
+            run[0].standing == Standing::Superseded
+                && run[run.len() - 1].until.is_none_or(|until| day <= until)
+        });
+        Some(run?[0].from)
+    }
+
+    /// The last day before [`Self::superseded_from`].
+    pub fn cutoff(&self, office: &OfficeIdentity, day: Date) -> Option<Date> {
+        self.superseded_from(office, day)?.yesterday().ok()
+    }
+
+    /// The day of the latest amendment that has changed the terms since the first day.
+    pub fn amended_on(&self, day: Date) -> Option<Date> {
+        self.amendments.range(..=day).next_back().copied().filter(|from| *from > self.first)
+    }
+
+    /// The day from which the policy never again binds any of these offices.
+    pub fn retired_from(&self, offices: &[OfficeIdentity]) -> Option<Date> {
+        let retired = |office| {
+            let periods = self.periods(office).into_iter().rev();
+            // A stay can be lifted.
+            Some(periods.take_while(|period| period.standing > Standing::Suspended).last()?.from)
+        };
+        offices.iter().map(retired).collect::<Option<Vec<Date>>>()?.into_iter().max()
+    }
+
+    /// Whether it is in force at one of these offices on a day on which another timeline is not.
+    pub fn exceeds(&self, other: &Self, offices: &[OfficeIdentity]) -> bool {
+        (&self.turning_days() | &other.turning_days()).into_iter().any(|day| {
+            offices.iter().any(|office| {
+                self.standing(office, day) == Standing::InForce
+                    && other.standing(office, day) != Standing::InForce
+            })
+        })
+    }
+
+    /// Whether an office is in the audience on any day.
+    pub fn ever_covers(&self, office: &OfficeIdentity) -> bool {
+        [&self.first].into_iter().chain(self.audiences.keys()).any(|day| self.covers(office, *day))
+    }
+
+    /// An office in the first audience, if that is limited.
+    pub fn some_office(&self) -> Option<OfficeIdentity> {
+        self.audiences.range(..=self.first).next_back()?.1.as_ref()?.first().copied()
+    }
+
+    pub fn covers(&self, office: &OfficeIdentity, day: Date) -> bool {
+        self.includes(&self.audiences, office, day).unwrap_or(true)
+    }
+
+    /// Like [`Self::covers`], but a policy that has ended keeps the audience of its last day.
+    pub fn covers_nearest(&self, office: &OfficeIdentity, day: Date) -> bool {
+        self.covers(office, day.min(self.last.unwrap_or(day)))
+    }
+
+    pub fn is_canceled(&self, day: Date) -> bool {
+        self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
+    }
+
+    fn is_suspended(&self, office: &OfficeIdentity, day: Date) -> bool {
+        self.includes(&self.stays, office, day).unwrap_or(false)
+    }
+
+    fn includes(
+        &self,
+        by_day: &BTreeMap<Date, Offices>,
+        office: &OfficeIdentity,
+        day: Date,
+    ) -> Option<bool> {
+        listed_on(by_day, office, day.max(self.first))
+    }
+
+    /// Whether this policy displaces its predecessors. One that was canceled after it started still does.
+    fn replaces(&self, office: &OfficeIdentity, day: Date) -> bool {
+        let mut starts = [&self.first].into_iter().chain(self.cancellations.keys());
+        starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on))
+            && self.covers(office, day)
+            && !self.is_suspended(office, day)
+    }
+
+    /// Whether every office has the same standing on every day in both timelines. It can be false although they do.
+    pub(crate) fn has_same_standings(&self, other: &Self) -> bool {
+        let mut successors = self.successors.iter().zip(&other.successors);
+        (self.first, self.last, self.is_draft) == (other.first, other.last, other.is_draft)
+            && (&self.audiences, &self.stays) == (&other.audiences, &other.stays)
+            && self.cancellations == other.cancellations
+            && self.successors.len() == other.successors.len()
+            && successors.all(|(own, other)| own.timeline.has_same_standings(&other.timeline))
+    }
+
+    /// Whether its standing can differ between offices.
+    pub fn lists_offices(&self) -> bool {
+        self.lists().any(|offices| !offices.is_empty())
+    }
+
+    /// Whether each audience and stay lists an office. Offices with equal results always have the same standing.
+    pub(crate) fn listings(&self, office: &OfficeIdentity) -> Vec<bool> {
+        self.lists().map(|offices| offices.contains(office)).collect()
+    }
+
+    fn lists(&self) -> impl Iterator<Item = &Vec<OfficeIdentity>> {
+        let all = [self].into_iter().chain(self.successors.iter().map(|later| &later.timeline));
+        all.flat_map(|timeline| timeline.audiences.values().chain(timeline.stays.values()))
+            .flatten()
+    }
+
+    /// The days on which the terms or a standing can change.
+    pub(crate) fn turning_days(&self) -> BTreeSet<Date> {
+        &self.amendments | &self.standing_days()
+    }
+
+    /// The days on which a standing can change.
+    pub(crate) fn standing_days(&self) -> BTreeSet<Date> {
+        let mut days = BTreeSet::from([self.first]);
+        days.extend(self.last.and_then(|last| last.tomorrow().ok()));
+        days.extend(self.cancellations.keys());
+        days.extend(self.audiences.keys().chain(self.stays.keys()).filter(|day| **day > Date::MIN));
+        days.extend(self.successors.iter().flat_map(|later| later.timeline.standing_days()));
+        days
+    }
+}
+
+/// Whether the list that applies on a day has an office. `None` before the first list.
+fn listed_on(by_day: &BTreeMap<Date, Offices>, office: &OfficeIdentity, day: Date) -> Option<bool> {
+    let (_, offices) = by_day.range(..=day).next_back()?;
+    Some(offices.as_ref().is_none_or(|offices| offices.contains(office)))
+}
+
+fn offices_in(list: &Value) -> Offices {
+    Some(office_keys(list)?.into_iter().map(OfficeIdentity::from_first_key).collect())
+}

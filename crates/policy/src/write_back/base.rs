@@ -1,0 +1,171 @@
+//! The record that a system holds, as digests at flat paths.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::error::Object;
+use fasti_calendar::three_way::normalized;
+use fasti_events::event::{Flat, Leaf};
+use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::fingerprint::{Digest, Fingerprint, Salt};
+use crate::fields::{AMENDMENTS, END};
+use crate::{NO_END, amendments, paths, published, published_amendments};
+
+/// Each amendment's fields, by day. An amendment that the system removed has none.
+pub type Schedule = BTreeMap<String, Fingerprint>;
+
+/// A delivery, and then the system's own write-backs of that delivery. Stored with postcard.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Base {
+    pub(super) fields: Fingerprint,
+    /// For each field, the days of the amendments that had set it by the day of the delivered terms.
+    pub(super) periods: BTreeMap<Digest, Vec<String>>,
+    /// The delivered type.
+    pub(super) kind: String,
+    /// Whether the system has dropped the policy.
+    pub(super) is_ended: bool,
+    /// The policy's own last day, if the delivered one came from a successor.
+    pub(super) own_end: Option<Fingerprint>,
+    /// The days that earlier write-backs of this delivery gave as `fasti:from`.
+    pub(super) amended: BTreeSet<String>,
+    /// The amendments that the system has seen or made. Stored separately.
+    /// It is empty for a delivery of release 0.3.0, so every amendment then counts as unseen.
+    #[serde(skip)]
+    pub schedule: Schedule,
+    /// The same without the changes made with `fasti:from`, which the system's `fasti:amendments` need not repeat.
+    #[serde(skip)]
+    pub listed: Schedule,
+    /// Other values that the author of an edit has seen, by path. They merge like unseen ones, but lose every clash
+    /// without a conflict. Null stands for an absent field.
+    #[serde(skip)]
+    pub seen: Vec<(String, Value)>,
+}
+
+/// The facts about a delivery that a [`Base`] records.
+#[derive(Clone, Copy)]
+pub struct Delivered<'a> {
+    /// The delivered version, with the terms of `day`.
+    pub terms: &'a Object,
+    pub day: Date,
+    pub kind: &'a str,
+    pub is_ended: bool,
+    /// The working copy, if a successor ends the delivered version.
+    pub uncut: Option<&'a Object>,
+}
+
+impl Base {
+    pub fn new(salt: Salt, delivered: Delivered<'_>) -> Self {
+        let Delivered { terms, day, kind, is_ended, uncut } = delivered;
+        let values = Self::of_values(salt, &record_of(terms, terms), terms, day);
+        let mut base = Self { kind: kind.to_owned(), is_ended, ..values };
+        if let Some(event) = uncut {
+            base.own_end.insert(Fingerprint::default()).set(salt, END.name, END.value(event));
+        }
+        base
+    }
+
+    /// A record with these values, which `version` supplied on `day`.
+    pub fn of_values(salt: Salt, values: &Flat, version: &Object, day: Date) -> Self {
+        let mut base = Self::default();
+        for (from, fields) in amendments::begun(version, day) {
+            for name in fields.keys() {
+                base.periods.entry(salt.digest(name)).or_default().push(from.to_string());
+            }
+        }
+        for (path, leaf) in values {
+            base.set(salt, path, path, leaf);
+        }
+        base
+    }
+
+    /// Whether both describe the same record.
+    pub fn matches(&self, other: &Self) -> bool {
+        (&self.fields, self.is_ended) == (&other.fields, other.is_ended)
+            && self.amendments().eq(other.amendments())
+    }
+
+    /// Whether the system reinstated the record `before`, although its `subscribed` version is still canceled.
+    pub fn failed_to_reinstate(&self, before: &Self, subscribed: &Self) -> bool {
+        before.is_ended && !self.is_ended && subscribed.is_ended
+    }
+
+    /// The fields of a returned record that differ from this one.
+    pub(super) fn changes(&self, salt: Salt, record: &Flat) -> Flat {
+        let is_change = |(path, leaf): &(&String, &Leaf)| match paths::split(path) {
+            (Some(day), "") if *leaf == &amendments::null() => !self.has_removed(day),
+            _ => !self.has(salt, &self.listed, path, value(path, leaf).as_ref()),
+        };
+        record.iter().filter(is_change).map(|(path, leaf)| (path.clone(), leaf.clone())).collect()
+    }
+
+    /// Whether the system has seen or written this value.
+    pub(super) fn knows(&self, salt: Salt, path: &str, value: Option<&Value>) -> bool {
+        self.has(salt, &self.schedule, path, value)
+    }
+
+    /// Whether this is one of the other values that the author has seen.
+    pub(super) fn has_seen(&self, path: &str, value: Option<&Value>) -> bool {
+        let value = || normalized(value.unwrap_or(&Value::Null));
+        self.seen.iter().any(|(other, seen)| other == path && normalized(seen) == value())
+    }
+
+    /// Records a change to a path of the record, which writes `target`.
+    pub(super) fn set(&mut self, salt: Salt, path: &str, target: &str, leaf: &Leaf) {
+        if paths::split(path).0.is_none() {
+            self.fields.set(salt, path, value(path, leaf).as_ref());
+        }
+        for (schedule, path) in [(&mut self.listed, path), (&mut self.schedule, target)] {
+            let (Some(day), rest) = paths::split(path) else { continue };
+            match (rest, value(path, leaf)) {
+                ("", None) => drop(schedule.insert(day.into(), Fingerprint::default())),
+                ("", Some(_)) => {}
+                (_, value) => {
+                    schedule.entry(day.into()).or_default().set(salt, rest, value.as_ref());
+                }
+            }
+        }
+    }
+
+    /// The amendments that the system has not removed.
+    pub(super) fn amendments(&self) -> impl Iterator<Item = (&String, &Fingerprint)> {
+        self.schedule.iter().filter(|(day, _)| !self.has_removed(day))
+    }
+
+    pub(super) fn has_removed(&self, day: &str) -> bool {
+        self.schedule.get(day) == Some(Fingerprint::EMPTY)
+    }
+
+    /// The days of the amendments that had set a field.
+    pub(super) fn periods_of(&self, salt: Salt, name: &str) -> &[String] {
+        self.periods.get(&salt.digest(name)).map_or(&[], Vec::as_slice)
+    }
+
+    fn has(&self, salt: Salt, schedule: &Schedule, path: &str, value: Option<&Value>) -> bool {
+        match paths::split(path) {
+            (None, _) => self.fields.has(salt, path, value),
+            (Some(day), rest) => {
+                schedule.get(day).unwrap_or(Fingerprint::EMPTY).has(salt, rest, value)
+            }
+        }
+    }
+}
+
+/// The payload of `terms`, with the amendments of `event`.
+pub fn record_of(terms: &Object, event: &Object) -> Flat {
+    let mut payload = published(terms).unwrap_or_default();
+    payload.insert(AMENDMENTS.name.into(), published_amendments(event).into());
+    paths::flatten(payload).unwrap_or_default()
+}
+
+/// The value that a field sets, or `None` if it clears its path.
+pub fn value(path: &str, leaf: &Leaf) -> Option<Value> {
+    let value = leaf.to_json();
+    let clears = match paths::split(path) {
+        (None, rest) if rest == END.name => value.is_null() || value == "" || value == NO_END,
+        (None, _) | (_, "") => value.is_null(),
+        _ => false,
+    };
+    (!clears).then_some(value)
+}

@@ -1,0 +1,47 @@
+//! Detects edits to the read-only copies of a policy that a delivery has beside its payload.
+
+use fasti_base::error::Object;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::PAYLOAD;
+use super::fingerprint::{Digest, Salt};
+use crate::{PolicyEvent, published_amendments};
+
+/// The member of a write-back's data that has the copies from a plain delivery. It is never stored.
+pub const ENVELOPE: &str = "fasti:envelope";
+
+const NAMES: [&str; 2] = ["event", "amendments"];
+
+/// The digests of the delivered copies, in the order of [`NAMES`]. Stored with postcard.
+#[derive(Serialize, Deserialize)]
+pub struct Copies([Digest; 2]);
+
+impl Copies {
+    pub fn of(salt: Salt, event: &Object) -> Self {
+        let copies = [event.clone(), published_amendments(event)];
+        Self(copies.map(|copy| salt.digest_value(&Value::Object(copy))))
+    }
+
+    /// Moves the copies from a request's envelope into its payload, for [`Self::edited`].
+    pub(crate) fn carry(envelope: &mut Object, payload: &mut Object) {
+        let copies =
+            Object::from_iter(NAMES.iter().filter_map(|name| envelope.remove_entry(*name)));
+        if !copies.is_empty() {
+            payload.insert(ENVELOPE.into(), copies.into());
+        }
+    }
+
+    /// A warning for each copy that a write-back returns with changes.
+    pub fn edited(&self, salt: Salt, request: &PolicyEvent) -> Vec<String> {
+        let data = &request.data;
+        let warning = |(name, delivered): (&str, Digest)| {
+            let is_in_data = name == "event" && data.contains_key(PAYLOAD);
+            let copy = if is_in_data { data.get(name)? } else { data.get(ENVELOPE)?.get(name)? };
+            (!copy.is_null() && salt.digest_value(copy) != delivered).then(|| format!(
+                "the changes to {name:?} were not written, because it is a read-only copy; edit the payload, and use fasti:amendments there for amendments"
+            ))
+        };
+        NAMES.into_iter().zip(self.0).filter_map(warning).collect()
+    }
+}

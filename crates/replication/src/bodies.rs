@@ -1,0 +1,7 @@
+//! The bodies of statements about calendars, and their format checks. `state` and `booking` give them meaning.
+
+pub mod approval;
+pub mod receipts;
+pub mod resource;
+pub mod retention;
+pub mod setting;

@@ -1,0 +1,163 @@
+//! Statements about the approval of policies.
+
+use fasti_base::error::Object;
+use fasti_base::field;
+use fasti_base::level::{Feature, Level};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+/// Most policies that an approval may supersede.
+pub const SUPERSEDED_MAX: usize = 64;
+
+/// The longest reason for a rejection, in bytes.
+pub const REASON_BYTES_MAX: usize = 2000;
+
+/// The feature of [`Reject`] and [`Approval::Retract`].
+pub const REJECTIONS: Feature = Feature { name: "rejecting policies", level: Level(2) };
+
+/// The members of an event that proposals and decisions omit.
+pub const UNSIGNED: [&str; 4] = ["uid", "created", "updated", "fasti:icalendar"];
+
+/// What is said of a policy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Approval {
+    /// Kind 11.
+    Propose(Propose),
+    /// Kind 12.
+    Approve(Approve),
+    /// Kind 13.
+    Withdraw(Withdraw),
+    /// Kind 22.
+    Reject(Reject),
+    /// Kind 23. Ends only its author's proposals, even if that office is an approver.
+    Retract(Withdraw),
+}
+
+impl Approval {
+    /// The policy's event.
+    pub fn uid(&self) -> &str {
+        match self {
+            Self::Propose(it) => &it.uid,
+            Self::Approve(it) => &it.uid,
+            Self::Withdraw(it) | Self::Retract(it) => &it.uid,
+            Self::Reject(reject) => &reject.uid,
+        }
+    }
+
+    /// All policies that it is about.
+    pub fn uids(&self) -> impl Iterator<Item = &String> {
+        let (uid, others) = match self {
+            Self::Propose(it) => (&it.uid, &[][..]),
+            Self::Approve(it) => (&it.uid, &it.supersedes[..]),
+            Self::Withdraw(it) | Self::Retract(it) => (&it.uid, &[][..]),
+            Self::Reject(reject) => (&reject.uid, &[][..]),
+        };
+        std::iter::once(uid).chain(others)
+    }
+
+    /// The content that it proposes, approves or rejects. Empty for a withdrawal.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn quoted(&self) -> &[u8] {
+        match self {
+            Self::Propose(Propose { content, .. })
+            | Self::Approve(Approve { content, .. })
+            | Self::Reject(Reject { content, .. }) => content,
+            Self::Withdraw(_) | Self::Retract(_) => &[],
+        }
+    }
+
+    /// Whether it is as this program writes it.
+    pub(crate) fn is_sound(&self) -> bool {
+        let is_content = |content: &[u8]| {
+            matches!(serde_json::from_slice(content),
+                Ok(Value::Object(event)) if self::content(&event) == content)
+        };
+        field::is_uid(self.uid())
+            && match self {
+                Self::Propose(it) => is_content(&it.content),
+                Self::Approve(it) => {
+                    is_content(&it.content)
+                        && it.supersedes.len() <= SUPERSEDED_MAX
+                        && it.supersedes.is_sorted_by(|a, b| a < b)
+                        && it.supersedes.iter().all(|uid| field::is_uid(uid) && *uid != it.uid)
+                }
+                Self::Reject(reject) => {
+                    is_content(&reject.content) && reject.reason.len() <= REASON_BYTES_MAX
+                }
+                Self::Withdraw(_) | Self::Retract(_) => true,
+            }
+    }
+}
+
+/// A member's wish that this content be approved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Propose {
+    /// The policy's event.
+    pub uid: String,
+    /// See [`content`].
+    #[serde(with = "serde_bytes")]
+    pub content: Vec<u8>,
+}
+
+/// An approver's signature over a policy's content: that of the entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Approve {
+    /// The policy's event.
+    pub uid: String,
+    /// See [`content`].
+    #[serde(with = "serde_bytes")]
+    pub content: Vec<u8>,
+    /// Policies that it takes the place of; sorted.
+    pub supersedes: Vec<String>,
+}
+
+/// An end to what was proposed or approved.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Withdraw {
+    /// The policy's event.
+    pub uid: String,
+}
+
+/// An approver's refusal of a proposal or a pending change. It never ends an approval.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reject {
+    /// The policy's event.
+    pub uid: String,
+    /// The refused version. See [`content`].
+    #[serde(with = "serde_bytes")]
+    pub content: Vec<u8>,
+    /// The approver's explanation.
+    pub reason: String,
+}
+
+/// The four-eyes rule, which bars users from approving policies that they wrote or proposed. A new setting replaces the
+/// previous one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct FourEyes {
+    /// Whether the rule applies.
+    pub on: bool,
+}
+
+/// What of an event is approved, as canonical JSON: all but what is derived from the log, and how it was written in
+/// another program.
+pub fn content(event: &Object) -> Vec<u8> {
+    let mut content = event.clone();
+    for name in UNSIGNED {
+        content.shift_remove(name);
+    }
+    field::canonical(&Value::Object(content))
+}
+
+pub fn object(content: &[u8]) -> Object {
+    match serde_json::from_slice(content) {
+        Ok(Value::Object(content)) => content,
+        _ => Object::new(),
+    }
+}
+
+/// The short name of a content: equal exactly where it is.
+pub fn version(content: &[u8]) -> String {
+    hex::encode(&Sha256::digest(content)[..8])
+}

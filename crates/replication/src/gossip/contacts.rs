@@ -1,0 +1,107 @@
+//! When this node last heard from each office, and which keys two running nodes share. Only the times survive a restart.
+
+use std::collections::BTreeMap;
+
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::OfficeId;
+use fasti_base::time::{Instant, Now, SECOND};
+
+use super::Gossip;
+use super::clocks::APART;
+use crate::replica::Replica;
+
+const ROW: &[u8] = b"contacts";
+
+/// An idle node writes to its disk no more often.
+const SAVE_INTERVAL: u64 = 60 * SECOND;
+
+/// Duplicate nodes displace each other at every redial, which is at most 30 seconds apart.
+const DUPLICATE_LIFETIME_MS: u64 = 3 * 60_000;
+
+#[derive(Default)]
+pub struct Contacts {
+    /// Unix milliseconds.
+    times: BTreeMap<OfficeId, i64>,
+    needs_save: bool,
+    next_save: Instant,
+    /// The boot numbers of each peer's last two starts, newest first.
+    boots: BTreeMap<OfficeId, [Option<u64>; 2]>,
+    /// When a second node last showed for a key.
+    duplicates: BTreeMap<OfficeId, i64>,
+}
+
+impl Contacts {
+    pub fn load(pages: &Pages) -> Self {
+        Self { times: pages.read_as(Table::Meta, ROW).unwrap_or_default(), ..Self::default() }
+    }
+
+    pub fn save(&mut self, pages: &mut Pages, now: Instant) {
+        if std::mem::take(&mut self.needs_save) {
+            pages.put_as(Table::Meta, ROW, &self.times);
+            self.next_save = now.after(SAVE_INTERVAL);
+        }
+    }
+
+    /// The last direct or indirect contact, in Unix milliseconds.
+    pub fn last(&self, office: &OfficeId) -> Option<i64> {
+        self.times.get(office).copied()
+    }
+
+    pub fn is_duplicate(&self, office: &OfficeId, wall: i64) -> bool {
+        self.duplicates.get(office).is_some_and(|time| time.abs_diff(wall) < DUPLICATE_LIFETIME_MS)
+    }
+
+    /// Records that an office was running at `time`. The clamps keep a wrong clock from hiding later outages.
+    pub(super) fn note(&mut self, office: OfficeId, time: i64, now: Now) {
+        let previous = self.last(&office);
+        self.times.insert(office, time.max(previous.unwrap_or(time)).min(now.wall));
+        self.needs_save |= previous.is_none() || self.next_save <= now.monotonic;
+    }
+
+    /// A start that has ended cannot return, so a returning one belongs to a second node.
+    pub(super) fn note_boot(&mut self, peer: OfficeId, boot: u64, wall: i64) {
+        let [last, before] = self.boots.entry(peer).or_default();
+        if *last != Some(boot) {
+            if *before == Some(boot) {
+                self.duplicates.insert(peer, wall);
+            }
+            *before = last.replace(boot);
+        }
+    }
+
+    /// Records a notice that was new to this node. Its counter is the time at which it was signed, and a peer may relay it days later.
+    pub(super) fn note_notice(
+        &mut self,
+        replica: &Replica,
+        office: OfficeId,
+        counter: u64,
+        now: Now,
+    ) {
+        let signed = i64::try_from(counter).unwrap_or(i64::MAX);
+        if office != replica.office() {
+            self.note(office, signed, now);
+        } else if signed > replica.writer().opened && signed < now.wall.saturating_add(APART) {
+            // After a restore, peers return only notices from before this start.
+            self.duplicates.insert(office, now.wall);
+        }
+    }
+
+    pub(super) fn forget(&mut self, office: &OfficeId) {
+        self.times.remove(office);
+        self.boots.remove(office);
+        self.duplicates.remove(office);
+    }
+}
+
+impl Gossip {
+    /// In a mesh, a peer's message also counts for the offices to which that peer has links, because it forwards their changes.
+    pub(super) fn note_contacts_through(&mut self, peer: &OfficeId, now: Now) {
+        let unlinked = self.peers.get(peer).and_then(|peer| peer.unlinked.as_ref());
+        let Some(unlinked) = unlinked.filter(|_| self.overlay.mesh) else { return };
+        for office in &self.overlay.neighbours {
+            if !unlinked.contains(office) && !self.peers.contains_key(office) {
+                self.contacts.note(*office, now.wall, now);
+            }
+        }
+    }
+}

@@ -1,0 +1,156 @@
+//! Who is known to hold what: from the latest acknowledgements, and from what offices wrote.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::ids::{LogId, OfficeId};
+use fasti_base::mutation::{Mutation, is};
+
+use super::Gossip;
+use crate::log::graph::{Clock, Graph, Index};
+use crate::notice::{ACK_HEADS_MAX, Acknowledgement};
+use crate::replica::Replica;
+use crate::statement::Role;
+
+/// A removed admin that was heard of no more for so long won't object: milliseconds. What it then brings back is asked for.
+const OBJECTION: i64 = 30 * 86_400_000;
+
+/// In a network that is not a full mesh, how recently each admin must have been heard from, in milliseconds.
+const ADMIN_SILENCE_MAX: i64 = 2 * 86_400_000;
+
+/// The revoked admin keys that could still overturn their revocation, and until when erasures wait for each.
+pub fn awaited_revoked_keys(
+    replica: &Replica,
+    wall: i64,
+) -> impl Iterator<Item = (&OfficeId, i64)> {
+    let contenders = replica.roster().contenders();
+    contenders
+        .map(|(key, revoked)| (key, revoked.saturating_add(OBJECTION)))
+        .filter(move |(_, until)| *until > wall)
+}
+
+/// The other offices that write.
+pub fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
+    let own = replica.office();
+    let members = replica.roster().members().iter();
+    members
+        .filter(move |(office, it)| **office != own && it.roles != [Role::Auditor])
+        .map(|it| it.0)
+        .filter(move |key| !replica.is_unused_key(key))
+}
+
+impl Gossip {
+    /// Which of the entries held here an office is known to hold too: all that is below what it acknowledged, and below
+    /// what it wrote last.
+    fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
+        let said = self.acknowledgment(office).filter(|it| is_whole(graph, office, it));
+        let heads = said.into_iter().flat_map(|it| it.heads);
+        let mut heads: Vec<Index> = heads.filter_map(|head| graph.index(&head)).collect();
+        // Whatever it writes next builds upon its last entry. Not if there are several, which lie side by side: two nodes
+        // write under its key, or it forgot one of them.
+        let lasts: Vec<Index> = graph.last_of(*office).collect();
+        if let Some(last) = lasts.iter().max()
+            && lasts.iter().all(|it| graph.is_ancestor(*it, &[*last]))
+        {
+            heads.push(*last);
+        }
+        graph.clock(heads)
+    }
+
+    /// The entries among these that every other office that writes has signed for.
+    pub fn held_by_all(&self, replica: &Replica, mut entries: BTreeSet<Index>) -> BTreeSet<Index> {
+        for office in others(replica) {
+            if entries.is_empty() {
+                break;
+            }
+            let known = self.known_to(replica.graph(), office);
+            entries.retain(|at| replica.graph().is_in(*at, &known));
+        }
+        entries
+    }
+
+    /// The offices that may still make these erasures void: each with those of which it is not known to have heard.
+    ///
+    /// What a member writes from now on has to lie over them, and over all removals that are known here. And who was removed
+    /// may have removed others before it heard of that.
+    pub fn objectors<'a>(
+        &self,
+        replica: &'a Replica,
+        erasures: &BTreeSet<Index>,
+        wall: i64,
+    ) -> BTreeMap<&'a OfficeId, BTreeSet<Index>> {
+        let graph = replica.graph();
+        let statements = replica.membership().statements().iter();
+        let removals = statements.filter(|it| it.1.revokes()).map(|it| it.0);
+        let removals: Vec<Index> = removals.collect();
+        let unaware = |office: &'a OfficeId, removals: &[Index]| {
+            let known = self.known_to(graph, office);
+            let knows_removals = removals.iter().all(|at| graph.is_in(*at, &known));
+            let is_unknown = |at: &&Index| !knows_removals || !graph.is_in(**at, &known);
+            (office, erasures.iter().filter(is_unknown).copied().collect())
+        };
+        let contenders = awaited_revoked_keys(replica, wall);
+        // An admin that was demoted to auditor may have demoted the eraser concurrently.
+        let keys = replica.roster().members().keys();
+        let demoted =
+            keys.filter(|key| **key != replica.office() && replica.roster().was_demoted(key));
+        let members = others(replica).chain(demoted).map(|office| unaware(office, &removals));
+        members.chain(contenders.map(|it| unaware(it.0, &[]))).collect()
+    }
+
+    /// Whether this node should know of every legal hold: all admins are reachable, and no entries are outstanding.
+    pub fn is_current_with_admins(&self, replica: &Replica, has_previews: bool, wall: i64) -> bool {
+        if others(replica).next().is_none() {
+            return replica.is_member();
+        }
+        let is_reachable = |office: &OfficeId| {
+            *office == replica.office()
+                || self.is_in_touch(office)
+                || !self.overlay.mesh
+                    && self.contacts.last(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX))
+        };
+        let mut members = replica.roster().members().iter();
+        let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
+        self.heard_of_ourselves
+            && !self.peers.is_empty()
+            && !has_previews
+            && replica.graph().deferred.is_empty()
+            && members.all(|(office, member)| {
+                !member.roles.contains(&Role::Admin) || is_reachable(office)
+            })
+            && offers.all(|line| replica.graph().index(&line.hash).is_some())
+    }
+
+    /// The offices that have yet to hear of an erasure.
+    pub fn unaware_of(&self, replica: &Replica, erasure: Index, wall: i64) -> Vec<OfficeId> {
+        let all = self.objectors(replica, &BTreeSet::from([erasure]), wall);
+        all.into_iter().filter(|it| !it.1.is_empty()).map(|it| *it.0).collect()
+    }
+
+    /// Those of the open erasures that can no longer become void.
+    pub fn settled_erasures(
+        &self,
+        replica: &Replica,
+        mut open: BTreeSet<Index>,
+        wall: i64,
+    ) -> BTreeSet<Index> {
+        if !is(Mutation::DestroyAtOnce) {
+            for unaware in self.objectors(replica, &open, wall).into_values() {
+                open.retain(|at| !unaware.contains(at));
+            }
+        }
+        open
+    }
+}
+
+/// Whether all is held here that the office had written when it acknowledged this: else something of that may still come.
+fn is_whole(graph: &Graph, office: &OfficeId, it: &Acknowledgement) -> bool {
+    let log = LogId { author: *office, incarnation: it.incarnation };
+    // What it doesn't understand it doesn't build upon.
+    let is_held = it.seq > 0 && graph.length(&log) >= it.seq;
+    // One that has written nothing in this log may have written others, which lie under its heads.
+    let is_known = || {
+        let mut heads = it.heads.iter();
+        it.heads.len() < ACK_HEADS_MAX && heads.all(|head| graph.index(head).is_some())
+    };
+    it.understands && (is_held || is_known())
+}

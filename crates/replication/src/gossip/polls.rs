@@ -1,0 +1,232 @@
+//! Polls: in a large network, an edit's author collects the acknowledgments, and announces once that all offices have the edit.
+//!
+//! A poll spreads like an entry. Each office signs a reply, which retraces the poll's path, so the traffic per office barely
+//! grows with the network. Polls and replies are not stored, and are not part of the notice digest: the next round repeats
+//! their facts to every office.
+
+mod asking;
+mod replying;
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+
+use fasti_base::codec::exactly;
+use fasti_base::ids::{Digest, EntryHash, OfficeId};
+use fasti_base::level::Level;
+use fasti_base::time::{Instant, MILLISECOND, Now};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use self::asking::Asking;
+use self::replying::OwedReply;
+use super::outgoing::Outgoing;
+use super::{Gossip, rounds};
+use crate::gossip::message::Message;
+use crate::log::graph::Index;
+use crate::notice::{Acknowledgement, SignedNotice, Topic};
+use crate::replica::Replica;
+use crate::statement::Role;
+
+/// Nodes below this level cannot decode polls.
+pub const LEVEL: Level = Level(3);
+
+/// Only an author's newest poll is forwarded after this delay, which limits the rate at which a member can flood.
+const FORWARD_DELAY: u64 = 50 * MILLISECOND;
+
+/// Holds at most one poll and one reply of each member.
+#[derive(Default)]
+pub(super) struct Polls {
+    asking: Asking,
+    received: BTreeMap<OfficeId, Received<Poll>>,
+    replies: BTreeMap<OfficeId, Received<Reply>>,
+    /// The polls to forward, and when, by author.
+    forwards: BTreeMap<OfficeId, Instant>,
+    /// By the poll's author.
+    owed: BTreeMap<OfficeId, OwedReply>,
+    /// The counter of this node's last poll or reply.
+    counter: u64,
+    /// Increases with every accepted poll and reply.
+    version: u64,
+}
+
+/// The body of [`Topic::Poll`].
+#[derive(Clone, Serialize, Deserialize)]
+struct Poll {
+    /// The author's newest edit.
+    edit: EntryHash,
+    /// Asks again about the same edit.
+    is_retry: bool,
+    settlement: Option<Settlement>,
+}
+
+/// An author's announcement that every office that can write has acknowledged one of its entries.
+#[derive(Clone, Serialize, Deserialize)]
+struct Settlement {
+    entry: EntryHash,
+    /// The author's heads at that time. They cover every entry that is concurrent with `entry`.
+    heads: Vec<EntryHash>,
+    /// The offices that the author counted: see [`writers_digest`].
+    writers: Digest,
+}
+
+/// The body of [`Topic::Reply`]. Each part comes with the counter of the office's last notice on that topic, and any later
+/// notice replaces it. Replies are not stored, so their own counters cannot be ordered against those of notices.
+#[derive(Serialize, Deserialize)]
+struct Reply {
+    acknowledgment: (u64, Acknowledgement),
+    /// The body of [`Topic::Systems`].
+    systems: (u64, Vec<u8>),
+}
+
+struct Received<T> {
+    notice: SignedNotice,
+    body: T,
+    /// The peer that delivered it first.
+    from: OfficeId,
+    at: Instant,
+}
+
+impl Polls {
+    pub(super) fn next_due(&self) -> Option<Instant> {
+        let replies = self.owed.values().map(|owed| owed.due);
+        self.forwards.values().copied().chain(replies).chain(self.asking.next_due()).min()
+    }
+
+    /// Drops the polls and replies that rounds have replaced.
+    pub(super) fn expire(&mut self, members: usize, now: Instant) {
+        let lifetime = 2 * rounds::interval_ms(members).unsigned_abs() * MILLISECOND;
+        self.received.retain(|_, poll| poll.at.after(lifetime) > now);
+        self.replies.retain(|_, reply| reply.at.after(lifetime) > now);
+    }
+
+    pub(super) fn forget(&mut self, office: &OfficeId) {
+        self.received.remove(office);
+        self.replies.remove(office);
+    }
+
+    fn sign(
+        &mut self,
+        replica: &Replica,
+        now: Now,
+        topic: Topic,
+        body: &impl Serialize,
+    ) -> SignedNotice {
+        self.counter = self.counter.saturating_add(1).max(u64::try_from(now.wall).unwrap_or(0));
+        SignedNotice::new(&replica.writer().signer, topic, self.counter, body)
+    }
+}
+
+impl Gossip {
+    /// Increases with every notice, poll and reply.
+    pub fn news_version(&self) -> u64 {
+        self.latest.version() + self.polls.version
+    }
+
+    /// The newest acknowledgment that an office signed, as a notice or as a reply.
+    pub fn acknowledgment(&self, office: &OfficeId) -> Option<Acknowledgement> {
+        match self.polls.replies.get(office).map(|reply| &reply.body.acknowledgment) {
+            Some((after, ack)) if *after >= self.counter(office, Topic::Acknowledgement) => {
+                Some(ack.clone())
+            }
+            _ => self.latest.about(office, Topic::Acknowledgement)?.acknowledgement(),
+        }
+    }
+
+    /// The encoded status of an office's subscriptions in its reply, unless a notice is newer.
+    pub fn replied_systems(&self, office: &OfficeId) -> Option<&[u8]> {
+        let (after, status) = &self.polls.replies.get(office)?.body.systems;
+        (*after >= self.counter(office, Topic::Systems)).then_some(status.as_slice())
+    }
+
+    /// For each author, the entry that it announced as held by all offices. This is the author's word, so it may only settle
+    /// deliveries of that author's entries. Erasures and reports must not use it.
+    pub fn settlements(&self, replica: &Replica) -> BTreeMap<OfficeId, Index> {
+        let (graph, writers) = (replica.graph(), LazyCell::new(|| writers_digest(replica)));
+        let valid = self.polls.received.iter().filter_map(|(author, poll)| {
+            let settlement = poll.body.settlement.as_ref()?;
+            let is_valid = settlement.writers == *writers
+                && settlement.heads.iter().all(|head| graph.index(head).is_some());
+            Some((*author, graph.index(&settlement.entry).filter(|_| is_valid)?))
+        });
+        valid.collect()
+    }
+
+    pub(super) fn take_poll(
+        &mut self,
+        replica: &Replica,
+        now: Now,
+        from: OfficeId,
+        notice: SignedNotice,
+    ) {
+        let author = notice.office;
+        let last = self.polls.received.get(&author);
+        let Some(body) = verify::<Poll>(replica, &notice, Topic::Poll, last) else { return };
+        if last
+            .is_none_or(|last| (last.body.edit, last.body.is_retry) != (body.edit, body.is_retry))
+        {
+            self.polls.owed.insert(author, OwedReply::new(body.edit, now.monotonic));
+        }
+        self.polls.forwards.entry(author).or_insert(now.monotonic.after(FORWARD_DELAY));
+        self.polls.received.insert(author, Received { notice, body, from, at: now.monotonic });
+        self.polls.version += 1;
+    }
+
+    pub(super) fn forward_polls(&mut self, now: Now) {
+        let due = self.polls.forwards.extract_if(.., |_, due| *due <= now.monotonic);
+        for (author, _) in due.collect::<Vec<_>>() {
+            let Some(poll) = self.polls.received.get(&author) else { continue };
+            let (to, frame) =
+                (self.onward(&poll.from), Message::Poll(poll.notice.clone()).encode());
+            if !to.is_empty() {
+                self.effects.push(Outgoing::Push { to, frame });
+            }
+        }
+    }
+
+    pub(super) fn take_reply(
+        &mut self,
+        replica: &Replica,
+        now: Now,
+        from: OfficeId,
+        notice: SignedNotice,
+    ) {
+        let office = notice.office;
+        if let Some(body) = verify(replica, &notice, Topic::Reply, self.polls.replies.get(&office))
+        {
+            self.polls.replies.insert(office, Received { notice, body, from, at: now.monotonic });
+            self.polls.version += 1;
+        }
+    }
+
+    fn counter(&self, office: &OfficeId, topic: Topic) -> u64 {
+        self.latest.about(office, topic).map_or(0, |notice| notice.counter)
+    }
+}
+
+/// The body of a poll or reply, if another member signed it after its last one.
+fn verify<T: DeserializeOwned>(
+    replica: &Replica,
+    notice: &SignedNotice,
+    topic: Topic,
+    last: Option<&Received<T>>,
+) -> Option<T> {
+    let is_valid = notice.topic == topic
+        && notice.office != replica.office()
+        && replica.roster().member(&notice.office).is_some()
+        && last.is_none_or(|last| last.notice.counter < notice.counter)
+        && notice.is_genuine(replica.context().verifier);
+    is_valid.then(|| exactly(&notice.body).ok()).flatten()
+}
+
+/// Identifies the members that can write. An author that has not heard of a new member has not waited for it.
+fn writers_digest(replica: &Replica) -> Digest {
+    let mut sha = Sha256::new();
+    sha.update(b"fasti/writers/1\0");
+    for (office, member) in replica.roster().members() {
+        if member.roles != [Role::Auditor] {
+            sha.update(office.0);
+        }
+    }
+    Digest(sha.finalize().into())
+}

@@ -1,0 +1,85 @@
+//! Replies to other offices' polls, and their route back to the author.
+
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_base::time::{Instant, MILLISECOND, Now};
+use serde::Serialize;
+
+use super::Reply;
+use crate::gossip::Gossip;
+use crate::gossip::message::Message;
+use crate::gossip::notices::current_acknowledgment;
+use crate::gossip::outgoing::Outgoing;
+use crate::notice::{NOTICE_BYTES_MAX, SignedNotice, Topic};
+use crate::replica::Replica;
+
+/// Most subscribers confirm within this time, so one reply is enough. The delay doubles with each further check.
+const FIRST_DELAY: u64 = 250 * MILLISECOND;
+/// These checks take about a minute. Later confirmations wait for a round.
+const CHECKS_MAX: u32 = 8;
+/// Ends a routing loop, which a restart can cause.
+const HOPS_MAX: u8 = 32;
+
+/// A poll that needs a reply, or another one because deliveries were pending.
+pub(super) struct OwedReply {
+    pub(super) due: Instant,
+    edit: EntryHash,
+    checks: u32,
+    /// The number of pending deliveries in the last reply.
+    reported: Option<u64>,
+}
+
+impl OwedReply {
+    pub(super) fn new(edit: EntryHash, now: Instant) -> Self {
+        Self { due: now.after(FIRST_DELAY), edit, checks: 0, reported: None }
+    }
+}
+
+impl Gossip {
+    /// Sends the replies that are due. `status` returns the body of [`Topic::Systems`] and the number of pending deliveries.
+    pub fn reply_to_polls<S: Serialize>(
+        &mut self,
+        replica: &Replica,
+        now: Now,
+        status: impl FnOnce() -> (S, u64),
+    ) {
+        let due: Vec<_> =
+            self.polls.owed.extract_if(.., |_, owed| owed.due <= now.monotonic).collect();
+        if due.is_empty() {
+            return;
+        }
+        let (status, pending) = status();
+        let reply = current_acknowledgment(replica).map(|ack| Reply {
+            acknowledgment: (self.counter(&self.office, Topic::Acknowledgement), ack),
+            systems: (
+                self.counter(&self.office, Topic::Systems),
+                postcard::to_stdvec(&status).unwrap_or_default(),
+            ),
+        });
+        for (author, mut owed) in due {
+            if let Some(reply) = &reply
+                && replica.graph().index(&owed.edit).is_some()
+                && owed.reported.replace(pending) != Some(pending)
+            {
+                let notice = self.polls.sign(replica, now, Topic::Reply, reply);
+                self.route_reply(author, 0, notice);
+            }
+            owed.checks += 1;
+            if owed.reported != Some(0) && owed.checks < CHECKS_MAX {
+                owed.due = now.monotonic.after(FIRST_DELAY << owed.checks);
+                self.polls.owed.insert(author, owed);
+            }
+        }
+    }
+
+    /// Sends a reply one link closer to the poll's author, who verifies it.
+    pub(crate) fn route_reply(&mut self, author: OfficeId, hops: u8, notice: SignedNotice) {
+        let Some(poll) = self.polls.received.get(&author) else { return };
+        if let Some(next) = [author, poll.from].into_iter().find(|peer| self.is_connected(peer))
+            && hops < HOPS_MAX
+            && notice.body.len() <= NOTICE_BYTES_MAX
+        {
+            let frame = Message::Reply { author, hops: hops + 1, notice }.encode();
+            self.effects.push(Outgoing::Push { to: vec![next], frame });
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! The present first: whoever is new asks one peer what takes place from now on, and shows that as the peer has it while the
+//! log comes that proves it. See `derive::preview`.
+
+use fasti_base::ids::OfficeId;
+use fasti_base::time::{Instant, Now, SECOND};
+
+use super::{Due, Gossip};
+use crate::gossip::message::Message;
+use crate::gossip::outgoing::Outgoing;
+use crate::replica::Replica;
+
+/// The log is asked for at the latest then.
+const PATIENCE: u64 = 5 * SECOND;
+
+/// How far back the present begins: a month, as people look at one.
+const BACK: i64 = 31 * 86_400;
+
+/// How far a newcomer is with it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Present {
+    #[default]
+    Unknown,
+    /// Asked of this peer, until then.
+    Asked(OfficeId, Instant),
+    Known,
+}
+
+impl Gossip {
+    /// Whether the log has to wait for the present, which is asked for first.
+    pub(super) fn looks_first(&mut self, replica: &Replica, now: Now, at: OfficeId) -> bool {
+        match self.present {
+            Present::Unknown if replica.graph().len() == 0 => {
+                self.present = Present::Asked(at, now.monotonic.after(PATIENCE));
+                let ask = Message::AskPresent { from: now.wall.div_euclid(1000) - BACK };
+                self.effects.push(Outgoing::Push { to: vec![at], frame: ask.encode() });
+                true
+            }
+            Present::Asked(_, end) => end > now.monotonic,
+            _ => false,
+        }
+    }
+
+    pub(super) fn present_due(&self) -> Option<Due> {
+        match self.present {
+            Present::Asked(_, end) => Some((end, "the present doesn't come")),
+            _ => None,
+        }
+    }
+
+    /// Each peer is told once for each of its starts.
+    pub(super) fn asked_for_present(&mut self, from: OfficeId, since: i64) {
+        if let Some(peer) = self.peers.get_mut(&from)
+            && !std::mem::replace(&mut peer.knows_present, true)
+        {
+            self.effects.push(Outgoing::Present { to: from, from: since });
+        }
+    }
+
+    /// Returns whether this preview was requested and is still of use.
+    pub(super) fn told_present(
+        &mut self,
+        replica: &Replica,
+        now: Now,
+        from: OfficeId,
+        last: bool,
+    ) -> bool {
+        let is_awaited = matches!(self.present, Present::Asked(at, _) if at == from);
+        if !is_awaited || replica.graph().len() > 0 {
+            return false;
+        }
+        if last {
+            self.present = Present::Known;
+            self.fetch_next(replica, now);
+        }
+        true
+    }
+}

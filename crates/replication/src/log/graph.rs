@@ -1,0 +1,717 @@
+//! The causal graph: which entries are held, how they lie on each other, and what follows from that: the
+//! frontier, the heads, which entries are ancestors of which. Entries have local indices in the order in which they
+//! came, parents always before children. Leaves what entries say to others.
+//!
+//! Each log is a chain; where its author signed more than one history it goes on in several (*branches*). Each entry knows
+//! how much of every branch lies below it, so that one look says whether an entry is an ancestor of another: a vector
+//! clock (C. Fidge, 1988; F. Mattern, 1989), of which each block has as much as the blocks before don't say.
+//!
+//! In memory are the branches and the latest entries. All others are on the disk, and at hand as long as somebody asks for
+//! them: so it doesn't matter how many there are.
+
+pub mod bodies;
+mod branch;
+#[cfg(any(test, feature = "testing"))]
+pub mod generated;
+#[cfg(test)]
+mod tests;
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fasti_base::disk::{Disk, DiskError, Memory, Pages, Table, Write};
+use fasti_base::ids::{Digest, EntryHash, Incarnation, LogId, OfficeId};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use crate::log::block::{At, BLOCK, Block, raise};
+pub use crate::log::block::{Clock, Index, Node};
+use crate::log::graph::bodies::Said;
+pub use crate::log::graph::branch::Branch;
+use crate::log::graph::branch::{CHAIN, Dates};
+use crate::log::hashes::Hashes;
+use crate::log::row::{Header, Verdict};
+
+/// A log up to its last entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Line {
+    /// Which log.
+    pub log: LogId,
+    /// Its last sequence number.
+    pub seq: u64,
+    /// The hash of that entry.
+    pub hash: EntryHash,
+}
+
+/// What is known of a log as a whole.
+#[derive(Clone, Debug, Default)]
+struct Log {
+    branches: Vec<u32>,
+    /// The highest sequence number.
+    length: u64,
+}
+
+/// What else a start needs: in [`Table::Meta`].
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Stored {
+    pub(super) length: Index,
+    heads: BTreeSet<Index>,
+    tips: BTreeSet<Index>,
+    rejected: u64,
+    open: BTreeSet<u32>,
+    /// See [`Hashes::stored`].
+    hashes: Index,
+}
+
+pub(crate) const GRAPH: &str = "graph";
+
+/// Blocks that were read: those that are asked for again stay.
+#[derive(Clone, Debug, Default)]
+struct Cache {
+    recent: BTreeMap<u32, Arc<Block>>,
+    before: BTreeMap<u32, Arc<Block>>,
+}
+
+impl Cache {
+    fn get(&mut self, number: u32, room: usize) -> Option<Arc<Block>> {
+        if let Some(block) = self.recent.get(&number) {
+            return Some(Arc::clone(block));
+        }
+        let block = self.before.remove(&number)?;
+        self.put(number, Arc::clone(&block), room);
+        Some(block)
+    }
+
+    fn put(&mut self, number: u32, block: Arc<Block>, room: usize) {
+        if self.recent.len() >= room {
+            self.before = std::mem::take(&mut self.recent);
+        }
+        self.before.remove(&number);
+        self.recent.insert(number, block);
+    }
+}
+
+/// A graph's in-memory hash index. With it, opening a later snapshot need not read the recent entries.
+#[derive(Clone, Debug)]
+pub struct RecentHashes {
+    hashes: Hashes,
+    length: Index,
+}
+
+impl RecentHashes {
+    /// The number of entries that the graph had.
+    pub fn length(&self) -> Index {
+        self.length
+    }
+}
+
+#[derive(Clone)]
+pub struct Graph {
+    /// Its own tables.
+    pages: Pages,
+    length: Index,
+    /// The block of the last entry.
+    last: Arc<Block>,
+    cache: RefCell<Cache>,
+    /// How many blocks are at hand, and up to as many again.
+    room: usize,
+    hashes: Hashes,
+    branches: Vec<Branch>,
+    logs: BTreeMap<LogId, Log>,
+    /// Where logs fork: by sequence number the entries that follow one and the same.
+    forks: BTreeMap<LogId, BTreeMap<u64, BTreeSet<Index>>>,
+    /// Entries without children.
+    heads: BTreeSet<Index>,
+    /// Entries that are understood, without children that are: what our own entries build upon.
+    tips: BTreeSet<Index>,
+    /// Entries of each kind of verdict that needs attention.
+    pub deferred: BTreeSet<Index>,
+    pub rejected: u64,
+    digest: Cell<Option<Digest>>,
+    /// Branches that grew since the last step.
+    grown: BTreeSet<u32>,
+    /// Branches whose last entry before the block of the last one has no signature: see `bodies`.
+    open: BTreeSet<u32>,
+    /// Bodies that were read last.
+    bodies: RefCell<(u32, Arc<[Said]>)>,
+}
+
+impl Default for Graph {
+    fn default() -> Self {
+        Self::new(Arc::new(Memory::default()), usize::MAX)
+    }
+}
+
+fn block_key(number: u32) -> [u8; 4] {
+    number.to_be_bytes()
+}
+
+impl Graph {
+    /// An empty one. `room` says how many entries may be at hand: more is quicker, and less needs less memory.
+    pub(crate) fn new(disk: Arc<dyn Disk>, room: usize) -> Self {
+        Self {
+            pages: Pages::new(disk),
+            length: 0,
+            last: Arc::default(),
+            cache: RefCell::default(),
+            room: (room / BLOCK as usize / 2).max(2),
+            hashes: Hashes::new(room, 0, 0),
+            branches: Vec::new(),
+            logs: BTreeMap::new(),
+            forks: BTreeMap::new(),
+            heads: BTreeSet::new(),
+            tips: BTreeSet::new(),
+            deferred: BTreeSet::new(),
+            rejected: 0,
+            digest: Cell::new(None),
+            grown: BTreeSet::new(),
+            open: BTreeSet::new(),
+            bodies: RefCell::default(),
+        }
+    }
+
+    /// Reads what is on the disk, which is little: see above. Which entries are deferred has to be said afterwards.
+    ///
+    /// # Errors
+    /// What doesn't fit together.
+    pub(crate) fn load(&mut self, room: usize) -> Result<(), String> {
+        if let Some(stored) = self.load_branches()? {
+            self.index_hashes(Hashes::new(room, stored, self.length), stored);
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::load`], with the hash index of an earlier state of the same disk.
+    pub(crate) fn load_with(&mut self, recent: &RecentHashes) -> Result<(), String> {
+        self.load_branches()?;
+        if self.length < recent.length {
+            return Err("the snapshot is older than the request".into());
+        }
+        self.index_hashes(recent.hashes.clone(), recent.length);
+        Ok(())
+    }
+
+    pub fn recent_hashes(&self) -> RecentHashes {
+        RecentHashes { hashes: self.hashes.clone(), length: self.length }
+    }
+
+    fn index_hashes(&mut self, hashes: Hashes, first: Index) {
+        self.hashes = hashes;
+        for at in first..self.length {
+            self.hashes.add(self.node(at).hash, at);
+        }
+    }
+
+    /// Returns the number of entries whose hashes are indexed on disk, unless the log is empty.
+    fn load_branches(&mut self) -> Result<Option<Index>, String> {
+        let stored: Stored = self.pages.read_as(Table::Meta, GRAPH.as_bytes()).unwrap_or_default();
+        let Stored { length, heads, tips, rejected, open, hashes } = stored;
+        let mut branches: Vec<Branch> = Vec::new();
+        let mut is_sound = hashes <= length;
+        self.pages.each(Table::Branches, &[], |_, row| {
+            let branch = postcard::from_bytes::<Branch>(row).ok();
+            let branch = branch.filter(|it| {
+                let count = it.count as usize;
+                let rest = count.checked_sub(it.latest.len()).map(|it| it as u32 % CHAIN);
+                let all = [it.first, it.last].into_iter().chain(it.after);
+                count > 0
+                    && rest == Some(0)
+                    && all.chain(it.latest.iter().copied()).all(|at| at < length)
+            });
+            is_sound &= branch.is_some();
+            branches.extend(branch);
+            is_sound
+        });
+        let held: u64 = branches.iter().map(|it| u64::from(it.count)).sum();
+        is_sound &= held == u64::from(length) && heads.iter().chain(&tips).all(|it| *it < length);
+        if !is_sound {
+            return Err("the log's metadata is inconsistent".into());
+        }
+        if length == 0 {
+            return Ok(None);
+        }
+        (self.length, self.heads, self.tips, self.rejected) = (length, heads, tips, rejected);
+        for (number, branch) in (0..).zip(&branches) {
+            let log = self.logs.entry(branch.log).or_default();
+            log.branches.push(number);
+            log.length = log.length.max(branch.seq + u64::from(branch.count) - 1);
+        }
+        (self.branches, self.open) = (branches, open);
+        self.last = self.read((length - 1) / BLOCK)?;
+        let forked = self.logs.values().filter(|log| log.branches.len() > 1);
+        for number in forked.flat_map(|log| log.branches.clone()).collect::<Vec<_>>() {
+            let Branch { log, seq, after, first, .. } = self.branches[number as usize];
+            self.note_fork(log, seq, after, first);
+        }
+        Ok(Some(hashes))
+    }
+
+    pub fn len(&self) -> Index {
+        self.length
+    }
+
+    // ---- Blocks ----
+
+    fn last_block(&self) -> u32 {
+        self.last.first() / BLOCK
+    }
+
+    fn read(&self, number: u32) -> Result<Arc<Block>, String> {
+        let row = self.pages.read(Table::Entries, &block_key(number));
+        let first = number * BLOCK;
+        let block = row.and_then(|row| Block::decode(first, &row));
+        let length = BLOCK.min(self.length - first);
+        let is_whole = |it: &Block| {
+            let is_known = |node: &Node| (node.branch as usize) < self.branches.len();
+            it.len() == length && it.nodes().iter().all(is_known)
+        };
+        let block = block.filter(is_whole);
+        block.map(Arc::new).ok_or_else(|| format!("cannot read the entries starting at {first}"))
+    }
+
+    fn block(&self, number: u32) -> Arc<Block> {
+        if number == self.last_block() {
+            return Arc::clone(&self.last);
+        }
+        if let Some(block) = self.cache.borrow_mut().get(number, self.room) {
+            return block;
+        }
+        let block = self.read(number).unwrap_or_else(|_| {
+            // What follows from it is never seen by anybody.
+            self.pages.noted::<()>(Err(DiskError::damaged(Table::Entries)));
+            Arc::new(Block::unreadable(number * BLOCK))
+        });
+        self.cache.borrow_mut().put(number, Arc::clone(&block), self.room);
+        block
+    }
+
+    pub fn node(&self, index: Index) -> At {
+        let block = self.block(index / BLOCK);
+        let Some(node) = block.at(index) else { unreachable!("entry {index} is missing") };
+        node
+    }
+
+    /// The last entry's block is full: it goes to the disk, and a new one begins.
+    fn turn(&mut self) {
+        let number = self.last_block();
+        let full = std::mem::replace(&mut self.last, Arc::new(Block::new(self.length)));
+        self.pages.put(Table::Entries, &block_key(number), full.encode());
+        self.cache.borrow_mut().put(number, full, self.room);
+        self.bind(number);
+    }
+
+    /// What is to be stored since the last step.
+    ///
+    /// # Errors
+    /// Why nothing must be, as something could not be read.
+    pub fn save(&mut self) -> Result<Vec<Write>, DiskError> {
+        if !self.grown.is_empty() {
+            let number = self.last_block();
+            self.pages.put(Table::Entries, &block_key(number), self.last.encode());
+            self.hashes.save(&mut self.pages, self.length);
+        }
+        for number in std::mem::take(&mut self.grown) {
+            let branch = &self.branches[number as usize];
+            self.pages.put_as(Table::Branches, &number.to_be_bytes(), branch);
+        }
+        if self.pages.len() > 0 {
+            let stored = Stored {
+                length: self.length,
+                heads: self.heads.clone(),
+                tips: self.tips.clone(),
+                rejected: self.rejected,
+                open: self.open.clone(),
+                hashes: self.hashes.stored(),
+            };
+            self.pages.put_as(Table::Meta, GRAPH.as_bytes(), &stored);
+        }
+        self.pages.take()
+    }
+
+    /// How many rows wait to be stored.
+    pub fn unstored(&self) -> usize {
+        self.pages.len()
+    }
+
+    // ---- Finding entries ----
+
+    fn find(&self, prefix: &[u8]) -> Option<Index> {
+        let found = self.hashes.find(&self.pages, prefix).into_iter();
+        found.filter(|at| *at < self.length).find(|at| self.node(*at).hash.0.starts_with(prefix))
+    }
+
+    pub fn index(&self, hash: &EntryHash) -> Option<Index> {
+        self.find(&hash.0)
+    }
+
+    /// The entry whose hash begins so.
+    pub fn index_by_prefix(&self, prefix: &[u8; 16]) -> Option<Index> {
+        self.find(prefix)
+    }
+
+    /// The first entries of the histories of a log that part at this place.
+    pub fn histories_at(&self, log: &LogId, seq: u64) -> Vec<Index> {
+        let at = self.forks.get(log).and_then(|forks| forks.get(&seq));
+        at.into_iter().flatten().copied().collect()
+    }
+
+    /// How many histories all logs have.
+    pub fn histories(&self) -> usize {
+        self.branches.len()
+    }
+
+    /// How long a log is, along its longest branch.
+    pub(crate) fn length(&self, log: &LogId) -> u64 {
+        self.logs.get(log).map_or(0, |log| log.length)
+    }
+
+    pub fn log_of(&self, node: &Node) -> LogId {
+        self.branches[node.branch as usize].log
+    }
+
+    pub fn author(&self, at: Index) -> OfficeId {
+        self.log_of(&self.node(at)).author
+    }
+
+    /// The last entry of a log, if it has one history.
+    pub fn last(&self, log: &LogId) -> Option<Line> {
+        match self.logs.get(log)?.branches[..] {
+            [branch] => Some(self.branches[branch as usize].line()),
+            _ => None,
+        }
+    }
+
+    /// The lowest place at which a log forks.
+    pub fn first_fork(&self, log: &LogId) -> Option<u64> {
+        self.forks.get(log)?.first_key_value().map(|it| *it.0)
+    }
+
+    /// The places at which logs fork.
+    pub fn forks(&self) -> impl Iterator<Item = (LogId, u64)> {
+        self.forks.iter().flat_map(|(log, at)| at.keys().map(|seq| (*log, *seq)))
+    }
+
+    pub(crate) fn is_forked(&self, log: &LogId) -> bool {
+        self.forks.contains_key(log)
+    }
+
+    /// Where what an entry builds upon is, if all of it is here: the one before it in its log comes first.
+    pub(crate) fn parents_of(
+        &self,
+        seq: u64,
+        prev: &EntryHash,
+        parents: &[EntryHash],
+    ) -> Option<Box<[Index]>> {
+        let own = (seq > 1).then_some(prev);
+        own.into_iter().chain(parents).map(|hash| self.index(hash)).collect()
+    }
+
+    fn branches_of(&self, office: OfficeId) -> impl Iterator<Item = u32> {
+        let log = |incarnation| LogId { author: office, incarnation: Incarnation(incarnation) };
+        let logs = self.logs.range(log(0)..=log(u64::MAX));
+        logs.flat_map(|(_, log)| &log.branches).copied()
+    }
+
+    /// The last entries of an office's logs: all that it wrote is below them.
+    pub fn last_of(&self, office: OfficeId) -> impl Iterator<Item = Index> {
+        self.branches_of(office).map(|branch| self.branches[branch as usize].last)
+    }
+
+    /// All that an office wrote, history by history.
+    pub fn entries_of(&self, office: OfficeId) -> impl Iterator<Item = Index> {
+        self.branches_of(office).flat_map(move |branch| {
+            let chains = 0..=self.branches[branch as usize].count / CHAIN;
+            chains.flat_map(move |number| self.chain(branch, number))
+        })
+    }
+
+    /// Whether another entry follows this one in its log already; if there is none before it, whether the log has begun.
+    pub(crate) fn is_followed(&self, log: &LogId, prev: Option<Index>) -> bool {
+        match prev.map(|prev| self.node(prev)) {
+            Some(prev) => self.branches[prev.branch as usize].count != prev.nth + 1,
+            None => self.logs.contains_key(log),
+        }
+    }
+
+    /// Heads as hashes, sorted.
+    pub fn heads(&self) -> Vec<EntryHash> {
+        let mut heads: Vec<_> = self.heads.iter().map(|index| self.node(*index).hash).collect();
+        heads.sort();
+        heads
+    }
+
+    /// What an entry of ours builds upon.
+    pub fn tips(&self) -> impl Iterator<Item = Index> {
+        self.tips.iter().copied()
+    }
+
+    // ---- Adding entries ----
+
+    /// Adds an entry whose parents are here; the one before it in the log is the first of them.
+    pub fn append(&mut self, header: &Header, parents: Box<[Index]>) -> Index {
+        if self.last.len() == BLOCK {
+            self.turn();
+        }
+        let index = self.length;
+        let Header { hash, log, seq, time, rules, kind, counter, verdict, .. } = *header;
+        let prev = (seq > 1).then(|| parents.first().copied()).flatten();
+        let branch = match prev {
+            Some(prev) if !self.is_followed(&log, Some(prev)) => self.node(prev).branch,
+            _ => {
+                self.branches.push(Branch {
+                    log,
+                    first: index,
+                    after: prev,
+                    seq,
+                    count: 0,
+                    last: index,
+                    hash,
+                    latest: Vec::new(),
+                    dates: Dates::default(),
+                    all_dates: Dates::default(),
+                });
+                let branch = self.branches.len() as u32 - 1;
+                self.logs.entry(log).or_default().branches.push(branch);
+                branch
+            }
+        };
+        let nth = self.branches[branch as usize].count;
+        self.extend(branch, index, hash, time);
+        let known = self.logs.entry(log).or_default();
+        known.length = known.length.max(seq);
+        if seq == 1 || prev.is_some_and(|prev| self.node(prev).branch != branch) {
+            self.note_fork(log, seq, prev, index);
+        }
+        for parent in &parents {
+            self.heads.remove(parent);
+        }
+        self.heads.insert(index);
+        self.hashes.add(hash, index);
+        let depth =
+            parents.iter().map(|it| self.node(*it).depth.saturating_add(1)).max().unwrap_or(0);
+        let node =
+            Node { hash, branch, nth, seq, depth, parents, time, rules, kind, counter, verdict };
+        let place = |at| {
+            let node = self.node(at);
+            (node.branch, node.nth)
+        };
+        let clock = |at| self.block(at / BLOCK).clock(at);
+        let (under, before) = self.last.below(&node.parents, place, clock);
+        Arc::make_mut(&mut self.last).push(node, under, before);
+        self.length += 1;
+        self.count(index, verdict);
+        self.build_upon(index);
+        self.digest.set(None);
+        index
+    }
+
+    /// Remembers where several entries follow one.
+    fn note_fork(&mut self, log: LogId, seq: u64, prev: Option<Index>, new: Index) {
+        // They are the first of their branches, or come right after it in its own.
+        let branches = self.logs[&log].branches.iter().map(|it| &self.branches[*it as usize]);
+        let firsts = branches.filter(|it| it.seq == seq && it.after == prev).map(|it| it.first);
+        let next = prev.and_then(|prev| {
+            let node = self.node(prev);
+            self.nth(node.branch, node.nth + 1)
+        });
+        let all: BTreeSet<Index> = firsts.chain(next).chain([new]).collect();
+        if all.len() > 1 {
+            self.forks.entry(log).or_default().entry(seq).or_default().extend(all);
+        }
+    }
+
+    /// An entry counts for something else than before.
+    pub fn set_verdict(&mut self, index: Index, verdict: Verdict) {
+        let before = self.node(index).verdict;
+        let number = index / BLOCK;
+        if number == self.last_block() {
+            Arc::make_mut(&mut self.last).set_verdict(index, verdict);
+            self.pages.put(Table::Entries, &block_key(number), self.last.encode());
+        } else {
+            let mut block = self.block(number);
+            Arc::make_mut(&mut block).set_verdict(index, verdict);
+            self.pages.put(Table::Entries, &block_key(number), block.encode());
+            self.cache.borrow_mut().put(number, block, self.room);
+        }
+        match before {
+            Verdict::Deferred => drop(self.deferred.remove(&index)),
+            Verdict::Rejected(_) => self.rejected -= 1,
+            Verdict::Accepted => {}
+        }
+        self.count(index, verdict);
+        // What builds upon it was not understood either, and is not yet.
+        if before == Verdict::Deferred {
+            self.build_upon(index);
+        }
+    }
+
+    fn count(&mut self, index: Index, verdict: Verdict) {
+        match verdict {
+            Verdict::Deferred => drop(self.deferred.insert(index)),
+            Verdict::Rejected(_) => self.rejected += 1,
+            Verdict::Accepted => {}
+        }
+    }
+
+    /// An entry that is understood is built upon, and its parents only through it.
+    fn build_upon(&mut self, index: Index) {
+        let node = self.node(index);
+        if node.verdict != Verdict::Deferred {
+            for parent in &node.parents {
+                self.tips.remove(parent);
+            }
+            self.tips.insert(index);
+        }
+    }
+
+    // ---- What lies below what ----
+
+    /// How many entries of a branch are below this one, or are it.
+    fn knows(&self, at: Index, branch: u32) -> u32 {
+        self.block(at / BLOCK).knows(at, branch)
+    }
+
+    /// Whether `old` is an ancestor of one of these, or is one.
+    pub fn is_ancestor(&self, old: Index, tips: &[Index]) -> bool {
+        if tips.iter().all(|tip| *tip < old) {
+            return false;
+        }
+        let node = self.node(old);
+        tips.iter().any(|tip| self.knows(*tip, node.branch) > node.nth)
+    }
+
+    /// Of what was said of one thing what stands: it counts, and nothing else that counts was said over it.
+    pub fn standing<'a, T>(&self, said: &'a BTreeMap<Index, T>) -> Vec<&'a T> {
+        let counts = |it: &(&Index, &T)| self.node(*it.0).verdict == Verdict::Accepted;
+        let said: Vec<(&Index, &'a T)> = said.iter().filter(counts).collect();
+        let is_last =
+            |at: Index| !said.iter().any(|(new, _)| **new != at && self.is_ancestor(at, &[**new]));
+        said.iter().filter(|it| is_last(*it.0)).map(|it| it.1).collect()
+    }
+
+    /// What is below these, or is one of them.
+    pub fn clock(&self, heads: impl IntoIterator<Item = Index>) -> Clock {
+        let mut clock = Clock::new();
+        for head in heads {
+            raise(&mut clock, &self.block(head / BLOCK).clock(head));
+        }
+        clock
+    }
+
+    /// All that is held.
+    pub fn now(&self) -> Clock {
+        (0..).zip(self.branches.iter().map(|branch| branch.count)).collect()
+    }
+
+    /// Those that a clock counts, without children that it counts.
+    pub fn heads_of(&self, clock: &Clock) -> Vec<Index> {
+        let last = |(branch, count): (&u32, &u32)| self.nth(*branch, count.checked_sub(1)?);
+        let last: Vec<Index> = clock.iter().filter_map(last).collect();
+        let mut covered = BTreeSet::new();
+        for at in &last {
+            let own = self.node(*at).branch;
+            let below = self.clock([*at]).into_iter();
+            let all_of = |it: &(u32, u32)| it.0 != own && clock.get(&it.0) == Some(&it.1);
+            covered.extend(below.filter(all_of).map(|it| it.0));
+        }
+        last.into_iter().filter(|at| !covered.contains(&self.node(*at).branch)).collect()
+    }
+
+    /// Whether an entry is among those that a clock counts.
+    pub fn is_in(&self, at: Index, clock: &Clock) -> bool {
+        let node = self.node(at);
+        clock.get(&node.branch).is_some_and(|count| *count > node.nth)
+    }
+
+    /// The first entry of an office, in each of its histories, that has this one below it or is it.
+    pub fn first_descendant(&self, office: OfficeId, at: Index) -> impl Iterator<Item = Index> {
+        let (branch, nth) = {
+            let node = self.node(at);
+            (node.branch, node.nth)
+        };
+        let knows = move |it: Index| it >= at && self.knows(it, branch) > nth;
+        self.branches_of(office).filter_map(move |own| {
+            let count = self.branches[own as usize].count;
+            let (mut before, mut after) = (0, count);
+            while before < after {
+                let middle = before + (after - before) / 2;
+                match self.nth(own, middle).is_some_and(knows) {
+                    true => after = middle,
+                    false => before = middle + 1,
+                }
+            }
+            let first = self.nth(own, before)?;
+            // Which history goes on in a branch and which begins one is a matter of what came first.
+            let node = self.node(first);
+            let before = node.parents.first().filter(|_| node.seq > 1);
+            before.is_none_or(|it| !knows(*it)).then_some(first)
+        })
+    }
+
+    /// The digest of the frontier: SHA-256 over its lines, sorted by log.
+    pub fn digest(&self) -> Digest {
+        if let Some(digest) = self.digest.get() {
+            return digest;
+        }
+        let mut sha = Sha256::new();
+        sha.update(b"fasti/frontier/1\0");
+        for Line { log, seq, hash } in self.lines_since(0) {
+            sha.update(log.author.0);
+            sha.update(log.incarnation.0.to_be_bytes());
+            sha.update(seq.to_be_bytes());
+            sha.update(hash.0);
+        }
+        let digest = Digest(sha.finalize().into());
+        self.digest.set(Some(digest));
+        digest
+    }
+
+    /// The lines of the logs that grew from this index on: one for each history. Sorted by log, then by
+    /// sequence number, then by hash.
+    pub(crate) fn lines_since(&self, index: Index) -> Vec<Line> {
+        let grown = self.branches.iter().filter(|branch| branch.last >= index);
+        let mut lines: Vec<_> = grown.map(Branch::line).collect();
+        lines.sort_by_key(|line| (line.log, line.seq, line.hash));
+        lines
+    }
+
+    /// What was asked for of that which was held when there were `end` entries: each log from a sequence number on.
+    pub(crate) fn wanted(&self, from: &[(LogId, u64)], end: Index) -> Wanted {
+        let mut wanted = Wanted { first: end, end: end.min(self.length), from: Clock::new() };
+        for (log, seq) in from {
+            for branch in self.logs.get(log).into_iter().flat_map(|log| &log.branches) {
+                let begins = self.branches[*branch as usize].seq;
+                let nth = u32::try_from(seq.saturating_sub(begins)).unwrap_or(u32::MAX);
+                let Some(first) = self.nth(*branch, nth).filter(|it| *it < end) else { continue };
+                wanted.first = wanted.first.min(first);
+                let known = wanted.from.entry(*branch).or_insert(nth);
+                *known = nth.min(*known);
+            }
+        }
+        wanted
+    }
+}
+
+/// What a peer wants of the local log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Wanted {
+    /// Nothing before this index.
+    pub(super) first: Index,
+    /// And nothing from this one on.
+    pub(super) end: Index,
+    /// Of each branch the entries from here on.
+    pub(super) from: Clock,
+}
+
+impl Wanted {
+    /// Whether nothing is.
+    pub fn is_empty(&self) -> bool {
+        self.from.is_empty()
+    }
+
+    /// Forgets one of the logs.
+    pub fn skip_one(&mut self) {
+        self.from.pop_first();
+    }
+}

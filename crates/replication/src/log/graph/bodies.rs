@@ -1,0 +1,187 @@
+//! What entries say, apart from their places: a row for each entry of the last block, and one for each block before that, so
+//! that like compresses with like.
+//!
+//! A signature speaks for all entries of its log before it. So of those in a block only the last of each log need to stay;
+//! as far as what is between two places where every log ends signed still fits into a chunk (see `chunks`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use fasti_base::disk::Table;
+use serde::{Deserialize, Serialize};
+
+use crate::log::block::{BLOCK, Index};
+use crate::log::entry::{About, Body, Erased, Signature};
+use crate::log::graph::Graph;
+
+/// Bytes of bodies between two places where every log ends signed, as far as it is us who make them.
+const STRETCH_BYTES_MAX: usize = 64 * 1024;
+
+/// Longest row of bodies: what a backup has room for.
+const ROW_BYTES_MAX: usize = 1024 * 1024;
+
+/// A key in [`Table::Meta`]: how often a stored body was erased or filled in. Absent means zero.
+pub(in crate::log) const REPLACED: &[u8] = b"replaced bodies";
+
+/// What an entry says, who vouches for it and what it is about.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Said {
+    pub signature: Option<Signature>,
+    pub about: About,
+    pub body: Result<Body, Erased>,
+}
+
+/// A row in [`Table::Bodies`], by the number of the block: like by like.
+#[derive(Default, Serialize, Deserialize)]
+struct Columns<'a> {
+    signatures: BTreeMap<u8, Signature>,
+    abouts: Vec<About>,
+    erased: BTreeMap<u8, Erased>,
+    /// From here on of those that were not erased.
+    salts: Vec<[u8; 16]>,
+    #[serde(borrow)]
+    people: Vec<&'a str>,
+    #[serde(borrow)]
+    statements: Vec<&'a [u8]>,
+}
+
+fn encode(all: &[Said]) -> Vec<u8> {
+    let mut columns = Columns::default();
+    for (place, Said { signature, about, body }) in (0..).zip(all) {
+        columns.signatures.extend(signature.map(|it| (place, it)));
+        columns.abouts.push(*about);
+        match body {
+            Ok(Body { salt, person, statement }) => {
+                columns.salts.push(*salt);
+                columns.people.push(person);
+                columns.statements.push(statement);
+            }
+            Err(erased) => drop(columns.erased.insert(place, *erased)),
+        }
+    }
+    postcard::to_stdvec(&columns).unwrap_or_default()
+}
+
+pub(in crate::log) fn decode(row: &[u8]) -> Option<Arc<[Said]>> {
+    let (Columns { mut signatures, abouts, erased, salts, people, statements }, []) =
+        postcard::take_from_bytes(row).ok()?
+    else {
+        return None;
+    };
+    let count = abouts.len().checked_sub(erased.len())?;
+    if abouts.len() != BLOCK as usize || [salts.len(), people.len(), statements.len()] != [count; 3]
+    {
+        return None;
+    }
+    let mut bodies = salts.into_iter().zip(people).zip(statements);
+    let said = (0..).zip(abouts).map(|(place, about)| {
+        let body = match erased.get(&place) {
+            Some(erased) => Err(*erased),
+            None => {
+                let ((salt, person), statement) = bodies.next()?;
+                Ok(Body { salt, person: person.into(), statement: statement.to_vec() })
+            }
+        };
+        Some(Said { signature: signatures.remove(&place), about, body })
+    });
+    said.collect()
+}
+
+impl Graph {
+    /// Keeps what an entry says that was added just now.
+    pub fn say(&mut self, at: Index, said: &Said) {
+        self.pages.put_as(Table::Young, &at.to_be_bytes(), said);
+    }
+
+    /// Signs the last entry, and so those of its log before it.
+    pub(crate) fn sign(&mut self, at: Index, signature: Signature) {
+        let key = at.to_be_bytes();
+        if let Some(said) = self.pages.read_as::<Said>(Table::Young, &key) {
+            self.pages.put_as(Table::Young, &key, &Said { signature: Some(signature), ..said });
+        }
+    }
+
+    /// What an entry says.
+    pub fn said(&self, at: Index) -> Option<Said> {
+        if let Some(said) = self.pages.read_as(Table::Young, &at.to_be_bytes()) {
+            return Some(said);
+        }
+        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
+        let (known, bodies) = &mut *self.bodies.borrow_mut();
+        if bodies.is_empty() || *known != number {
+            let row = self.pages.read(Table::Bodies, &number.to_be_bytes())?;
+            (*known, *bodies) = (number, self.pages.sound(Table::Bodies, decode(&row))?);
+        }
+        bodies.get(place).cloned()
+    }
+
+    /// The same without what lies around it; none if it was erased.
+    pub fn body(&self, at: Index) -> Option<Body> {
+        self.said(at)?.body.ok()
+    }
+
+    /// Puts the body of an entry in place of the commitment to it, or the other way round.
+    pub(crate) fn replace_body(
+        &mut self,
+        at: Index,
+        change: impl FnOnce(&mut Result<Body, Erased>),
+    ) {
+        let replaced: u64 = self.pages.read_as(Table::Meta, REPLACED).unwrap_or_default();
+        self.pages.put_as(Table::Meta, REPLACED, &replaced.wrapping_add(1));
+        let key = at.to_be_bytes();
+        if let Some(mut said) = self.pages.read_as::<Said>(Table::Young, &key) {
+            change(&mut said.body);
+            self.pages.put_as(Table::Young, &key, &said);
+            return;
+        }
+        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
+        let Some(row) = self.pages.read(Table::Bodies, &number.to_be_bytes()) else { return };
+        let Some(all) = self.pages.sound(Table::Bodies, decode(&row)) else { return };
+        let mut all = all.to_vec();
+        change(&mut all[place].body);
+        self.pages.put(Table::Bodies, &number.to_be_bytes(), encode(&all));
+        *self.bodies.borrow_mut() = Default::default();
+    }
+
+    /// Puts into one row what the entries of a full block say, unless that would be too long.
+    pub(super) fn bind(&mut self, number: u32) {
+        let entries = || number * BLOCK..(number + 1) * BLOCK;
+        let all = entries().map(|at| self.pages.read_as(Table::Young, &at.to_be_bytes()));
+        let Some(mut all) = all.collect::<Option<Vec<Said>>>() else { return };
+        let branches: Vec<u32> = entries().map(|at| self.node(at).branch).collect();
+        let bytes = thin_out(&mut all, &branches, &mut self.open);
+        if bytes > ROW_BYTES_MAX {
+            return;
+        }
+        entries().for_each(|at| self.pages.remove(Table::Young, &at.to_be_bytes()));
+        self.pages.put(Table::Bodies, &number.to_be_bytes(), encode(&all));
+    }
+}
+
+/// Leaves out signatures that later ones speak for. `open` has the branches that go on from an entry without a signature:
+/// before these, and then after them. Says how long they are.
+fn thin_out(all: &mut [Said], branches: &[u32], open: &mut BTreeSet<u32>) -> usize {
+    let bytes = all.iter().map(|it| it.body.as_ref().map_or(32, Body::size)).sum();
+    let mut cuts = Vec::from_iter(open.is_empty().then_some(0));
+    for (place, (said, branch)) in all.iter().zip(branches).enumerate() {
+        match said.signature {
+            Some(_) => open.remove(branch),
+            None => open.insert(*branch),
+        };
+        cuts.extend(open.is_empty().then_some(place + 1));
+    }
+    let (Some(first), Some(last)) = (cuts.first().copied(), cuts.last().copied()) else {
+        return bytes;
+    };
+    if bytes > STRETCH_BYTES_MAX {
+        return bytes;
+    }
+    let stretch = &mut all[first..last];
+    let mut signed = BTreeSet::new();
+    for (said, branch) in stretch.iter_mut().zip(&branches[first..last]).rev() {
+        if said.signature.is_some() && !signed.insert(*branch) {
+            said.signature = None;
+        }
+    }
+    bytes
+}

@@ -1,0 +1,94 @@
+//! Random causal histories, for the tests of the graph and of the state that depends on it.
+#![allow(clippy::unwrap_used)]
+
+use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId};
+use fasti_base::time::Rng;
+
+use super::{Graph, Index};
+use crate::log::row::Header;
+use crate::statement::EDIT;
+
+/// Entries that somebody could write, in the order in which they were written.
+#[derive(Default)]
+pub struct History {
+    pub headers: Vec<Header>,
+    /// Which lies before each in its log, and on which others it builds.
+    pub(super) prev: Vec<Option<usize>>,
+    parents: Vec<Vec<usize>>,
+    /// Places of all that is below each, itself included: a bit for each.
+    pub under: Vec<u128>,
+}
+
+pub fn roll(rng: &mut Rng, below: usize) -> usize {
+    (rng.next() % below as u64) as usize
+}
+
+pub fn places(bits: u128) -> impl Iterator<Item = usize> {
+    (0..128).filter(move |at| bits >> at & 1 == 1)
+}
+
+impl History {
+    /// Four authors with two logs each, who know of some of what others wrote. Now and then one signs another history.
+    pub fn random(rng: &mut Rng, length: usize) -> Self {
+        let mut history = Self::default();
+        for _ in 0..length {
+            let author = OfficeId([roll(rng, 4) as u8; 32]);
+            let log = LogId { author, incarnation: Incarnation(rng.next() % 2) };
+            let own = (0..history.headers.len()).filter(|at| history.headers[*at].log == log);
+            let own: Vec<usize> = own.collect();
+            let prev = match own.last() {
+                Some(_) if roll(rng, 8) == 0 => own.get(roll(rng, own.len() + 1)).copied(),
+                last => last.copied(),
+            };
+            let mut known = prev.map_or(0, |prev| history.under[prev]);
+            for at in 0..history.headers.len() {
+                if roll(rng, 4) == 0 {
+                    known |= history.under[at];
+                }
+            }
+            history.add(rng, log, prev, known);
+        }
+        history
+    }
+
+    fn add(&mut self, rng: &mut Rng, log: LogId, prev: Option<usize>, known: u128) {
+        let at = self.headers.len();
+        let mut hash = [0; 32];
+        hash.chunks_exact_mut(8).for_each(|part| part.copy_from_slice(&rng.next().to_be_bytes()));
+        let is_head = |at: &usize| places(known).all(|o| o == *at || self.under[o] >> at & 1 == 0);
+        let parents = places(known).filter(|at| Some(*at) != prev).filter(is_head);
+        self.parents.push(parents.collect());
+        self.prev.push(prev);
+        let seq = prev.map_or(0, |prev| self.headers[prev].seq) + 1;
+        let header = Header::bare(EntryHash(hash), log, seq);
+        // Clocks are corrected now and then.
+        let time = at as i64 + i64::from(hash[0] % 8);
+        self.headers.push(Header { time, kind: EDIT, ..header });
+        self.under.push(known | 1 << at);
+    }
+
+    /// Some order in which they can come.
+    pub fn order(&self, rng: &mut Rng) -> Vec<usize> {
+        let (mut order, mut held) = (Vec::new(), 0_u128);
+        while order.len() < self.headers.len() {
+            let is_ready =
+                |at: &usize| held >> at & 1 == 0 && self.under[*at] & !held & !(1 << at) == 0;
+            let ready: Vec<usize> = (0..self.headers.len()).filter(is_ready).collect();
+            let next = ready[roll(rng, ready.len())];
+            held |= 1 << next;
+            order.push(next);
+        }
+        order
+    }
+
+    /// What an entry builds upon, where all of that is held.
+    pub fn parents(&self, graph: &Graph, at: usize) -> Box<[Index]> {
+        let parents = self.prev[at].iter().chain(&self.parents[at]);
+        parents.map(|it| graph.index(&self.headers[*it].hash).unwrap()).collect()
+    }
+}
+
+pub(crate) fn append(graph: &mut Graph, history: &History, at: usize) -> Index {
+    let parents = history.parents(graph, at);
+    graph.append(&history.headers[at], parents)
+}

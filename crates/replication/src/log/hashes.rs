@@ -1,0 +1,143 @@
+//! Finding entries by their hashes. Those that came last are at hand; when there are too many, they go to the disk by the
+//! beginning of their hashes, so that neighbours go together: each costs a fraction of a page, and no step has to write
+//! many.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use fasti_base::disk::{Pages, Table};
+use fasti_base::ids::EntryHash;
+
+use crate::log::block::Index;
+
+/// What a row in [`Table::Hashes`] has of each entry: four bytes of its hash after the two that are the key, and its index.
+const PLACE: usize = 8;
+
+/// See above.
+#[derive(Clone, Debug)]
+pub(crate) struct Hashes {
+    /// By the hash's first byte. Clones share these maps, and a write copies only the one that it changes.
+    young: BTreeMap<u8, Arc<BTreeMap<EntryHash, Index>>>,
+    /// The number of entries in `young`.
+    count: usize,
+    /// How many of them may be at hand.
+    room: usize,
+    /// Where in the order of hashes the next ones go.
+    next: u32,
+    /// All entries before this one are on the disk.
+    stored: Index,
+    /// And all before this one, once the present round is over.
+    round: Index,
+    /// Whether any is.
+    is_used: bool,
+    /// Whether the present round must end with the next save. Each start begins a new round, so on a node that is
+    /// restarted often none would end, and each start would read more entries.
+    is_overdue: bool,
+}
+
+fn bucket(hash: &EntryHash) -> [u8; 2] {
+    [hash.0[0], hash.0[1]]
+}
+
+impl Hashes {
+    /// After a start all entries from `stored` on have to be added again.
+    pub(crate) fn new(room: usize, stored: Index, length: Index) -> Self {
+        let is_used = stored > 0;
+        let is_overdue = length.saturating_sub(stored) as usize > room;
+        Self {
+            young: BTreeMap::new(),
+            count: 0,
+            room,
+            next: 0,
+            stored,
+            round: length,
+            is_used,
+            is_overdue,
+        }
+    }
+
+    pub(crate) fn stored(&self) -> Index {
+        self.stored
+    }
+
+    pub(crate) fn add(&mut self, hash: EntryHash, at: Index) {
+        let shard = Arc::make_mut(self.young.entry(hash.0[0]).or_default());
+        self.count += usize::from(shard.insert(hash, at).is_none());
+    }
+
+    fn young_from(&self, first: EntryHash) -> impl Iterator<Item = (&EntryHash, &Index)> {
+        self.young.range(first.0[0]..).flat_map(move |(_, shard)| shard.range(first..))
+    }
+
+    /// The entries whose hashes may begin so, with 6 bytes at least.
+    pub(crate) fn find(&self, pages: &Pages, prefix: &[u8]) -> Vec<Index> {
+        let mut first = EntryHash([0; 32]);
+        first.0[..prefix.len()].copy_from_slice(prefix);
+        let young = self.young_from(first).take_while(|it| it.0.0.starts_with(prefix));
+        let mut found: Vec<Index> = young.map(|it| *it.1).collect();
+        if found.is_empty() && self.is_used {
+            let row = pages.read(Table::Hashes, &prefix[..2]).unwrap_or_default();
+            let (places, _) = row.as_chunks::<PLACE>();
+            let places = places.iter().filter(|it| it[..4] == prefix[2..6]);
+            found.extend(places.map(|[.., a, b, c, d]| Index::from_be_bytes([*a, *b, *c, *d])));
+        }
+        found
+    }
+
+    /// Puts some on the disk if there are too many; `length` is how many entries there are.
+    pub(crate) fn save(&mut self, pages: &mut Pages, length: Index) {
+        while self.count > self.room || self.is_overdue {
+            let mut first = EntryHash([0; 32]);
+            first.0[..2].copy_from_slice(&(self.next as u16).to_be_bytes());
+            let next = self.young_from(first).next().map(|it| bucket(it.0));
+            let Some(key) = next.filter(|_| self.next <= u32::from(u16::MAX)) else {
+                (self.next, self.stored, self.round) = (0, self.round, length);
+                self.is_overdue = false;
+                continue;
+            };
+            let mut row = pages.read(Table::Hashes, &key).unwrap_or_default();
+            let known = row.len();
+            let mut last = EntryHash([0xff; 32]);
+            last.0[..2].copy_from_slice(&key);
+            let shard = Arc::make_mut(self.young.entry(key[0]).or_default());
+            for (hash, at) in shard.extract_if(first..=last, |_, _| true) {
+                self.count -= 1;
+                let place = [&hash.0[2..6], &at.to_be_bytes()].concat();
+                // It may have been there before a restart.
+                if !row.chunks_exact(PLACE).any(|it| it == place) {
+                    row.extend(place);
+                }
+            }
+            if row.len() > known {
+                pages.put(Table::Hashes, &key, row);
+            }
+            self.is_used = true;
+            self.next = u32::from(u16::from_be_bytes(key)) + 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use sha2::{Digest as _, Sha256};
+
+    use super::*;
+    use fasti_base::disk::Memory;
+
+    #[test]
+    fn frequent_restarts_do_not_increase_the_entries_read_at_startup() {
+        const ROOM: usize = 100;
+        let hash = |at: Index| EntryHash(Sha256::digest(at.to_be_bytes()).into());
+        let (mut pages, mut stored) = (Pages::new(Arc::new(Memory::default())), 0);
+        for length in (0..2000).step_by(10) {
+            assert!((length - stored) as usize <= 2 * ROOM, "{stored} of {length} are stored");
+            let mut hashes = Hashes::new(ROOM, stored, length);
+            (stored..length + 10).for_each(|at| hashes.add(hash(at), at));
+            hashes.save(&mut pages, length + 10);
+            stored = hashes.stored();
+            assert!((0..length).all(|at| hashes.find(&pages, &hash(at).0) == [at]));
+        }
+    }
+}

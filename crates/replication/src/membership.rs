@@ -1,0 +1,116 @@
+//! Who belongs to the network, by what the log says.
+
+pub mod join;
+pub(crate) mod removal;
+mod roles;
+pub mod roster;
+pub mod ticket;
+
+use std::collections::BTreeSet;
+
+use fasti_base::ids::OfficeId;
+
+use crate::log::graph::Index;
+use crate::membership::removal::{Statements, decide, proposal};
+use crate::membership::roster::{Context, Roster};
+use crate::statement::Statement;
+
+/// The roster, with all that was said of it: so that it can be found anew when a removal comes.
+#[derive(Clone, Default)]
+pub struct Membership {
+    pub(crate) roster: Roster,
+    /// All that is said of membership, whether it counts or not.
+    statements: Vec<(Index, Statement)>,
+    /// Whether members or tickets changed since somebody asked.
+    changed: bool,
+}
+
+impl Membership {
+    /// The membership that these statements produce on their own, whatever their stored verdicts.
+    pub(crate) fn decided(context: &Context<'_>, statements: Vec<(Index, Statement)>) -> Self {
+        Self { roster: decide(context, &statements), statements, changed: true }
+    }
+
+    /// Takes what an entry says of membership. Gives the offices of which something else is true now, if a removal made
+    /// that so: what they wrote has to be judged again.
+    pub(crate) fn take(
+        &mut self,
+        context: &Context<'_>,
+        at: Index,
+        statement: Statement,
+        counts: bool,
+    ) -> Option<BTreeSet<OfficeId>> {
+        // A replacement also revokes the keys of concurrent rotations.
+        let may_be_revoked =
+            matches!(statement, Statement::Succeed(_)) && !self.roster.replacements().is_empty();
+        let is_decided =
+            needs_decision(&statement) || may_be_revoked || self.roster.has_kept_last_admin;
+        self.statements.push((at, statement));
+        if is_decided {
+            return Some(self.decide(context, at));
+        }
+        if let (true, Some((_, statement))) = (counts, self.statements.last()) {
+            self.roster.fold(
+                context.graph,
+                &proposal(context, &context.graph.node(at), statement),
+                at,
+            );
+            self.changed = true;
+        }
+        None
+    }
+
+    /// Other removals may count than before.
+    fn decide(&mut self, context: &Context<'_>, newest: Index) -> BTreeSet<OfficeId> {
+        let roster = decide(context, &self.statements);
+        let before = std::mem::replace(&mut self.roster, roster);
+        self.roster.name_all(before.named());
+        self.changed = true;
+        let is_same = |office: &&OfficeId| self.roster.is_same_of(&before, office, newest);
+        before.offices().chain(self.roster.offices()).filter(|it| !is_same(it)).copied().collect()
+    }
+
+    /// Takes all that was said, of which these entries count.
+    pub(crate) fn load(
+        &mut self,
+        context: &Context<'_>,
+        statements: Vec<(Index, Statement)>,
+        counts: impl Fn(Index) -> bool,
+    ) {
+        let named: Vec<OfficeId> = self.roster.named().collect();
+        self.roster = match statements.iter().any(|(_, statement)| needs_decision(statement)) {
+            true => decide(context, &statements),
+            false => {
+                let mut roster = Roster::default();
+                for (at, statement) in statements.iter().filter(|it| counts(it.0)) {
+                    roster.fold(
+                        context.graph,
+                        &proposal(context, &context.graph.node(*at), statement),
+                        *at,
+                    );
+                }
+                roster
+            }
+        };
+        self.roster.name_all(named);
+        (self.statements, self.changed) = (statements, true);
+    }
+
+    pub fn statements(&self) -> &Statements {
+        &self.statements
+    }
+
+    pub(crate) fn mark_changed(&mut self) {
+        self.changed = true;
+    }
+
+    /// Whether members or tickets changed since this was asked last.
+    pub(crate) fn take_changed(&mut self) -> bool {
+        std::mem::take(&mut self.changed)
+    }
+}
+
+/// Whether a statement can change which removals and demotions are effective.
+fn needs_decision(statement: &Statement) -> bool {
+    matches!(statement, Statement::Remove(_) | Statement::Amend(_) | Statement::Replace(_))
+}

@@ -1,0 +1,109 @@
+//! What is said while an office joins: what the newcomer sends with its ticket, and what the sponsor answers.
+//! Leaves the stream to `net`, and whether to admit to `machine`.
+
+use std::collections::BTreeMap;
+
+use fasti_base::codec::exactly;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
+use serde::{Deserialize, Serialize};
+
+use crate::statement::{Admit, Role};
+
+/// What a newcomer sends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoinRequest {
+    /// To be written by the sponsor.
+    pub admit: Admit,
+}
+
+/// The request of `/fasti/join/2`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoinRequestV2 {
+    /// The highest feature level that the newcomer supports.
+    pub level: Level,
+    /// The newcomer's program version, for messages.
+    pub version: String,
+    /// To be written by the sponsor.
+    pub admit: Admit,
+}
+
+impl JoinRequestV2 {
+    /// Encodes the request for the wire.
+    pub fn encode(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// Decodes a request. Trailing bytes are ignored, so that later releases can append fields.
+    ///
+    /// # Errors
+    /// If the bytes do not start with a request.
+    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        postcard::from_bytes(bytes)
+    }
+}
+
+impl From<JoinRequest> for JoinRequestV2 {
+    fn from(JoinRequest { admit }: JoinRequest) -> Self {
+        Self { level: Level::BASE, version: "0.1".into(), admit }
+    }
+}
+
+/// The answer: all members and where each says it can be reached, or why not.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoinAnswer(pub Result<BTreeMap<OfficeId, Vec<String>>, String>);
+
+/// The newcomer's membership as the sponsor sees it. It follows a successful [`JoinAnswer`] on `/fasti/join/2`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Admitted {
+    /// The office's name. It differs from the ticket's if the key was already a member.
+    pub name: String,
+    /// The office's roles.
+    pub roles: Vec<Role>,
+    /// Whether the key was a member before this request.
+    pub was_member: bool,
+}
+
+impl JoinRequest {
+    /// As it goes over the wire.
+    pub fn encode(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// From the wire.
+    ///
+    /// # Errors
+    /// Bytes that are no request.
+    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        exactly(bytes)
+    }
+}
+
+impl JoinAnswer {
+    /// Encodes a response for `/fasti/join/2`.
+    pub fn encode_with(&self, admitted: &Admitted) -> Vec<u8> {
+        postcard::to_stdvec(&(self, admitted)).unwrap_or_default()
+    }
+
+    /// Decodes a response of either join protocol. Further bytes are ignored, so that later releases can append fields.
+    ///
+    /// # Errors
+    /// If the bytes do not start with a response.
+    pub fn decode_with(bytes: &[u8]) -> Result<(Self, Option<Admitted>), postcard::Error> {
+        let (answer, rest) = postcard::take_from_bytes(bytes)?;
+        Ok((answer, (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?))
+    }
+
+    /// As it goes over the wire.
+    pub fn encode(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// From the wire.
+    ///
+    /// # Errors
+    /// Bytes that are no answer.
+    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        exactly(bytes)
+    }
+}

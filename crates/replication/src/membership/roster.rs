@@ -1,0 +1,287 @@
+//! The keys that are or were members, with their names and roles. It is a fold over the membership statements, each validated
+//! against its ancestors. `removal` decides which removals are effective.
+
+mod fold;
+mod keys;
+pub mod tickets;
+mod validation;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId, TicketId};
+use fasti_base::mutation::{Mutation, is};
+
+use crate::log::entry::Verifier;
+use crate::log::graph::{Clock, Graph, Index};
+use crate::membership::roles::{Rank, Roles, Viewpoint};
+use crate::statement::{Amend, Invite, Role, Statement, WRITERS};
+
+/// Who is or was a member.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Member {
+    pub name: String,
+    pub roles: Vec<Role>,
+    /// The entries that admitted it, by hash, with what each gives: more than one if two sponsors did so
+    /// without knowing of each other.
+    admissions: BTreeMap<EntryHash, Admission>,
+    /// New names, by their entries' depth and hash. The last one applies.
+    renames: BTreeMap<(u32, EntryHash), (Index, String)>,
+    /// The entries that removed it.
+    pub removals: BTreeMap<EntryHash, Removal>,
+    pub shared_ticket: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Admission {
+    at: Index,
+    name: String,
+    roles: Vec<Role>,
+    /// Whose key it succeeds.
+    predecessor: Option<OfficeId>,
+}
+
+/// A removal that counts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Removal {
+    pub at: Index,
+    pub by: OfficeId,
+    pub time: i64,
+}
+
+impl Member {
+    /// The name under which it was admitted. Its users' calendar addresses keep this name.
+    pub(crate) fn original_name(&self) -> &str {
+        self.admissions.values().next().map_or("", |first| &first.name)
+    }
+
+    /// The first of the entries that removed it, as their authors' clocks have it.
+    pub fn removal(&self) -> Option<&Removal> {
+        self.removals.values().min_by_key(|it| (it.time, it.by))
+    }
+
+    /// Where it was admitted.
+    pub fn admissions(&self) -> impl Iterator<Item = Index> {
+        self.admissions.values().map(|admission| admission.at)
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct TicketState {
+    /// The entries that promised it, by hash.
+    invites: BTreeMap<EntryHash, Promise>,
+    used_by: BTreeSet<OfficeId>,
+    used_at: Vec<Index>,
+}
+
+#[derive(Clone, Debug)]
+struct Promise {
+    at: Index,
+    by: OfficeId,
+    /// Of who is admitted by it.
+    rank: Rank,
+    invite: Invite,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Roster {
+    members: BTreeMap<OfficeId, Member>,
+    removed: BTreeMap<OfficeId, Member>,
+    /// What of those who were removed counts: what those knew who removed them.
+    cuts: BTreeMap<OfficeId, Clock>,
+    roles: BTreeMap<OfficeId, Roles>,
+    tickets: BTreeMap<TicketId, TicketState>,
+    /// Everyone whom an entry that is held would admit, rightly or not. Entries of others are not taken
+    /// from anybody, so that strangers can't fill our disk.
+    named: BTreeSet<OfficeId>,
+    /// The effective key replacements, and the new key of each.
+    replacements: BTreeMap<Index, OfficeId>,
+    /// A removal was rejected because no admin would have remained. A later admission can reverse that.
+    pub(super) has_kept_last_admin: bool,
+}
+
+impl Roster {
+    pub fn members(&self) -> &BTreeMap<OfficeId, Member> {
+        &self.members
+    }
+
+    pub fn member(&self, office: &OfficeId) -> Option<&Member> {
+        self.members.get(office)
+    }
+
+    /// Those who were members and are no more.
+    pub fn removed(&self) -> &BTreeMap<OfficeId, Member> {
+        &self.removed
+    }
+
+    /// Who is a member, or was.
+    pub fn known(&self, office: &OfficeId) -> Option<&Member> {
+        self.members.get(office).or_else(|| self.removed.get(office))
+    }
+
+    pub fn is_named(&self, office: &OfficeId) -> bool {
+        self.named.contains(office)
+    }
+
+    /// An office is removed by somebody who knew this.
+    pub(crate) fn cut(&mut self, office: OfficeId, known: &Clock) {
+        let cut = self.cuts.entry(office).or_default();
+        for (branch, count) in known {
+            let known = cut.entry(*branch).or_default();
+            *known = (*count).max(*known);
+        }
+    }
+
+    /// Whether an entry that is held counts for nothing, as its author was removed by some who didn't know it.
+    pub fn is_cut(&self, graph: &Graph, author: &OfficeId, at: Index) -> bool {
+        !is(Mutation::KeepRemoved)
+            && self.cuts.get(author).is_some_and(|known| !graph.is_in(at, known))
+    }
+
+    /// Applies an effective demotion, before any statement is folded.
+    pub(crate) fn demote(&mut self, amend: &Amend, at: Index) {
+        self.roles.entry(amend.office).or_default().revoke(at, &amend.revoke);
+    }
+
+    pub(crate) fn was_demoted(&self, office: &OfficeId) -> bool {
+        self.roles.get(office).is_some_and(Roles::was_demoted)
+    }
+
+    /// Whether a key was ever granted the admin role.
+    pub fn was_admin(&self, key: &OfficeId) -> bool {
+        self.roles.get(key).is_some_and(|roles| roles.best_admin_rank().is_some())
+    }
+
+    pub(crate) fn has_admin(&self) -> bool {
+        self.members.values().any(|member| member.roles.contains(&Role::Admin))
+    }
+
+    /// Whether an office's entries have the same verdicts in both rosters. `newest` is the entry that just arrived.
+    pub(crate) fn is_same_of(&self, other: &Self, office: &OfficeId, newest: Index) -> bool {
+        let admissions = |roster: &Self| roster.known(office).map(|it| it.admissions.clone());
+        let has_same_roles = match (self.roles.get(office), other.roles.get(office)) {
+            (Some(ours), Some(theirs)) => ours.is_equivalent(theirs, newest),
+            (ours, theirs) => ours.is_none() && theirs.is_none(),
+        };
+        self.cuts.get(office) == other.cuts.get(office)
+            && admissions(self) == admissions(other)
+            && has_same_roles
+    }
+
+    /// All who are or were members.
+    pub fn offices(&self) -> impl Iterator<Item = &OfficeId> {
+        self.members.keys().chain(self.removed.keys())
+    }
+
+    pub fn is_admitted(&self, key: &OfficeId) -> bool {
+        self.known(key).is_some_and(|member| !member.admissions.is_empty())
+    }
+
+    /// An office's seniority, if it has one of these roles.
+    fn rank_of(&self, office: &OfficeId, view: Viewpoint<'_>, roles: &[Role]) -> Option<Rank> {
+        self.roles.get(office)?.rank(view, roles)
+    }
+
+    /// The author's seniority, if it has one of these roles in this entry.
+    fn rank_as(&self, graph: &Graph, proposal: &Proposal<'_>, roles: &[Role]) -> Option<Rank> {
+        self.rank_of(&proposal.author, proposal.viewpoint(graph), roles)
+    }
+
+    fn roles_of(&self, office: &OfficeId, view: Viewpoint<'_>) -> Vec<Role> {
+        self.roles.get(office).map(|roles| roles.at(view)).unwrap_or_default()
+    }
+
+    /// Whether the author is an admin where it says this.
+    pub(crate) fn is_admin(&self, graph: &Graph, proposal: &Proposal<'_>) -> bool {
+        self.rank_as(graph, proposal, &[Role::Admin]).is_some()
+    }
+
+    /// Whether the author of an entry that is held had this role there.
+    pub fn had_role(&self, graph: &Graph, at: Index, role: Role) -> bool {
+        let node = graph.node(at);
+        let view = Viewpoint { graph, parents: &node.parents, entry: Some(&node.hash) };
+        self.rank_of(&graph.author(at), view, &[role]).is_some()
+    }
+
+    /// The seniority of the author of a removal or a demotion.
+    pub(crate) fn rank(&self, graph: &Graph, proposal: &Proposal<'_>) -> Option<Rank> {
+        self.rank_as(graph, proposal, &[Role::Admin])
+            .or_else(|| self.rank_as(graph, proposal, &WRITERS))
+    }
+
+    /// Whether the author is an approver where it says this.
+    pub fn is_approver(&self, graph: &Graph, proposal: &Proposal<'_>) -> bool {
+        self.rank_as(graph, proposal, &[Role::Approver]).is_some()
+    }
+
+    /// Notes whom statements would admit, even if they count for nothing.
+    pub(crate) fn name_all(&mut self, offices: impl IntoIterator<Item = OfficeId>) {
+        self.named.extend(offices);
+    }
+
+    /// Who was an admin and removed, and may object: of all who removed it none is as senior. Each with when that was, by the
+    /// clock of who did it last.
+    pub(crate) fn contenders(&self) -> impl Iterator<Item = (&OfficeId, i64)> {
+        let seniority = |office: &OfficeId| self.roles.get(office)?.best_admin_rank();
+        self.removed.iter().filter_map(move |(office, member)| {
+            let own = seniority(office)?;
+            let is_as_senior = |it: &Removal| seniority(&it.by).is_some_and(|by| by <= own);
+            let stands = member.removals.values().any(is_as_senior);
+            let last = member.removals.values().map(|it| it.time).max()?;
+            (!stands).then_some((office, last))
+        })
+    }
+
+    /// Everyone who was so named.
+    pub(crate) fn named(&self) -> impl Iterator<Item = OfficeId> {
+        self.named.iter().copied()
+    }
+
+    /// Whether this entry is an effective removal, key replacement or demotion.
+    pub(crate) fn is_effective(&self, at: Index) -> bool {
+        let mut removals = self.removed.values().flat_map(|member| member.removals.values());
+        removals.any(|removal| removal.at == at)
+            || self.replacements.contains_key(&at)
+            || self.roles.values().any(|roles| roles.has_demotion(at))
+    }
+
+    /// Whether an office was admitted by something under these.
+    fn is_known_under(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
+        let mut admissions = self.known(office).into_iter().flat_map(Member::admissions);
+        admissions.any(|at| graph.is_ancestor(at, parents))
+    }
+
+    /// Whether an office was removed by something under these.
+    pub fn is_removed_under(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
+        let removed = self.removed.get(office);
+        let mut removals = removed.into_iter().flat_map(|it| it.removals.values());
+        removals.any(|removal| graph.is_ancestor(removal.at, parents))
+    }
+}
+
+impl TicketState {
+    fn promise_under(&self, graph: &Graph, parents: &[Index]) -> Option<&Promise> {
+        self.invites.values().find(|promise| graph.is_ancestor(promise.at, parents))
+    }
+}
+
+/// A statement and where it stands.
+pub struct Proposal<'a> {
+    pub author: OfficeId,
+    pub(crate) hash: EntryHash,
+    pub parents: &'a [Index],
+    pub(crate) time: i64,
+    pub statement: &'a Statement,
+}
+
+impl Proposal<'_> {
+    fn viewpoint<'a>(&'a self, graph: &'a Graph) -> Viewpoint<'a> {
+        Viewpoint { graph, parents: self.parents, entry: Some(&self.hash) }
+    }
+}
+
+/// What judging a statement needs besides the roster.
+pub struct Context<'a> {
+    pub graph: &'a Graph,
+    pub network: &'a NetworkId,
+    pub verifier: &'a dyn Verifier,
+}

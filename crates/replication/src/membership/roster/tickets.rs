@@ -1,0 +1,127 @@
+//! Which tickets can admit an office.
+
+use std::collections::BTreeSet;
+
+use fasti_base::ids::{OfficeId, TicketId, is_name};
+
+use super::{Context, Promise, Roster};
+use crate::log::graph::Index;
+use crate::membership::roles::Viewpoint;
+use crate::statement::{Admit, Invite, Role};
+
+impl Roster {
+    /// Whether an entry on top of these, written at this time, may admit: its ticket must be known and
+    /// unused under it, and not expired, and whoever made it not removed. Uses of one ticket that don't know
+    /// of each other all count, as nobody could order them without taking a member away again; people
+    /// are shown.
+    pub fn check_admit(
+        &self,
+        context: &Context<'_>,
+        admit: &Admit,
+        parents: &[Index],
+        time: i64,
+    ) -> Result<(), TicketFault> {
+        let graph = context.graph;
+        let ticket = self.tickets.get(&admit.ticket).ok_or(TicketFault::Unknown)?;
+        let promise = ticket.promise_under(graph, parents).ok_or(TicketFault::Unknown)?;
+        if time > promise.invite.expires {
+            return Err(TicketFault::Expired);
+        }
+        if ticket.used_at.iter().any(|used| graph.is_ancestor(*used, parents)) {
+            return Err(TicketFault::Used);
+        }
+        if self.is_removed_under(graph, &promise.by, parents) {
+            return Err(TicketFault::Revoked);
+        }
+        let view = Viewpoint { graph, parents, entry: None };
+        if self.rank_of(&promise.by, view, &[Role::Admin]).is_none() {
+            return Err(TicketFault::InviterDemoted);
+        }
+        if !admit.is_proved(context.network, context.verifier) {
+            return Err(TicketFault::NotProved);
+        }
+        if self.is_removed_under(graph, &admit.office, parents) {
+            return Err(TicketFault::Removed);
+        }
+        // Another ticket gives a member nothing, and nobody may take a role away by handing one in.
+        if self.is_known_under(graph, &admit.office, parents) {
+            return Err(TicketFault::Member);
+        }
+        Ok(())
+    }
+
+    /// Whether an admin has revoked a ticket. Only its sponsor checks this, so all releases accept the same admissions.
+    pub fn is_revoked(&self, ticket: &TicketId) -> bool {
+        let promises =
+            self.tickets.get(ticket).into_iter().flat_map(|state| state.invites.values());
+        promises.map(|promise| promise.invite.expires).any(|expires| expires == Invite::REVOKED)
+    }
+
+    /// The invitations that can still admit an office, with their entries.
+    pub fn unused_tickets(&self, now: i64) -> Vec<(Index, &Invite)> {
+        let open = self.open_tickets(now).into_iter().filter(|ticket| !self.is_revoked(ticket));
+        let unused = open
+            .filter_map(|ticket| self.tickets.get(&ticket))
+            .filter(|state| state.used_by.is_empty());
+        unused
+            .filter_map(|state| state.invites.values().next())
+            .map(|promise| (promise.at, &promise.invite))
+            .collect()
+    }
+
+    /// Whether this office was admitted with this ticket.
+    pub fn is_used_by(&self, ticket: &TicketId, office: &OfficeId) -> bool {
+        self.tickets.get(ticket).is_some_and(|ticket| ticket.used_by.contains(office))
+    }
+
+    /// Tickets that someone may still come with. Used ones stay for whoever used them, whose first
+    /// answer may have been lost.
+    pub fn open_tickets(&self, now: i64) -> BTreeSet<TicketId> {
+        let open = |promise: &Promise| {
+            promise.invite.expires >= now
+                && self
+                    .member(&promise.by)
+                    .is_some_and(|inviter| inviter.roles.contains(&Role::Admin))
+        };
+        self.tickets
+            .iter()
+            .filter(|(_, ticket)| ticket.invites.values().any(open))
+            .map(|(id, _)| *id)
+            .collect()
+    }
+}
+
+/// Whether an invitation is well-formed.
+pub fn is_sound(invite: &Invite) -> bool {
+    is_name(&invite.name) && !invite.roles.is_empty() && invite.roles.is_sorted_by(|a, b| a < b)
+}
+
+/// What is wrong with a ticket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TicketFault {
+    Unknown,
+    Expired,
+    Used,
+    Revoked,
+    InviterDemoted,
+    NotProved,
+    Member,
+    Removed,
+}
+
+impl TicketFault {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Unknown => "it was not issued by an admin of this network",
+            Self::Expired => "it has expired",
+            Self::Used => "it has been used",
+            Self::Revoked => "the admin who issued it has been removed",
+            Self::InviterDemoted => "the office that issued it is no longer an admin",
+            Self::Member => "this office is already a member",
+            Self::Removed => {
+                "this office was removed from the network; join again with a new data directory, which has a new key"
+            }
+            Self::NotProved => "its key did not sign the request",
+        }
+    }
+}

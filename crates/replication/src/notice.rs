@@ -1,0 +1,253 @@
+//! Notices: what each office says about itself right now. Signed, latest-only, and never part of the
+//! calendar: an acknowledgement of everything costs a few hundred bytes, however many entries and
+//! offices there are.
+
+pub mod systems;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::codec::exactly;
+use fasti_base::ids::{Digest, EntryHash, Incarnation, OfficeId};
+use fasti_base::level::Level;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use crate::log::entry::{Signature, Signer, Verifier};
+
+/// Most heads that an acknowledgement lists. With more concurrent heads it lists some, which says
+/// less but nothing false, and the frontier's digest says the rest to whoever holds the same.
+pub const ACK_HEADS_MAX: usize = 64;
+
+/// Largest body in bytes: what is said of external systems is the longest.
+pub const NOTICE_BYTES_MAX: usize = 16 * 1024;
+
+/// What a notice is about; each office has one latest notice for each.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Topic {
+    /// [`Acknowledgement`].
+    Acknowledgement,
+    /// [`Presence`].
+    Presence,
+    /// [`Systems`](systems::Systems).
+    Systems,
+    /// [`Users`]. Only in networks whose members all support feature level 2.
+    Users,
+    /// An author's request for acknowledgments. It has its own message, and is never stored.
+    Poll,
+    /// The reply to a poll. It has its own message, and is never stored.
+    Reply,
+}
+
+impl Topic {
+    /// The topics that every office stores.
+    pub(crate) const STORED: [Self; 4] =
+        [Self::Acknowledgement, Self::Presence, Self::Systems, Self::Users];
+}
+
+/// "I hold durably all that lies under these heads."
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Acknowledgement {
+    /// The log that the office is writing.
+    pub incarnation: Incarnation,
+    /// Its last sequence number in that log at that moment; 0 before its first entry.
+    pub seq: u64,
+    /// Whether it understands all that it holds. What it doesn't understand, what it writes next doesn't build
+    /// upon.
+    pub understands: bool,
+    /// The digest of its frontier.
+    pub digest: Digest,
+    /// Its heads; at most [`ACK_HEADS_MAX`].
+    pub heads: Vec<EntryHash>,
+}
+
+/// Where an office can be reached and what it runs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Presence {
+    /// Multiaddresses, most useful first.
+    pub addresses: Vec<String>,
+    /// The newest merge rules that it understands.
+    pub rules: u8,
+    /// The program's version, tagged with the highest level that it supports: see [`fasti_base::level::Level::tag`].
+    pub version: String,
+}
+
+impl Presence {
+    /// Appends a time zone database version to a program version. Fasti 0.1 cannot decode additional fields, but
+    /// accepts any version text.
+    pub fn tag_tzdb(version: &str, tzdb: &str) -> String {
+        format!("{version}{TZDB_TAG}{tzdb}")
+    }
+
+    /// This release's version, with the tags of [`Self::supports_clocks`] and [`Self::supports_selections`].
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn own_version() -> String {
+        format!("{}{CLOCKS_TAG}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
+    }
+
+    /// Whether the node reads reports on its clock.
+    pub(crate) fn supports_clocks(&self) -> bool {
+        self.version.split('+').any(|tag| tag == &CLOCKS_TAG[1..])
+    }
+
+    /// Whether the node knows that a decision can leave earlier edits unreviewed.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn supports_selections(&self) -> bool {
+        self.version.split('+').any(|tag| tag == &SELECTIONS_TAG[1..])
+    }
+
+    /// The program's version without tags.
+    pub fn program_version(&self) -> &str {
+        let version = Level::untag(&self.version).0;
+        let version = version.rsplit_once(TZDB_TAG).map_or(version, |(version, _)| version);
+        version.trim_end_matches(SELECTIONS_TAG).trim_end_matches(CLOCKS_TAG)
+    }
+
+    /// The version of the time zone database, such as `2025b`. Fasti 0.1 does not report it.
+    pub fn tzdb(&self) -> Option<&str> {
+        Level::untag(&self.version).0.rsplit_once(TZDB_TAG).map(|(_, tzdb)| tzdb)
+    }
+}
+
+const TZDB_TAG: &str = "+tzdb.";
+const CLOCKS_TAG: &str = "+clocks";
+
+/// Precedes [`TZDB_TAG`], so release 0.3 takes it for part of the program's version.
+pub const SELECTIONS_TAG: &str = "+selections";
+
+/// The calendar addresses of an office's users: the parts before the last `@`, by domain.
+///
+/// Those are the primary addresses. A key without parts, which release 0.2 ignores, is a table of users with several
+/// addresses: a line of domains, and a line of parts for each user, both separated by spaces.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Users(BTreeMap<String, Vec<String>>);
+
+impl Users {
+    /// Takes as many addresses as fit into a notice. Each user's first one has priority.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn new(all: &[Vec<String>]) -> Self {
+        let addresses: BTreeSet<&String> = all.iter().filter_map(|own| own.first()).collect();
+        // Each length takes up to two bytes.
+        let (mut users, mut bytes) = (Self::default(), 2);
+        for (name, domain) in addresses.iter().filter_map(|address| address.rsplit_once('@')) {
+            let is_new = !users.0.contains_key(domain);
+            bytes += name.len() + 1 + name.len() / 128 + if is_new { domain.len() + 4 } else { 0 };
+            if bytes > NOTICE_BYTES_MAX {
+                break;
+            }
+            users.0.entry(domain.to_owned()).or_default().push(name.to_owned());
+        }
+        let mut tables: BTreeMap<String, String> = BTreeMap::new();
+        for own in all.iter().filter(|own| own.len() > 1) {
+            let (names, domains): (Vec<&str>, Vec<&str>) =
+                own.iter().filter_map(|address| address.rsplit_once('@')).unzip();
+            let (head, line) = (domains.join(" "), format!("\n{}", names.join(" ")));
+            bytes += line.len() + if tables.contains_key(&head) { 0 } else { head.len() + 3 };
+            if bytes > NOTICE_BYTES_MAX {
+                break;
+            }
+            tables.entry(head).or_default().push_str(&line);
+        }
+        users.0.extend(tables.into_iter().map(|(head, lines)| (head + &lines, Vec::new())));
+        users
+    }
+
+    /// Each primary address alone, and then all addresses of each user who has several.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn into_addresses(self) -> impl Iterator<Item = Vec<String>> {
+        /// RFC 1035, section 2.3.4. A longer one would multiply the size of the list.
+        const DOMAIN_BYTES_MAX: usize = 255;
+        let join = |name: &str, domain: &str| {
+            (domain.len() <= DOMAIN_BYTES_MAX).then(|| format!("{name}@{domain}"))
+        };
+        let (mut primary, mut several) = (Vec::new(), Vec::<Vec<String>>::new());
+        for (key, names) in &self.0 {
+            primary.extend(names.iter().filter_map(|name| Some(vec![join(name, key)?])));
+            let mut lines = key.lines();
+            let domains: Vec<&str> = lines.next().unwrap_or_default().split(' ').collect();
+            for line in lines {
+                several.push(
+                    line.split(' ')
+                        .zip(&domains)
+                        .filter_map(|(name, domain)| join(name, domain))
+                        .collect(),
+                );
+            }
+        }
+        primary.into_iter().chain(several)
+    }
+}
+
+/// A notice with its signature.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignedNotice {
+    /// Who says it.
+    pub office: OfficeId,
+    /// About what.
+    pub topic: Topic,
+    /// Rises with each notice of the office on the topic; the highest counts.
+    pub counter: u64,
+    /// The encoded [`Acknowledgement`], [`Presence`], [`Systems`](systems::Systems) or [`Users`].
+    #[serde(with = "serde_bytes")]
+    pub body: Vec<u8>,
+    /// By the office, over all of the above.
+    pub signature: Signature,
+}
+
+impl SignedNotice {
+    /// Signs.
+    pub fn new(signer: &Signer, topic: Topic, counter: u64, body: &impl Serialize) -> Self {
+        let office = signer.office();
+        let body = postcard::to_stdvec(body).unwrap_or_default();
+        let signature = signer.sign(&digest(&office, topic, counter, &body));
+        Self { office, topic, counter, body, signature }
+    }
+
+    /// Whether the office signed it and it is within limits.
+    pub fn is_genuine(&self, verifier: &dyn Verifier) -> bool {
+        let digest = digest(&self.office, self.topic, self.counter, &self.body);
+        self.body.len() <= NOTICE_BYTES_MAX
+            && verifier.verify(&self.office, &digest, &self.signature)
+    }
+
+    /// As the store keeps it.
+    pub fn encode(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// From the store.
+    ///
+    /// # Errors
+    /// Bytes that [`SignedNotice::encode`] didn't make.
+    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+        postcard::from_bytes(bytes)
+    }
+
+    /// The body as an acknowledgement, if it is one.
+    pub fn acknowledgement(&self) -> Option<Acknowledgement> {
+        (self.topic == Topic::Acknowledgement).then(|| exactly(&self.body).ok()).flatten()
+    }
+
+    /// The body as a list of users, if it is one.
+    pub fn users(&self) -> Option<Users> {
+        (self.topic == Topic::Users).then(|| exactly(&self.body).ok()).flatten()
+    }
+
+    /// The body as a presence, if it is one.
+    pub fn presence(&self) -> Option<Presence> {
+        (self.topic == Topic::Presence).then(|| exactly(&self.body).ok()).flatten()
+    }
+}
+
+fn digest(office: &OfficeId, topic: Topic, counter: u64, body: &[u8]) -> [u8; 32] {
+    let mut sha = Sha256::new();
+    sha.update(b"fasti/notice/1\0");
+    sha.update(office.0);
+    sha.update([topic as u8]);
+    sha.update(counter.to_be_bytes());
+    sha.update(body);
+    sha.finalize().into()
+}

@@ -1,0 +1,144 @@
+//! What an office says of its external systems.
+
+use std::collections::BTreeSet;
+
+use fasti_base::codec::exactly;
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use crate::notice::{SignedNotice, Topic};
+
+/// Fasti 0.1 cannot decode additional fields in a notice, but accepts any text as a system's kind.
+pub const ATTENDEES_TAG: &str = "+attendees.";
+
+/// "Of all that lies under these heads my systems have confirmed what they want, apart from what is named."
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Systems {
+    /// At most as many as an acknowledgement has.
+    pub heads: Vec<EntryHash>,
+    /// By their names.
+    pub systems: Vec<System>,
+    /// How many there are besides, which found no room.
+    pub more: u32,
+}
+
+/// An external system, as others hear of it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct System {
+    /// Its name.
+    pub name: String,
+    /// The scheme of its URL. A subscription that mails attendees appends `+attendees.` and its creation time.
+    pub kind: String,
+    /// What it wants.
+    pub filter: Filter,
+    /// From when on (milliseconds since 1970, by the clocks of who made changes).
+    pub since: i64,
+    /// How it fares.
+    pub state: SystemState,
+    /// Deliveries that are owed and being tried; a backlog counts as one.
+    pub pending: u64,
+    /// Deliveries that were given up.
+    pub dead: u64,
+    /// Some of both, the oldest first: the first 8 bytes of SHA-256 over an event's uid, and since when it is owed
+    /// (milliseconds since 1970, the office's clock).
+    pub unconfirmed: Vec<(u64, i64)>,
+}
+
+/// The changes that a subscription receives. An empty list matches everything.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Filter {
+    /// Change types, such as `policy_start`.
+    pub types: BTreeSet<String>,
+    /// Calendar IDs.
+    pub calendars: BTreeSet<String>,
+    /// The offices that made the change, each by any of its current or earlier keys.
+    pub offices: BTreeSet<OfficeId>,
+    /// Whether to deliver only approved versions of policies.
+    pub approved: bool,
+    /// The resource whose calendar this system is. It receives the resource's bookings, and its own events book the
+    /// resource.
+    pub room: Option<ResourceId>,
+}
+
+impl Filter {
+    /// Internal: outside the compatibility promise.
+    pub fn accepts(&self, kind: &str) -> bool {
+        self.types.is_empty() || self.types.contains(kind)
+    }
+}
+
+/// The health of an external system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SystemState {
+    /// Deliveries are being sent.
+    Active,
+    /// Every attempt fails.
+    Failing,
+    /// An operator paused delivery.
+    Paused,
+    /// The system reported that it no longer exists.
+    Gone,
+}
+
+/// An event's short name.
+pub fn name_of(uid: &str) -> u64 {
+    let hash = Sha256::digest(uid.as_bytes());
+    let mut first = [0; 8];
+    first.copy_from_slice(&hash[..8]);
+    u64::from_be_bytes(first)
+}
+
+impl Systems {
+    /// Whether only progress has changed since a status in which no delivery was pending.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn is_routine_after(&self, before: &Self) -> bool {
+        let without_progress =
+            |system: &System| System { pending: 0, unconfirmed: Vec::new(), ..system.clone() };
+        self.more == before.more
+            && before.systems.iter().all(|system| system.pending == 0)
+            && self
+                .systems
+                .iter()
+                .map(without_progress)
+                .eq(before.systems.iter().map(without_progress))
+    }
+}
+
+impl System {
+    /// The scheme of its URL.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn scheme(&self) -> &str {
+        self.kind.split_once(ATTENDEES_TAG).map_or(&self.kind, |(scheme, _)| scheme)
+    }
+
+    /// If it mails attendees, its creation time in milliseconds since 1970.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn mails_attendees_since(&self) -> Option<i64> {
+        self.kind.split_once(ATTENDEES_TAG)?.1.parse().ok()
+    }
+
+    /// Since when an event is not confirmed, if it isn't: none where nobody can say.
+    pub fn unconfirmed(&self, uid: &str) -> Option<Option<i64>> {
+        let name = name_of(uid);
+        let named = self.unconfirmed.iter().find(|it| it.0 == name);
+        let all_named = self.unconfirmed.len() as u64 == self.pending + self.dead;
+        match named {
+            Some((_, since)) => Some(Some(*since)),
+            None if all_named => None,
+            None => Some(None),
+        }
+    }
+}
+
+impl SignedNotice {
+    /// The body as what is said of external systems, if it is that.
+    pub fn systems(&self) -> Option<Systems> {
+        (self.topic == Topic::Systems).then(|| exactly(&self.body).ok()).flatten()
+    }
+}

@@ -1,0 +1,144 @@
+//! Appends and signs this node's entries.
+
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, Incarnation, LogId};
+
+use super::Replica;
+use super::state_machine::StateMachine;
+use crate::log::entry::{Body, Capacity, Entry, Link, PARENTS_MAX, Run};
+use crate::log::row::Verdict;
+use crate::log::writer::{Writer, next_place};
+use crate::statement::annotation::{ANNOTATIONS, Annotation, may_follow};
+use crate::statement::{EDIT, Statement};
+
+/// A local entry that is about to be appended.
+pub struct Draft<'a> {
+    pub statement: &'a Statement,
+    /// The user or system that the entry names. Empty for the node itself.
+    pub person: &'a str,
+    /// Unix time in milliseconds.
+    pub time: i64,
+    /// Omitted if the entry's kind or level allows none.
+    pub annotation: &'a Annotation,
+}
+
+/// A position in the causal graph other than the top, for a change made without knowing later ones.
+#[derive(Clone, Debug)]
+pub struct Branch {
+    pub parents: Vec<EntryHash>,
+    /// A log other than the main one, whose entries descend from everything written before them.
+    pub log: Incarnation,
+}
+
+impl Replica {
+    pub fn writer(&self) -> &Writer {
+        &self.writer
+    }
+
+    /// The last entry in this node's main log.
+    pub fn last_local(&self) -> Option<EntryHash> {
+        Some(self.graph.last(&self.writer.own?)?.hash)
+    }
+
+    /// Makes the next local entry start a new log, because peers may have more of the current one.
+    pub fn abandon_local_log(&mut self) {
+        self.writer.own = None;
+    }
+
+    pub fn salt(&mut self) -> [u8; 16] {
+        self.writer.salt()
+    }
+
+    /// Appends a local entry on top of every entry that is not deferred.
+    pub fn append(
+        &mut self,
+        state: &mut dyn StateMachine,
+        draft: &Draft<'_>,
+    ) -> Result<EntryHash, CommandError> {
+        let mut parents: Vec<_> = self.graph.tips().map(|at| self.graph.node(at).hash).collect();
+        let log = self.writer.own_log(&self.graph, &mut self.pages);
+        parents.sort();
+        // Only a Byzantine member can cause more tips. The next entry covers the rest.
+        parents.truncate(PARENTS_MAX);
+        self.append_local(state, draft, parents, log)
+    }
+
+    /// Appends a local entry that is concurrent with everything outside the branch's ancestry.
+    pub fn append_to_branch(
+        &mut self,
+        state: &mut dyn StateMachine,
+        draft: &Draft<'_>,
+        branch: Branch,
+    ) -> Result<EntryHash, CommandError> {
+        // A signed run cannot span two logs.
+        self.writer.seal(&mut self.graph);
+        self.writer.aside = Some(branch.log);
+        let log = LogId { author: self.office(), incarnation: branch.log };
+        let hash = self.append_local(state, draft, branch.parents, log);
+        self.writer.seal(&mut self.graph);
+        hash
+    }
+
+    /// Signs the pending local entries, and returns the runs signed since the last call.
+    pub fn seal(&mut self) -> Vec<Run> {
+        self.writer.seal(&mut self.graph);
+        self.writer.take_fresh()
+    }
+
+    /// Signs the pending local entries early. [`Self::seal`] still returns their runs.
+    pub fn sign_pending(&mut self) {
+        self.writer.seal(&mut self.graph);
+    }
+
+    fn append_local(
+        &mut self,
+        state: &mut dyn StateMachine,
+        &Draft { statement, person, time, annotation }: &Draft<'_>,
+        mut parents: Vec<EntryHash>,
+        log: LogId,
+    ) -> Result<EntryHash, CommandError> {
+        let (kind, mut encoded) = statement.encode();
+        let (seq, prev) = next_place(&self.graph, self.network, &log);
+        if seq > 1 {
+            parents.retain(|hash| *hash != prev);
+        }
+        let indexes: Vec<_> =
+            parents.iter().chain([&prev]).filter_map(|hash| self.graph.index(hash)).collect();
+        self.levels.require_kind(&self.graph, kind, &indexes)?;
+        let annotated = annotation.encode();
+        if !annotated.is_empty()
+            && may_follow(kind)
+            && self.levels.at(&self.graph, &indexes) >= ANNOTATIONS.level
+        {
+            encoded.extend(annotated);
+        }
+        if encoded.len() > Capacity::BASE.bytes || statement.operations() > Capacity::BASE.fields {
+            let capacity = self.levels.capacity(&self.graph, kind, &indexes);
+            capacity.check_bytes(encoded.len())?;
+            capacity.check_fields(statement.operations() as usize)?;
+        }
+        let about = statement.subject(&self.network);
+        let counter = match kind {
+            EDIT => state
+                .highest_counter(&self.graph, &about, &indexes)
+                .saturating_add(statement.operations()),
+            _ => 0,
+        };
+        let body = Ok(Body { salt: self.writer.salt(), person: person.into(), statement: encoded });
+        let link = Link { rules: self.rules(), parents, time, kind, about, counter, body };
+        let entry = Entry { log, seq, prev, link };
+        let hash = entry.hash();
+        let at = self.insert(state, hash, entry.clone(), None, false);
+        self.alarms.extend(match self.graph.node(at).verdict {
+            Verdict::Accepted => None,
+            Verdict::Deferred => Some(
+                "this node wrote an entry under rules that it does not support; upgrade it".into(),
+            ),
+            Verdict::Rejected(why) => {
+                Some(format!("local entry {hash} was rejected ({why:?}); please report this"))
+            }
+        });
+        self.writer.add(at, entry, &mut self.graph);
+        Ok(hash)
+    }
+}

@@ -1,0 +1,94 @@
+//! Opens a snapshot of the log with only some of its statements applied, for reading on another thread.
+//!
+//! Such a replica cannot sign for its office, and its write buffers must never be committed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use fasti_base::disk::{Disk, Table};
+use fasti_base::ids::{NetworkId, OfficeId};
+
+use super::{Limits, Replica, StateMachine};
+use crate::log::entry::{Ed25519, Signer};
+use crate::log::graph::{Index, RecentHashes};
+use crate::log::row::Verdict;
+use crate::statement::{Statement, may_be_large};
+
+/// The size of a reader's entry cache.
+const CACHED_ENTRIES: usize = 16 * 1024;
+
+impl Replica {
+    /// Opens the graph and applies no statements. `hashes` must be older than the snapshot.
+    pub fn open_snapshot(
+        network: NetworkId,
+        office: OfficeId,
+        limits: Limits,
+        disk: Arc<dyn Disk>,
+        hashes: &RecentHashes,
+    ) -> Result<Self, String> {
+        let limits = Limits { cached_entries: CACHED_ENTRIES, ..limits };
+        let signer = Signer::from_seed(&[0; 32]);
+        let mut log = Self::new(network, signer, Arc::new(Ed25519), disk, [0; 32], limits);
+        log.writer.office = office;
+        log.graph.load_with(hashes)?;
+        Ok(log)
+    }
+
+    pub fn limits(&self) -> Limits {
+        self.limits
+    }
+
+    /// The entries from this index on that a start would replay.
+    pub fn replayed_from(&self, first: Index) -> Vec<Index> {
+        let mut entries = Vec::new();
+        self.pages.each(Table::Statements, &first.to_be_bytes(), |key, _| {
+            entries.extend(key.try_into().ok().map(Index::from_be_bytes));
+            true
+        });
+        entries.retain(|at| *at < self.graph.len());
+        entries
+    }
+
+    /// Applies statements with their stored verdicts. They must include all membership statements and activations.
+    pub fn apply_stored(&mut self, state: &mut dyn StateMachine, entries: &BTreeSet<Index>) {
+        let is_readable = |at: &Index| {
+            let verdict = self.graph.node(*at).verdict;
+            verdict != Verdict::Deferred && !verdict.is_void()
+        };
+        let readable = entries.iter().copied().filter(is_readable);
+        let (of_roster, others) = self.split_roster(readable);
+        let mut membership = std::mem::take(&mut self.membership);
+        membership.load(&self.context(), of_roster, |at| self.is_accepted(at));
+        self.membership = membership;
+        for at in others {
+            self.replay(state, at);
+        }
+    }
+
+    /// Reads the statements about membership, and lists the other entries. Together, those may not fit in memory.
+    pub(super) fn split_roster(
+        &self,
+        entries: impl Iterator<Item = Index>,
+    ) -> (Vec<(Index, Statement)>, Vec<Index>) {
+        let (mut of_roster, mut others) = (Vec::new(), Vec::new());
+        for at in entries {
+            match self.small_statement(at).filter(Statement::is_of_roster) {
+                Some(statement) => of_roster.push((at, statement)),
+                None => others.push(at),
+            }
+        }
+        (of_roster, others)
+    }
+
+    /// An entry's statement, unless it is of a kind that quotes an event.
+    pub(super) fn small_statement(&self, at: Index) -> Option<Statement> {
+        if may_be_large(self.graph.node(at).kind) { None } else { self.statement(at) }
+    }
+
+    /// Applies a stored statement.
+    pub(super) fn replay(&mut self, state: &mut dyn StateMachine, at: Index) {
+        if let Some(statement) = self.statement(at) {
+            self.apply(state, at, 0, statement, false);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Accepts bundles of other nodes' entries.
+
+use fasti_base::ids::EntryHash;
+
+use super::Replica;
+use super::bundle::{self, NewRun, Refused, RunCost};
+use super::state_machine::StateMachine;
+use crate::log::entry::{Bundle, Capacity, Run, check_bundle};
+
+impl Replica {
+    /// Stores a bundle whole or not at all. Returns the cost of each run with new entries.
+    pub fn accept(
+        &mut self,
+        state: &mut dyn StateMachine,
+        bundle: &Bundle,
+    ) -> Result<Vec<RunCost>, Refused> {
+        self.accept_runs(state, bundle, true)
+    }
+
+    /// Like [`Self::accept`], for runs from any author whose signatures are already verified.
+    pub fn accept_verified(
+        &mut self,
+        state: &mut dyn StateMachine,
+        bundle: &Bundle,
+    ) -> Result<(), Refused> {
+        self.accept_runs(state, bundle, false).map(drop)
+    }
+
+    /// The sequence number up to which a run is already stored.
+    pub(crate) fn stored_prefix(&self, run: &Run) -> u64 {
+        let before = run.first.saturating_sub(1);
+        if run.first > self.graph.length(&run.log) {
+            return before;
+        }
+        let is_stored = |hash: &&EntryHash| self.graph.index(hash).is_some();
+        before + run.hashes().iter().take_while(is_stored).count() as u64
+    }
+
+    fn accept_runs(
+        &mut self,
+        state: &mut dyn StateMachine,
+        bundle: &Bundle,
+        verify: bool,
+    ) -> Result<Vec<RunCost>, Refused> {
+        check_bundle(bundle).map_err(Refused::Bad)?;
+        self.writer.seal(&mut self.graph);
+        let mut runs = Vec::new();
+        for run in bundle {
+            bundle::check_run(self.network, run, verify)?;
+            self.fill_missing_bodies(state, run);
+            runs.extend(NewRun::of(&self.context(), run, verify)?);
+        }
+        if runs.is_empty() {
+            return Ok(Vec::new());
+        }
+        if verify {
+            bundle::check_authors(&self.context(), self.roster(), &runs)?;
+        }
+        bundle::check_chains(&self.context(), &runs)?;
+        let order = bundle::causal_order(&self.graph, &runs)?;
+        bundle::check_sizes(&runs, self.capacity() != Capacity::BASE)?;
+        let bulk = bundle::is_bulk(&runs);
+        let mut costs: Vec<RunCost> = runs.iter().map(NewRun::cost).collect();
+        let mut remaining: Vec<_> = runs.into_iter().map(NewRun::into_entries).collect();
+        for run in order {
+            let Some((hash, entry, signature)) = remaining[run].next() else { continue };
+            if self.writer.is_first_elsewhere(&entry) {
+                self.alarms.push(format!(
+                    "entry {hash} of this office was written elsewhere since this node started: another node uses its key, from \
+                     a copied data directory or a restored backup; permanently stop one of the two (or correct this machine's \
+                     clock, if it is slow)"
+                ));
+            }
+            let before = self.graph.histories();
+            self.insert(state, hash, entry, signature, bulk);
+            costs[run].histories += (self.graph.histories() - before) as u64;
+        }
+        Ok(costs)
+    }
+}

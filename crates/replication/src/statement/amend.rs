@@ -1,0 +1,47 @@
+//! The statement that changes a member's roles or name.
+
+use fasti_base::ids::{OfficeId, is_name};
+use fasti_base::level::{Feature, Level};
+use serde::{Deserialize, Serialize};
+
+use super::{Role, WRITERS};
+
+pub const MEMBER_EDITS: Feature =
+    Feature { name: "changes to an office's role or name", level: Level(2) };
+
+/// An admin's change to a member's roles or name. It lists only differences, so concurrent changes to different roles
+/// both apply.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Amend {
+    /// The member's key.
+    pub office: OfficeId,
+    /// The new name.
+    pub name: Option<String>,
+    /// The roles to add, sorted. Never auditor, which is the absence of other roles.
+    pub grant: Vec<Role>,
+    /// The roles to take away, sorted. Revoking office revokes admin and approver too.
+    pub revoke: Vec<Role>,
+}
+
+impl Amend {
+    /// Whether it can reject concurrent entries. Demotions are decided together with removals.
+    pub(crate) fn is_demotion(&self) -> bool {
+        !self.revoke.is_empty()
+    }
+
+    /// Internal: outside the compatibility promise.
+    pub fn is_empty(&self) -> bool {
+        self.name.is_none() && self.grant.is_empty() && self.revoke.is_empty()
+    }
+
+    pub(crate) fn is_well_formed(&self) -> bool {
+        let is_list =
+            |roles: &[Role]| roles.is_sorted_by(|a, b| a < b) && !roles.contains(&Role::Auditor);
+        !self.is_empty()
+            && self.name.as_deref().is_none_or(is_name)
+            && is_list(&self.grant)
+            && is_list(&self.revoke)
+            && self.grant.iter().all(|role| !self.revoke.contains(role))
+            && (!self.revoke.contains(&Role::Office) || self.revoke == WRITERS)
+    }
+}
