@@ -2,12 +2,15 @@
 
 Every item must keep its path, signature and trait implementations. Types may gain
 fields and variants, except for exhaustive types that a strict crate or module exports.
+
+Two kinds of public items are outside the promise: the paths in an internal crate, and
+the members whose documentation has a line that starts with "Internal:".
 """
 
 import argparse
 import json
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -25,7 +28,7 @@ IGNORED_KEYS = {"id", "impls", "implementations", "items", "has_body", "is_const
 class Workspace:
     """The public items of some crates, by every path that reaches them."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, internal: Iterable[str] = ()) -> None:
         files = sorted(directory.glob("*.json"))
         if not files:
             sys.exit(f"error: no rustdoc JSON in {directory}")
@@ -38,8 +41,16 @@ class Workspace:
         }
         self.items: dict[str, tuple[Json, Json]] = {}
         self.names: dict[str, str] = {}
+        # Rustdoc lists an implementation only in the crate that has it.
+        self.foreign_impls: dict[str, list[tuple[Json, Json]]] = {}
         for name, crate in self.crates.items():
-            self.visit(crate, crate["index"][str(crate["root"])], name)
+            for item in crate["index"].values():
+                if (block := item["inner"].get("impl")) and item["crate_id"] == 0:
+                    for key in set(mentions(crate, [block["trait"], block["for"]])):
+                        if self.definitions.get(key, (crate,))[0] is not crate:
+                            self.foreign_impls.setdefault(key, []).append((crate, block))
+            if name not in internal:
+                self.visit(crate, crate["index"][str(crate["root"])], name)
 
     def visit(self, crate: Json, item: Json, path: str, parents: tuple[int, ...] = ()) -> None:
         kind, _ = unpack(item)
@@ -106,12 +117,16 @@ class Workspace:
         if kind in ("struct", "enum", "trait"):
             for block in lookup(crate, inner.get("impls", inner.get("implementations"))):
                 yield from self.describe_impl(crate, unpack(block)[1], path)
+            for owner, block in self.foreign_impls.get(definition(crate, item["id"]), []):
+                yield from self.describe_impl(owner, block, path)
 
     def describe_impl(self, crate: Json, block: Json, path: str) -> Iterator[str]:
         trait = block["trait"]
         if block["blanket_impl"] or block["is_negative"]:
             return
         if trait and trait["path"].split("::")[-1] in UNSTABLE_TRAITS:
+            return
+        if trait and self.name(definition(crate, trait["id"])).startswith("unnameable"):
             return
         header = self.render(crate, [trait, block["for"], block["generics"]])
         if trait:
@@ -122,9 +137,9 @@ class Workspace:
                     yield f"{fact} in impl {header}"
 
     def name(self, key: str) -> str:
-        """Name a type in a signature. One of ours without a public path may move in its crate."""
+        """Name a type in a signature. One of ours without a public path may move between crates."""
         parts = key.split()[-1].split("::")
-        return self.names.get(key, f"{parts[0]}::{parts[-1]}" if parts[0] in self.crates else key)
+        return self.names.get(key, f"unnameable {parts[-1]}" if parts[0] in self.crates else key)
 
     def render(self, crate: Json, value: Json) -> str:
         """Format a signature without IDs, parameter names or import spellings."""
@@ -154,7 +169,18 @@ def unpack(item: Json) -> tuple[str, Json]:
 
 
 def lookup(crate: Json, ids: list[int | None]) -> list[Json]:
-    return [crate["index"][str(key)] for key in ids if str(key) in crate["index"]]
+    """The items that are public and not marked as internal."""
+    items = (crate["index"][str(key)] for key in ids if str(key) in crate["index"])
+    return [item for item in items if "\nInternal:" not in f"\n{item['docs']}"]
+
+
+def mentions(crate: Json, value: Json) -> Iterator[str]:
+    """The definitions of the types and traits in a signature."""
+    if isinstance(value, dict) and "id" in value and "path" in value:
+        yield definition(crate, value["id"])
+    if isinstance(value, (dict, list)):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from mentions(crate, part)
 
 
 def definition(crate: Json, key: int | str) -> str:
@@ -172,6 +198,7 @@ def layout(crate: Json, inner: Json) -> tuple[str, list[Json], bool]:
     ids = body if shape == "tuple" else body["fields"]
     hidden = None in ids if shape == "tuple" else body["has_stripped_fields"]
     fields = lookup(crate, ids)
+    hidden |= len(fields) < len(ids)
     return ("opaque" if hidden and not fields else shape), fields, hidden
 
 
@@ -192,8 +219,9 @@ def main() -> None:
     parser.add_argument("old", type=Path)
     parser.add_argument("new", type=Path)
     parser.add_argument("--strict", action="append", default=[], metavar="PATH")
+    parser.add_argument("--internal", action="append", default=[], metavar="CRATE")
     args = parser.parse_args()
-    old, new = Workspace(args.old), Workspace(args.new)
+    old, new = Workspace(args.old, args.internal), Workspace(args.new, args.internal)
     if unknown := [path for path in args.strict if f"module {path}" not in new.items]:
         parser.error(f"unknown crates or modules: {unknown}")
     broken = compare(old, new, args.strict)

@@ -69,7 +69,7 @@ pub fn make() -> renamed::Unnameable { loop {} }
 FACADE = "pub mod embed { pub use sample::ids::{self, Id}; pub fn take(_: Id) {} }"
 
 
-def document(source, facade=None):
+def document(source, facade=None, internal=()):
     """Document the crate `sample`, and optionally a crate `facade` that depends on it."""
     with tempfile.TemporaryDirectory() as directory:
 
@@ -87,7 +87,7 @@ def document(source, facade=None):
         if facade:
             run("rustc", "sample", source, "--emit=metadata")
             run("rustdoc", "facade", facade, *json, f"--extern=sample={directory}/libsample.rmeta")
-        return Workspace(Path(directory))
+        return Workspace(Path(directory), internal)
 
 
 class CompareTest(unittest.TestCase):
@@ -113,6 +113,18 @@ class CompareTest(unittest.TestCase):
         new = document(MOVED.replace("pub u8", "pub u8, pub u8"), FACADE)
         self.assertTrue(compare(old, new, ["facade::embed"]))
         self.assertEqual(compare(old, new, ["facade::emb"]), [])
+
+    def test_items_that_move_to_an_internal_crate(self):
+        moved = "pub struct Id(u8); impl Id { pub fn get(&self) {} }"
+        trait = "pub trait Port {} impl Port for Id {}"
+        old = document("", moved + trait, ["sample"])
+        opened = moved.replace("u8", '#[doc = "Internal: x"] pub u8') + "pub fn other() {}"
+        opened += 'impl Id { #[doc = "Sets it.\\n\\nInternal: x"] pub fn set(&self) {} }'
+        new = document(opened, f"pub use sample::Id; {trait}", ["sample"])
+        self.assertEqual(compare(old, new, ["facade"]), [])
+        self.assertEqual(compare(new, old, ["facade"]), [])
+        self.assertTrue(compare(old, document(opened, "pub use sample::Id; pub trait Port {}", ["sample"]), []))
+        self.assertTrue(compare(new, document(opened.replace("get", "got"), f"pub use sample::Id; {trait}"), []))
 
 
 if __name__ == "__main__":
