@@ -41,6 +41,24 @@ fn editing_an_amendment_that_the_timeline_shows_is_no_conflict() {
 }
 
 #[test]
+fn correcting_an_own_pending_edit_of_a_merged_amendment_is_no_conflict() {
+    let amend = |office, at| replace(Writer::Publication(bob(office)), TEXT, at, Some(7));
+    let propose = |operation| {
+        let directives = [Operation::set(FROM, "2090-03-27"), Operation::set(REVIEW, "proposal")];
+        in_old_copy([&[operation], &directives[..]].concat())
+    };
+    let history = [
+        Step::Isolate(Denver),
+        amend(Denver, 0),
+        amend(Core, 1),
+        Step::Reconnect,
+        propose(reword(2, "First.")),
+        propose(reword(2, "Second.")),
+    ];
+    assert_outcomes(&history, &["pending"; 2]);
+}
+
+#[test]
 fn an_invalid_change_spares_an_earlier_change_of_another_field() {
     let changes = [("title", "New"), ("end_date", INVALID_DAY)]
         .map(|(name, value)| vec![Operation::set(name, value)]);

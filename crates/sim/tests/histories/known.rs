@@ -1,16 +1,13 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, answers};
+use super::oracles::Fault;
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // A client's pending edit of a value that two offices' edits merged to counts as unseen in its next edit.
-    (answers::NO_RIVAL, &[100_020]),
-];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     KNOWN.iter().any(|(known, _)| *known == fault) || rare().any(|rare| rare == (fault, seed))

@@ -136,24 +136,24 @@ fn merges_of_seen(
         }
     }
     let merge = |(path, writes): (&String, &Vec<(Index, Option<Leaf>, Option<Leaf>)>)| {
-        let (name, latest) =
-            (amendments::locate(path)?.1, writes[0].1.as_ref().filter(|_| writes[0].2.is_some())?);
-        let target = |leaf: &Option<Leaf>| {
-            let value = leaf.as_ref()?.to_json();
+        let name = amendments::locate(path)?.1;
+        let target = |leaf: Option<&Leaf>| {
+            let value = leaf?.to_json();
             seen.iter()
                 .find(|(target, seen)| paths::split(target).1 == name && *seen == value)
                 .map(|(target, _)| target)
         };
-        let first = writes
-            .iter()
-            .position(|(_, leaf, sent)| target(leaf).is_some() || target(sent).is_none())?;
-        // Another office's concurrent value may be a part of the merge.
-        let is_linear = writes
-            .windows(2)
-            .take(first + 1)
-            .all(|pair| !log.is_concurrent(pair[0].0, &[pair[1].0]));
-        target(&writes[first].1).filter(|_| is_linear)?;
-        Some((target(&writes[0].2)?.clone(), latest.to_json()))
+        let count =
+            writes.iter().take_while(|(_, _, sent)| target(sent.as_ref()).is_some()).count();
+        // The value before a merge can itself be a merge of concurrent edits, which no entry has.
+        let starts_from_seen = |(first, ..): &(Index, _, _)| {
+            let before = history::fields_at(log, tx.calendars(), uid, |at| at < *first);
+            before.is_some_and(|fields| target(fields.get(path)).is_some())
+        };
+        let has_seen_result =
+            writes[..count].iter().any(|(_, leaf, _)| target(leaf.as_ref()).is_some());
+        (has_seen_result || starts_from_seen(writes[..count].last()?)).then_some(())?;
+        Some((target(writes[0].2.as_ref())?.clone(), writes[0].1.as_ref()?.to_json()))
     };
     writes.iter().filter_map(merge).collect()
 }
