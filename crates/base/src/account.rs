@@ -27,7 +27,7 @@ pub struct Account {
     pub authors: Vec<String>,
     /// The addresses that an operator assigned, in lowercase. The first is the primary one.
     pub addresses: Vec<String>,
-    /// The addresses that follow from an author name, but now belong to another user.
+    /// The addresses that are derived from an author name, but now belong to another user.
     pub lost_addresses: Vec<String>,
     /// Whether an earlier release gave the address of the first author name to several users.
     pub is_ambiguous: bool,
@@ -37,7 +37,7 @@ pub struct Account {
 }
 
 impl Account {
-    /// An account with one author name, and the address that follows from it.
+    /// An account with one author name, and the address derived from it.
     pub fn new(author: &str) -> Self {
         Self { authors: vec![author.to_owned()], ..Self::default() }
     }

@@ -17,6 +17,7 @@ impl Actor {
     /// The node itself, which only its office's roles limit.
     pub const NODE: Self = Self(None, None);
 
+    /// The actor for a user's or a token's request. Fails if the name is too long or has control characters.
     pub fn user(person: Requester) -> Result<Self, CommandError> {
         if !is_person(&person.name) {
             let problem = format!(
@@ -33,7 +34,7 @@ impl Actor {
         Self(self.0, self.1.and(Some(account)))
     }
 
-    /// `None` for the node, its tokens and external systems.
+    /// The user's account. `None` for the node, its tokens and external systems.
     pub fn account(&self) -> Option<&Account> {
         self.1.as_ref()
     }
@@ -51,6 +52,7 @@ impl Actor {
         Self(Some(Requester { name, role: UserRole::Editor }), None)
     }
 
+    /// The process that erases expired events. It has the operator role.
     pub fn retention() -> Self {
         Self(Some(Requester { name: RETENTION.into(), role: UserRole::Operator }), None)
     }
@@ -63,29 +65,33 @@ impl Actor {
         )
     }
 
-    /// `None` for [`Self::NODE`]. Empty for a request with the node's token.
+    /// The author name. `None` for [`Self::NODE`], and empty for a request with the node's token.
     pub fn name(&self) -> Option<&str> {
         self.0.as_ref().map(|person| person.name.as_str())
     }
 
-    /// `None` for the node, its token and external systems.
+    /// The author name of a user. `None` for the node, its tokens and external systems.
     pub fn user_name(&self) -> Option<&str> {
         self.name().filter(|name| is_user_name(name))
     }
 
+    /// Whether the actor is a named API token, including a publisher token.
     pub fn is_named_token(&self) -> bool {
         self.name().and_then(Person::token_name).is_some()
     }
 
+    /// Whether this is [`Self::NODE`].
     pub fn is_node(&self) -> bool {
         self.0.is_none()
     }
 
+    /// Whether the actor has this role or a higher one. The node has every role.
     pub fn has_role(&self, role: UserRole) -> bool {
         self.0.as_ref().is_none_or(|person| person.role >= role)
     }
 
-    /// `action` completes the error message, as in "approve policies".
+    /// Fails unless the actor has this role or a higher one. `action` completes the error message, as in "approve
+    /// policies".
     pub fn require(&self, role: UserRole, action: &str) -> Result<(), CommandError> {
         if self.has_role(role) { Ok(()) } else { Err(only(Who::from(role), action)) }
     }
@@ -94,4 +100,25 @@ impl Actor {
 /// Whether the author of an entry is a user. Other authors have no name, or a colon in it.
 pub fn is_user_name(name: &str) -> bool {
     !name.is_empty() && !name.contains(':')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_role_includes_only_the_lower_roles() {
+        use UserRole::*;
+        let editor = Actor::user(Requester { name: "dana".into(), role: Editor }).unwrap();
+        let allowed = [Reader, Staff, Editor, Approver, Operator].map(|role| editor.has_role(role));
+        assert_eq!(allowed, [true, true, true, false, false]);
+    }
+
+    #[test]
+    fn a_renamed_user_keeps_their_entries_but_not_a_namesakes() {
+        let account = Account { authors: vec!["dana".into(), "dee".into()], ..Account::default() };
+        let user = Actor::user(Requester { name: "dee".into(), role: UserRole::Staff }).unwrap();
+        let user = user.with_account(account);
+        assert_eq!(["dee", "dana", "dana (2)"].map(|name| user.wrote(name)), [true, true, false]);
+    }
 }

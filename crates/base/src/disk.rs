@@ -1,6 +1,7 @@
-//! The port between the core and its disk: tables of rows under keys that sort as bytes. The core reads rows, and
-//! gives what is to be written with each step. There are two implementations: `fasti-store` keeps the rows in redb, and
-//! [`Memory`] keeps them for tests, the simulator and reports that are checked.
+//! The storage interface: tables of rows, sorted by the bytes of their keys.
+//!
+//! The core reads rows through [`Disk`] and returns its writes with each step. `fasti-store` implements the interface
+//! with redb, and [`Memory`] implements it for tests, the simulator and the verification of reports.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,65 +13,65 @@ use serde::de::DeserializeOwned;
 use crate::codec::exactly;
 pub use crate::person::Viewer;
 
-/// The tables. Their names and keys are in [`Table::name`] and where each is written.
+/// A table of the database. The module that writes a table defines its keys and rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Table {
-    /// Single values by their names.
+    /// Single values, by name.
     Meta,
-    /// Where entries lie, by the number of their block.
+    /// The entries' positions in the log's graph, by block number.
     Entries,
-    /// What they say, by the same.
+    /// The entries' bodies, by block number.
     Bodies,
-    /// The same of those in the last block, by local index.
+    /// The bodies of the entries in the last block, by local index.
     Young,
-    /// Histories of logs, by number.
+    /// The branches of the offices' logs, by number. A branch is a linear chain of entries.
     Branches,
-    /// The entries of each.
+    /// The entries of each branch.
     Chains,
-    /// Entries by the beginning of their hashes.
+    /// Entries by hash prefix.
     Hashes,
-    /// Entries that a start has to read (`replica::startup`), and bookings (`booking::rows`).
+    /// The entries that a node reads at startup, and the rows of `fasti-booking`.
     Statements,
-    /// The entries about each event, in the order in which they came.
+    /// The entries about each event, in order of arrival.
     Past,
-    /// Events as they are merged.
+    /// The merged state of each event.
     Events,
-    /// Events as people read them.
+    /// Events in the form that readers see.
     Views,
-    /// What changed, by the node's own numbers.
+    /// The change feed, by the node's own sequence numbers.
     Changes,
     /// Events by calendar and name.
     Places,
-    /// What left a calendar, by number.
+    /// The events that left a calendar, by sequence number.
     Departures,
-    /// Events by when they take place.
+    /// Events by time.
     Times,
-    /// What events say to this office alone, by uid.
+    /// The private details of events, which only this office has, by UID.
     Own,
-    /// Events that are to be merged anew.
+    /// The queue of events that must be merged again.
     Refolds,
-    /// Events that a newcomer shows on another's word.
+    /// Events that a new node shows as a peer sent them, before it has verified them against the log.
     Unverified,
-    /// What was edited two ways.
+    /// Conflicts between concurrent edits.
     Conflicts,
     /// The latest notices.
     Notices,
     /// Subscriptions of external systems.
     Subscriptions,
-    /// What is owed to them.
+    /// The queue of pending deliveries to external systems.
     Owed,
-    /// What they confirmed.
+    /// The deliveries that external systems confirmed.
     Confirmed,
-    /// How both sides had an event last.
+    /// The last version of each event on which the node and an external system agreed.
     Agreed,
-    /// Events that were told of and are not final.
+    /// Events that were announced to external systems and are not final yet.
     Watched,
-    /// How far all offices are known to have held each log.
+    /// The position up to which all offices are known to have held each log.
     Held,
 }
 
 impl Table {
-    /// All of them.
+    /// Every table.
     pub const ALL: [Self; 26] = [
         Self::Meta,
         Self::Entries,
@@ -100,7 +101,7 @@ impl Table {
         Self::Held,
     ];
 
-    /// Its name on the disk.
+    /// The table's name on disk.
     pub fn name(self) -> &'static str {
         match self {
             // The store has a `meta` of its own.
@@ -135,30 +136,30 @@ impl Table {
 }
 
 impl Table {
-    /// Whether its rows are large and seldom read, so that it is worth it to compress them.
+    /// Whether the table's rows are large and rarely read, which makes them worth compressing.
     pub fn is_compressed(self) -> bool {
         matches!(self, Self::Entries | Self::Bodies)
     }
 }
 
-/// A row that is to be there, in place of the one before under its key, or (`None`) to be there no more.
+/// Inserts, replaces or deletes one row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Write {
-    /// Where.
+    /// The row's table.
     pub table: Table,
-    /// Under which key.
+    /// The row's key.
     pub key: Vec<u8>,
-    /// What.
+    /// The new value, or `None` to delete the row.
     pub value: Option<Vec<u8>>,
 }
 
-/// The disk can't be read, or holds what nobody wrote.
+/// A read failed or returned corrupt data.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("cannot read the database")]
 pub struct DiskError(#[source] pub Arc<dyn std::error::Error + Send + Sync>);
 
 impl DiskError {
-    /// A row that can't be decoded.
+    /// The error for a row that cannot be decoded.
     pub fn damaged(table: Table) -> Self {
         let what = format!(
             "the database is damaged (unreadable row in {:?}); stop the node and run `fasti repair`, or restore the data \
@@ -169,26 +170,25 @@ impl DiskError {
     }
 }
 
-/// What is called for each row of a range: its key and its value. Says whether to go on.
+/// A visitor that receives each row's key and value, and returns whether to continue.
 pub type Each<'a> = dyn FnMut(&[u8], &[u8]) -> bool + 'a;
 
-/// A state of the disk. What is read of one value of this type was there at one time, unless whoever has it writes
-/// meanwhile.
+/// A read-only view of the database. All reads see one consistent state, unless the view's owner writes between them.
 pub trait Disk: Send + Sync {
-    /// A row.
+    /// The value under a key, if there is one.
     ///
     /// # Errors
-    /// [`DiskError`]; likewise below.
+    /// [`DiskError`] if the read fails.
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError>;
 
-    /// Gives the rows from this key on, in order, until there are no more or `each` has enough.
+    /// Visits a table's rows in key order, starting at `from`, until `each` returns false.
     ///
     /// # Errors
-    /// [`DiskError`]
+    /// [`DiskError`] if a read fails.
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError>;
 
-    /// The user for whom the released [`crate::Reader`] reads, or `None` for the whole office.
-    /// [`crate::query::Reader`] ignores it.
+    /// The user for whom the released `fasti_core::Reader` reads, or `None` for the whole office. The core's internal
+    /// `query::Reader` ignores it.
     fn viewer(&self) -> Option<&Viewer> {
         None
     }
@@ -203,12 +203,12 @@ pub trait Scratch: Disk {
     fn store(&self, writes: &[Write]) -> Result<(), DiskError>;
 }
 
-/// What a row says.
+/// Decodes a row. The error names `table` as damaged.
 pub fn decoded<T: DeserializeOwned>(table: Table, row: &[u8]) -> Result<T, DiskError> {
     exactly(row).map_err(|_| DiskError::damaged(table))
 }
 
-/// What the row under a key says, if there is one.
+/// Reads and decodes the row under a key, if there is one.
 pub fn read<T: DeserializeOwned>(
     disk: &dyn Disk,
     table: Table,
@@ -233,19 +233,19 @@ pub fn scan(
     result.map(drop)
 }
 
-/// A key, or a part of one, that is a UID or a name.
+/// Decodes a UID or a name from a key or a part of one. Invalid UTF-8 is replaced.
 pub fn key_text(key: &[u8]) -> String {
     String::from_utf8_lossy(key).into_owned()
 }
 
 type Rows = BTreeMap<(Table, Vec<u8>), Vec<u8>>;
 
-/// A disk in memory. A clone is another disk, with the same rows.
+/// An in-memory disk. A clone is an independent copy.
 #[derive(Debug, Default)]
 pub struct Memory(RwLock<Rows>);
 
 impl Memory {
-    /// Takes a step's writes, all at once.
+    /// Applies a step's writes atomically.
     pub fn commit(&self, writes: &[Write]) {
         let mut rows = self.0.write().unwrap_or_else(PoisonError::into_inner);
         for Write { table, key, value } in writes {
@@ -287,8 +287,10 @@ impl Disk for Memory {
     }
 }
 
-/// The disk as the core sees it: with what it has written since the last step. Reading goes on after an error as if
-/// nothing were there; but then the step is not to be persisted, and nobody ever sees what came of that.
+/// A write buffer over a [`Disk`]. Reads include the writes of the current step.
+///
+/// A failed read appears as a missing row, so that callers need not handle errors. The buffer records the failure, and
+/// [`Self::take`] returns it. The step must then be discarded, so that its results are never visible.
 #[derive(Clone)]
 pub struct Pages {
     disk: Arc<dyn Disk>,
@@ -297,26 +299,32 @@ pub struct Pages {
 }
 
 impl Pages {
+    /// An empty buffer over `disk`.
     pub fn new(disk: Arc<dyn Disk>) -> Self {
         Self { disk, written: BTreeMap::new(), failed: RefCell::new(None) }
     }
 
-    /// The disk itself, without what waits to be stored.
+    /// The underlying disk, without the buffered writes.
     pub fn disk(&self) -> Arc<dyn Disk> {
         Arc::clone(&self.disk)
     }
 
-    /// Why the disk could not be read, if so.
+    /// The first read error of this step, if any.
     pub fn failed(&self) -> Option<DiskError> {
         self.failed.borrow().clone()
     }
 
-    /// How many rows wait to be stored.
+    /// The number of buffered writes, including deletions.
+    #[expect(clippy::len_without_is_empty, reason = "this counts buffered writes, not rows")]
     pub fn len(&self) -> usize {
         self.written.len()
     }
 
-    /// What is to be stored; or why it must not be.
+    /// Ends the step, and returns its writes for the caller to commit.
+    ///
+    /// # Errors
+    /// The step's first read error. This clears the error but not the buffered writes, so the caller must discard the
+    /// buffer.
     pub fn take(&mut self) -> Result<Vec<Write>, DiskError> {
         if let Some(error) = self.failed.take() {
             return Err(error);
@@ -325,33 +333,39 @@ impl Pages {
         Ok(written.map(|((table, key), value)| Write { table, key, value }).collect())
     }
 
+    /// Buffers a row, replacing any row under its key.
     pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
         self.written.insert((table, key.to_vec()), Some(value));
     }
 
+    /// Like [`Self::put`], for a value to encode with postcard.
     pub fn put_as(&mut self, table: Table, key: &[u8], value: &impl Serialize) {
         self.put(table, key, postcard::to_stdvec(value).unwrap_or_default());
     }
 
+    /// Buffers the deletion of a row.
     pub fn remove(&mut self, table: Table, key: &[u8]) {
         self.written.insert((table, key.to_vec()), None);
     }
 
-    /// Removes all rows whose keys begin so.
+    /// Buffers the deletion of all rows under a prefix.
     pub fn remove_all(&mut self, table: Table, prefix: &[u8]) {
         let keys = self.collect(table, prefix, |key, _| Some([prefix, key].concat()));
         keys.iter().for_each(|key| self.remove(table, key));
     }
 
+    /// The row under a key. `None` if it is absent or the read fails, which fails the step.
     pub fn read(&self, table: Table, key: &[u8]) -> Option<Vec<u8>> {
         self.noted(self.get(table, key)).flatten()
     }
 
+    /// Reads and decodes a row. A row that cannot be decoded fails the step.
     pub fn read_as<T: DeserializeOwned>(&self, table: Table, key: &[u8]) -> Option<T> {
         let bytes = self.read(table, key)?;
         self.noted(decoded(table, &bytes))
     }
 
+    /// Visits a table's rows in key order, starting at `from`, until `each` returns false. A read error fails the step.
     pub fn each(&self, table: Table, from: &[u8], mut each: impl FnMut(&[u8], &[u8]) -> bool) {
         self.noted(self.range(table, from, &mut each));
     }
@@ -383,7 +397,7 @@ impl Pages {
         self.noted(self.range_until(table, from, Some(to), &mut each));
     }
 
-    /// Remembers what went wrong.
+    /// Converts a result to an option. An error fails the step.
     pub fn noted<T>(&self, found: Result<T, DiskError>) -> Option<T> {
         match found {
             Ok(found) => Some(found),
@@ -394,12 +408,12 @@ impl Pages {
         }
     }
 
-    /// The same where it was found out whether a row can be read.
+    /// Passes on a value that must exist. `None` fails the step, and reports `table` as damaged.
     pub fn sound<T>(&self, table: Table, found: Option<T>) -> Option<T> {
         self.noted(found.ok_or_else(|| DiskError::damaged(table)))
     }
 
-    /// See [`Disk::get`].
+    /// Like [`Self::read`], but returns a read error instead of failing the step.
     pub fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         match self.written.get(&(table, key.to_vec())) {
             Some(written) => Ok(written.clone()),
@@ -435,7 +449,7 @@ impl Pages {
             while goes_on && let Some(((_, new), row)) = written.next_if(|it| &*it.0.1 < key) {
                 goes_on = row.as_ref().is_none_or(|row| each(new, row));
             }
-            // What was written over it stands for it.
+            // A buffered write shadows the stored row.
             if goes_on && written.peek().is_none_or(|it| it.0.1 != key) {
                 goes_on = each(key, value);
             }

@@ -1,4 +1,4 @@
-//! Why a request is refused, and what most requests have in common.
+//! The preconditions, results and errors that most commands share.
 
 use std::fmt;
 
@@ -16,7 +16,7 @@ pub type Object = Map<String, Value>;
 /// A precondition on an event's present state (RFC 9110, `If-Match` and `If-None-Match`).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Condition {
-    /// None.
+    /// No precondition.
     #[default]
     Always,
     /// Only if the event exists.
@@ -65,6 +65,8 @@ pub struct Written {
 }
 
 impl Written {
+    /// A result without warnings that is neither pending nor replayed.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn new(uid: &str, entry: EntryHash, etag: String, created: bool) -> Self {
         Self {
@@ -79,8 +81,8 @@ impl Written {
     }
 }
 
-/// Why a command was not carried out. The texts say what is so. What helps is for those to say who were asked, each in its own
-/// terms: the API knows of paths, the command line of calls.
+/// The reason that a command failed. Messages state the problem. Each interface adds the remedy in its own terms: paths
+/// in the API, and commands on the command line.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
     /// No such event.
@@ -95,35 +97,35 @@ pub enum CommandError {
     /// The precondition failed.
     #[error("precondition failed for this event: {}", precondition(now))]
     Precondition {
-        /// The present etag; none if there is no such event.
+        /// The current ETag, or `None` if the event does not exist.
         now: Option<String>,
     },
-    /// The event is no valid JSCalendar.
+    /// The input is invalid, such as an event that is not valid JSCalendar.
     #[error("{path:?}: {problem}")]
     Invalid {
-        /// Where, as a JSON Pointer without the leading slash.
+        /// The invalid value's location, as a JSON Pointer without the leading slash.
         path: String,
-        /// What is wrong and what would be right.
+        /// A description of the problem and of the expected value.
         problem: String,
     },
-    /// It doesn't fit into one entry.
+    /// The event does not fit into one entry.
     #[error("the event takes {size} bytes to store, and the limit is {max}{}", size_remedy(*max))]
     TooLarge {
-        /// Its size in bytes.
+        /// The encoded size in bytes.
         size: usize,
-        /// The limit.
+        /// The limit in bytes.
         max: usize,
     },
-    /// No such resource, by name or id.
+    /// No resource has this name or ID.
     #[error("resource {0:?} not found")]
     UnknownResource(String),
-    /// More than one has this name.
+    /// Several resources have this name.
     #[error("several resources are named {0:?}")]
     AmbiguousResource(String),
     /// No such external system.
     #[error("subscription {0:?} not found")]
     UnknownSystem(String),
-    /// Nothing of an event is owed to a system.
+    /// The event has no pending delivery to this system.
     #[error("no pending delivery of event {uid:?} to {system:?}")]
     NotOwed {
         /// The system.
@@ -134,18 +136,18 @@ pub enum CommandError {
     /// No such member.
     #[error("member {0:?} not found")]
     UnknownMember(String),
-    /// It is for others to do.
+    /// The caller lacks the permission.
     #[error("only {who} can {what}")]
     Only {
-        /// Who may.
+        /// The group that has the permission.
         who: Who,
-        /// What they do, as "invite".
+        /// The action, such as "invite".
         what: String,
     },
-    /// Nobody may do this, or not as things stand.
+    /// The action is forbidden for every caller, always or in the current state.
     #[error("{0}")]
     NotAllowed(String),
-    /// The ticket is not good.
+    /// The ticket is invalid.
     #[error("the ticket is not valid: {0}")]
     Ticket(&'static str),
     /// The node is not a member of its network yet: it has not received the entry that admits it.
@@ -158,16 +160,17 @@ pub enum CommandError {
         "writes are blocked because this machine's clock is {} the median of {offices} connected offices",
         apart(*ahead)
     )]
+    /// This machine's clock is too far from its peers' clocks to timestamp new entries.
     Clock {
-        /// How far it is ahead, in milliseconds; below 0 if it is behind.
+        /// The clock's offset in milliseconds. Negative if it is behind.
         ahead: i64,
-        /// How many others there are.
+        /// The number of connected offices that it was compared with.
         offices: u64,
     },
-    /// The disk refused. Whether the write is on it nobody knows before it is read again.
+    /// A disk write failed. Whether it was stored is unknown until the disk is read again.
     #[error("the write was not confirmed because of a disk error: {0}")]
     Storage(String),
-    /// The node is going down or too busy.
+    /// The node is shutting down or overloaded, or cannot read its database.
     #[error("the node is not available: {0}")]
     Unavailable(String),
     /// The node was restored and does not know its later bookings yet.
@@ -238,16 +241,16 @@ pub enum CollectionError {
     OrganizerOnly(&'static str),
 }
 
-/// Those who may do what not everybody may.
+/// The group that is permitted an action, for [`CommandError::Only`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Who {
     /// Offices that are admins.
     Admins,
     /// Offices that are approvers.
     ApprovingOffices,
-    /// People who have this role at their office, or a higher one.
+    /// Users who have this role at their office, or a higher one.
     People(PersonRole),
-    /// Other people.
+    /// Other users.
     Others,
     /// Users with the staff role, or a higher one.
     Staff,
@@ -274,10 +277,12 @@ impl fmt::Display for Who {
     }
 }
 
+/// Builds a [`CommandError::Invalid`].
 pub fn invalid(path: &str, problem: impl Into<String>) -> CommandError {
     CommandError::Invalid { path: path.into(), problem: problem.into() }
 }
 
+/// Builds a [`CommandError::Only`].
 pub fn only(who: Who, what: &str) -> CommandError {
     CommandError::Only { who, what: what.into() }
 }
@@ -294,7 +299,7 @@ pub fn clock_difference(office: &str, ahead: i64) -> String {
     format!("the clock of {office} is {} this machine's clock", apart(ahead))
 }
 
-/// Two clocks in words, as "3 hours ahead of".
+/// Describes a clock offset in words, such as "3 hours ahead of".
 pub fn apart(millis: i64) -> String {
     let minutes = millis.unsigned_abs() / 60_000;
     let (count, unit) = match minutes {

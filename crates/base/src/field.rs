@@ -1,15 +1,17 @@
-//! The fields in which entries carry events: their values, their paths, and the names of events and calendars.
+//! The flat form in which entries carry events: a map from paths, such as `locations/1/name`, to [`Leaf`] values.
+//!
+//! Also validates paths, UIDs and the names of calendars and events.
 
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Number, Value};
 
 use crate::error::Object;
 
-/// Longest uid in bytes: the recommendation of RFC 7986 for UIDs.
+/// The longest UID in bytes, as RFC 7986 recommends.
 pub const UID_BYTES_MAX: usize = 255;
 /// Longest path of a field in bytes.
 pub const PATH_BYTES_MAX: usize = 1024;
-/// How deep objects and arrays may be nested.
+/// The maximum nesting depth of objects and arrays.
 pub const DEPTH_MAX: usize = 32;
 /// Longest name of a calendar, or of an event in one, in bytes.
 pub const NAME_BYTES_MAX: usize = UID_BYTES_MAX + ".ics".len();
@@ -30,7 +32,7 @@ pub enum Leaf {
 }
 
 impl Leaf {
-    /// As JSON.
+    /// The value as JSON. A non-finite number or malformed JSON becomes null.
     pub fn to_json(&self) -> Value {
         match self {
             Self::Bool(value) => Value::Bool(*value),
@@ -41,12 +43,14 @@ impl Leaf {
         }
     }
 
+    /// The string, if this is a [`Self::Text`].
+    ///
     /// Internal: outside the compatibility promise.
     pub fn as_str(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    /// Whether it is one of the values that flattening an event gives.
+    /// Whether flattening an event can produce this value.
     ///
     /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
@@ -65,7 +69,7 @@ impl Leaf {
     }
 }
 
-/// The keys of a path.
+/// Splits a path into its keys, and unescapes them as in a JSON Pointer.
 pub fn keys(path: &str) -> impl DoubleEndedIterator<Item = String> {
     path.split('/').map(|part| match part.contains('~') {
         true => part.replace("~1", "/").replace("~0", "~"),
@@ -90,6 +94,7 @@ impl Serialize for Sorted<'_> {
     }
 }
 
+/// Serializes an object with its keys sorted at every depth.
 pub struct SortedObject<'a>(pub &'a Object);
 
 impl Serialize for SortedObject<'_> {
@@ -100,7 +105,7 @@ impl Serialize for SortedObject<'_> {
     }
 }
 
-/// Whether a text can name a field.
+/// Whether a string is a valid path: within the limits, without empty keys or control characters.
 pub fn is_path(path: &str) -> bool {
     let is_plain = path.bytes().all(|byte| (b' '..=b'~').contains(&byte));
     (1..=PATH_BYTES_MAX).contains(&path.len())
@@ -109,7 +114,7 @@ pub fn is_path(path: &str) -> bool {
         && (is_plain || !path.chars().any(char::is_control))
 }
 
-/// Whether a text can name an event.
+/// Whether a string is a valid UID for an event.
 pub fn is_uid(uid: &str) -> bool {
     (1..=UID_BYTES_MAX).contains(&uid.len())
         && !uid.chars().any(char::is_control)
@@ -118,8 +123,8 @@ pub fn is_uid(uid: &str) -> bool {
         && uid != ".."
 }
 
-/// The object again. Where one side made a member a leaf and the other put something into it, what is
-/// inside shows: it says more.
+/// Rebuilds an object from its fields. If concurrent edits set both a leaf and fields below its path, the nested fields
+/// win, because they carry more information.
 pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -> Object {
     // Most events fit, and growing the map costs more than filling it.
     let mut object = Object::with_capacity(14);
@@ -137,7 +142,7 @@ pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -
             key = next;
         }
         let slot = at.entry(key).or_insert(Value::Null);
-        // Sorted order brings a leaf before what lies under it, with few exceptions.
+        // In sorted order, a leaf precedes the fields below it, with few exceptions.
         if slot.as_object().is_none_or(|inner| inner.is_empty()) {
             *slot = leaf.to_json();
         }
@@ -145,10 +150,37 @@ pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -
     object
 }
 
-/// Whether a text can name a calendar, or an event in one.
+/// Whether a string is a valid name for a calendar, or for an event in one.
 pub fn is_name(name: &str) -> bool {
     (1..=NAME_BYTES_MAX).contains(&name.len())
         && !name.chars().any(char::is_control)
         && name != "."
         && name != ".."
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn paths_are_unescaped_as_in_rfc_6901() {
+        assert_eq!(keys("a~1b/m~0n/~01").collect::<Vec<_>>(), ["a/b", "m~n", "~1"]);
+    }
+
+    #[test]
+    fn canonical_json_sorts_keys_but_not_arrays() {
+        let value = json!({ "b": [2, { "d": 1, "c": 1 }], "a": null });
+        assert_eq!(canonical(&value), br#"{"a":null,"b":[2,{"c":1,"d":1}]}"#);
+    }
+
+    #[test]
+    fn nested_fields_win_over_a_leaf_in_either_order() {
+        let (outer, inner, leaf) = ("a".to_owned(), "a/b".to_owned(), Leaf::Int(1));
+        for paths in [[&outer, &inner], [&inner, &outer]] {
+            let object = unflatten(paths.map(|path| (path, &leaf)));
+            assert_eq!(Value::Object(object), json!({ "a": { "b": 1 } }));
+        }
+    }
 }

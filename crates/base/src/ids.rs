@@ -1,11 +1,11 @@
-//! Names of things: offices, logs, entries, networks, documents.
+//! The identifiers of offices, logs, entries, networks, tickets, resources and documents.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Declares a 32-byte identifier that people see as 64 hex digits and the wire as its bytes.
+/// Declares a 32-byte identifier: 64 hex digits in text, and raw bytes on the wire.
 macro_rules! bytes32 {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
@@ -62,15 +62,15 @@ macro_rules! bytes32 {
 }
 
 bytes32! {
-    /// An office's Ed25519 public key. Its libp2p PeerId is made of the same key.
+    /// An office's Ed25519 public key. Its libp2p PeerId is derived from the same key.
     OfficeId
 }
 bytes32! {
-    /// SHA-256 over an entry's encoded header and body; what its author signs.
+    /// The SHA-256 of an entry's encoded header and body, which its author signs.
     EntryHash
 }
 bytes32! {
-    /// A network: the hash of the founder's first entry, so that the id itself proves the founder.
+    /// The hash of the founder's first entry, so a network's ID proves who founded it.
     NetworkId
 }
 bytes32! {
@@ -86,11 +86,12 @@ bytes32! {
     DocumentHash
 }
 bytes32! {
-    /// SHA-256 over a whole frontier: equal exactly where two nodes hold the same entries.
+    /// The SHA-256 of a frontier. Two nodes have the same digest exactly if they hold the same entries.
     Digest
 }
 
-/// An office, whatever its key. The roster resolves a key to it, so that a key cannot be compared with an office by mistake.
+/// An office's identity across key changes. The roster resolves a key to it, so that a key cannot be compared with an
+/// office by mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OfficeIdentity(OfficeId);
 
@@ -106,7 +107,7 @@ impl OfficeIdentity {
     }
 }
 
-/// A text that is not 64 hex digits where an id was expected.
+/// The error for an ID that is not 64 hex digits.
 #[derive(Debug, thiserror::Error)]
 #[error("{what} must be 64 hex digits")]
 pub struct ParseIdError {
@@ -114,8 +115,8 @@ pub struct ParseIdError {
     source: hex::FromHexError,
 }
 
-/// One unbroken run of an office's log. A node that can't be sure of its last sequence number (new,
-/// restored, copied) draws a new one at random instead of risking to use a number twice.
+/// One unbroken run of an office's log. A node that cannot be sure of its last sequence number (because it is new,
+/// restored or copied) picks a new incarnation at random, so that it never reuses a number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Incarnation(pub u64);
 
@@ -128,16 +129,30 @@ impl fmt::Debug for Incarnation {
 /// One hash-chained log: an office in one of its incarnations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LogId {
-    /// Whose log it is.
+    /// The office that writes the log.
     pub author: OfficeId,
-    /// Which of the author's logs.
+    /// Distinguishes the author's logs.
     pub incarnation: Incarnation,
 }
 
 /// Longest name of an office in bytes.
 pub const NAME_BYTES_MAX: usize = 200;
 
-/// Whether a text can name an office.
+/// Whether a string is a valid name for an office or a resource.
 pub fn is_name(name: &str) -> bool {
     (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_are_hex_in_text_and_unprefixed_bytes_on_the_wire() {
+        let id = OfficeId([0xab; 32]);
+        assert_eq!(serde_json::to_value(id).unwrap(), "ab".repeat(32));
+        assert_eq!(postcard::to_stdvec(&id).unwrap(), [0xab; 32]);
+        assert_eq!("ab".repeat(32).parse::<OfficeId>().unwrap(), id);
+        assert!("ab".repeat(31).parse::<OfficeId>().is_err());
+    }
 }

@@ -31,7 +31,7 @@ impl Level {
     /// Splits the result of [`Level::tag`]. A version without a valid tag means [`Level::BASE`].
     ///
     /// ```
-    /// use fasti_core::level::Level;
+    /// use fasti_base::level::Level;
     ///
     /// assert_eq!(Level::untag("0.2.0+level.2"), ("0.2.0", Level(2)));
     /// assert_eq!(Level::untag("0.1.0"), ("0.1.0", Level::BASE));
@@ -99,6 +99,6 @@ pub struct OfficeLevel {
 
 const TAG: &str = "+level.";
 
-/// Release 0.2 would store these changes, but apply them on the wrong days.
+/// Policy changes that apply from a given day. Release 0.2 would store them, but apply them on the wrong days.
 pub const TIMELINES: Feature =
     Feature { name: "amendments, stays, drafts and policy settings", level: Level(3) };

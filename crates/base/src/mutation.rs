@@ -1,36 +1,37 @@
-//! Mistakes that are made on purpose: what tests and the simulator must find. Compiled in for tests and with the feature
-//! `mutations` alone: what is released can't make them.
+//! Deliberate faults that the tests and the simulator must detect.
+//!
+//! Only this crate's tests and builds with the `mutations` feature can enable a fault. A release cannot.
 
-/// A mistake.
+/// A fault that production code injects where [`is`] returns true.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutation {
-    /// What a removed member wrote counts, whether whoever removed it knew it or not.
+    /// A removed member's entries count, even if they are not ancestors of the removal.
     KeepRemoved,
     /// A demotion does not affect concurrent entries.
     KeepDemoted,
-    /// Of admins who remove each other the junior one stays.
+    /// When admins remove each other, the junior one stays.
     JuniorStays,
-    /// Whom a removed member let in goes with it, whoever had invited him.
+    /// Offices that a removed member admitted are removed with it, regardless of who invited them.
     GuestsGo,
-    /// An event that is begun anew keeps of each field only the value that shows.
+    /// Compacting an event's document keeps only the winning value of each field.
     ForgetBeside,
-    /// Followers are told of an entry about a resource, and not what else became of bookings by it.
+    /// The change feed reports an entry about a resource, but not its effects on other bookings.
     Untold,
-    /// What an owner wrote counts though the resource was another's already, and whoever took it had not heard of that.
+    /// A former owner's entries count, even if they are not ancestors of the resource's takeover.
     NoTenure,
-    /// Of several who take a resource over, the one that is heard of first owns it.
+    /// Of concurrent takeovers of a resource, the first to arrive wins.
     FirstComes,
-    /// Everybody grants requests.
+    /// Any office can grant booking requests.
     AnyoneGrants,
-    /// When something is given up, those who wait push out those who hold.
+    /// After a release, waiting claims displace held ones.
     PushOut,
-    /// Operations on a resource count in the order in which they come.
+    /// Operations on a resource apply in order of arrival.
     AsTheyCome,
-    /// A confirmation of an older state ends what is owed to an external system of the newer one.
+    /// An external system's confirmation of an older state cancels the pending delivery of a newer one.
     ConfirmOld,
-    /// What is erased is destroyed before every office has heard of that.
+    /// Erased content is destroyed before every office has received the erasure.
     DestroyAtOnce,
-    /// A newer state is sent to an external system while the older one is on its way.
+    /// A newer state is sent to an external system while an older one is in flight.
     Overtake,
     /// Type filters see only the last publication of a policy.
     LastTypeOnly,
@@ -63,19 +64,19 @@ thread_local! {
     static MUTATION: std::cell::Cell<Option<Mutation>> = const { std::cell::Cell::new(None) };
 }
 
-/// Makes this mistake, or none, on this thread from now on.
+/// Sets or clears the fault for the current thread.
 #[cfg(any(test, feature = "mutations"))]
 pub fn make(mutation: Option<Mutation>) {
     MUTATION.set(mutation);
 }
 
-/// Whether this mistake is made.
+/// Whether this fault is enabled on the current thread.
 #[cfg(any(test, feature = "mutations"))]
 pub fn is(mutation: Mutation) -> bool {
     MUTATION.get() == Some(mutation)
 }
 
-/// Whether this mistake is made: never.
+/// Always false, because this build has no faults.
 #[cfg(not(any(test, feature = "mutations")))]
 #[inline]
 pub fn is(_: Mutation) -> bool {

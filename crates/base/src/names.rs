@@ -18,7 +18,9 @@ pub struct HashedNames {
     hashes: Vec<(u8, [u8; 32])>,
 }
 
+/// The maximum number of hashes in a [`HashedNames`].
 pub const NAMES_MAX: usize = 64;
+/// The maximum number of [`tokens`] in a name.
 pub const TOKENS_MAX: usize = 16;
 
 impl HashedNames {
@@ -39,6 +41,8 @@ impl HashedNames {
         Self { salt, hashes: sorted.into_iter().collect() }
     }
 
+    /// Whether the hashes are strictly ascending, and their number and token counts are nonzero and within the limits.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
         (1..=NAMES_MAX).contains(&self.hashes.len())
@@ -56,17 +60,20 @@ pub struct Names {
 }
 
 impl Names {
+    /// A set of plaintext names. See [`Self::add`].
     pub fn new(names: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         let mut all = Self::default();
         names.into_iter().for_each(|name| all.add(name.as_ref()));
         all
     }
 
+    /// A set that matches names by their hashes.
     pub fn from_hashes(hashed: &HashedNames) -> Self {
         let token_counts = hashed.hashes.iter().map(|(count, _)| usize::from(*count)).collect();
         Self { plain: BTreeSet::new(), hashed: Some(hashed.clone()), token_counts }
     }
 
+    /// Adds a name, unless it has no tokens or more than [`TOKENS_MAX`].
     pub fn add(&mut self, name: &str) {
         let count = tokens(name).len();
         if (1..=TOKENS_MAX).contains(&count) {

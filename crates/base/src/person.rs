@@ -1,4 +1,4 @@
-//! The people of an office, as its node knows them: for other nodes they are names that the office tells.
+//! An office's users and their roles. Other nodes know a user only as an author name that the office asserts.
 
 use std::collections::BTreeSet;
 
@@ -101,12 +101,12 @@ impl From<Person> for Requester {
     }
 }
 
-/// Who asks: one of the office's people.
+/// The user or token that makes a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Person {
-    /// See [`fasti_replication::log::entry::Body::person`]; empty for whoever has the node's token, which names nobody.
+    /// The name in the entries that the request writes. Empty for the node's token, which identifies no user.
     pub name: String,
-    /// What they may do.
+    /// The role that limits the request.
     pub role: PersonRole,
 }
 
@@ -139,6 +139,7 @@ impl Person {
 pub struct Tag(pub [u8; 12]);
 
 impl Tag {
+    /// The first 12 bytes of the text's SHA-256.
     pub fn of(text: &str) -> Self {
         let mut tag = [0; 12];
         tag.copy_from_slice(&Sha256::digest(text)[..12]);
@@ -155,7 +156,7 @@ pub struct User {
     pub address_tags: Vec<Tag>,
     /// An address that other users have too. It gives no access to private events.
     pub shared_tag: Option<Tag>,
-    /// The addresses that follow from no other user's author names. The last is the current one.
+    /// The addresses that are derived from no other user's author names. The last is the current one.
     pub author_tags: Vec<Tag>,
     /// The author names, oldest first.
     pub name_tags: Vec<Tag>,
@@ -167,6 +168,7 @@ pub struct User {
 pub const PUBLIC: &str = "fasti:public";
 
 impl User {
+    /// A viewer without addresses or names, who takes part in no event.
     pub fn public() -> Self {
         Self::default()
     }
@@ -176,6 +178,7 @@ impl User {
         self.addresses.first().map_or(PUBLIC, String::as_str)
     }
 
+    /// Whether this is exactly one of the user's calendar addresses.
     pub fn has_address(&self, address: &str) -> bool {
         self.addresses.iter().any(|own| own == address)
     }
@@ -189,6 +192,8 @@ impl User {
 /// The user for whom a snapshot is read, with the settings that apply.
 #[derive(Clone, Debug)]
 pub struct Viewer {
+    /// The user's addresses and names.
+    ///
     /// Internal: outside the compatibility promise.
     pub user: User,
     /// Whether other users' private events are hidden.
@@ -220,7 +225,7 @@ pub fn is_author(author: &str, name: &str) -> bool {
 /// Longest name of a person in bytes.
 pub const PERSON_BYTES_MAX: usize = 64;
 
-/// Whether a text can name a person, or nobody.
+/// Whether a string is a valid author name. The empty name is valid, and identifies no user.
 pub fn is_person(name: &str) -> bool {
     name.len() <= PERSON_BYTES_MAX && !name.chars().any(char::is_control)
 }

@@ -1,12 +1,12 @@
-//! Time as an argument.
+//! Time and randomness as arguments, which keeps the core deterministic.
 
-/// A moment on the node's monotonic clock: microseconds since some fixed moment. All deadlines are on
-/// it, so that a wall clock that jumps disturbs none.
+/// A time on the node's monotonic clock, in microseconds since an arbitrary origin. All deadlines use this clock, so
+/// jumps of the wall clock do not affect them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Instant(pub u64);
 
 impl Instant {
-    /// That much later.
+    /// The instant `micros` later, saturating at the maximum.
     pub fn after(self, micros: u64) -> Self {
         Self(self.0.saturating_add(micros))
     }
@@ -17,21 +17,24 @@ pub const SECOND: u64 = 1_000_000;
 /// One millisecond in the unit of [`Instant`].
 pub const MILLISECOND: u64 = 1_000;
 
-/// The two clocks at the moment of an input.
+/// The readings of both clocks at the time of an input.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Now {
     /// For deadlines.
     pub monotonic: Instant,
-    /// For people, and for whether a ticket has expired: milliseconds since 1970.
+    /// Unix time in milliseconds, for display and for the expiry of tickets.
     pub wall: i64,
 }
 
-/// Small deterministic random numbers for jitter and choices that no adversary profits from (SplitMix64;
-/// Steele, Lea and Flood, "Fast splittable pseudorandom number generators", 2014).
+/// A small deterministic generator, for jitter and for choices that an adversary gains nothing by predicting.
+///
+/// The algorithm is SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", 2014).
 #[derive(Clone, Debug)]
 pub struct Rng(pub u64);
 
 impl Rng {
+    /// The next 64 random bits.
+    #[expect(clippy::should_implement_trait, reason = "the sequence never ends")]
     pub fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -40,7 +43,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// A number below `bound`.
+    /// A number below `bound`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         self.next() % bound.max(1)
     }

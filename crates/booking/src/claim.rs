@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 /// A claim: the local index of its booking's entry, and one of that booking's slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Key {
+    /// The local index of the booking's entry.
     pub book: u32,
     pub(crate) slot: u32,
 }
@@ -27,56 +28,60 @@ pub enum BookingState {
     Cancelled,
 }
 
-/// Seconds from the first to the one after the last.
+/// A half-open interval of Unix time, in seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Span {
+    /// The first second.
     pub start: i64,
+    /// The second after the last.
     pub end: i64,
 }
 
 impl Span {
+    /// Whether the spans intersect. Adjacent spans do not.
     pub fn overlaps(self, other: Span) -> bool {
         self.start < other.end && other.start < self.end
     }
 
+    /// A slot's time, without buffers.
     pub fn of(slot: &Slot) -> Self {
         Self { start: slot.start, end: slot.end }
     }
 
-    /// Such spans are at most `1 << class` seconds long.
+    /// The size class: the span is at most `1 << class` seconds long.
     pub(super) fn class(self) -> u32 {
         self.end.saturating_sub(self.start).unsigned_abs().next_power_of_two().trailing_zeros()
     }
 }
 
-/// What became of a claim.
+/// The result of allocating a claim. [`BookingState`] is the form that users see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
-    /// It has its time.
+    /// The claim holds its time.
     Held,
-    /// Others were there first; it is tried again when they go.
+    /// Other claims hold the time. The claim is retried when one of them is released.
     Waits,
-    /// It is displaced for good.
+    /// The claim is permanently displaced.
     Out(Why),
-    /// It was given up.
+    /// The claim was released.
     Released,
 }
 
-/// Why a claim is displaced for good.
+/// The reason that a claim is permanently displaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Why {
-    /// Its author has too many.
+    /// Its author already had [`OPEN_MAX`](crate::OPEN_MAX) held or waiting claims on the resource.
     TooMany,
-    /// Too many wait for its time.
+    /// The waiting list for its time was full.
     Crowded,
 }
 
-/// A claim that came up.
+/// The allocation of a claim that the fold has reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Claimed {
-    /// How many came up before.
+    /// The number of claims that the fold reached earlier.
     pub(crate) nth: u32,
-    /// The time that it takes, with what it needs before and after.
+    /// The time that the claim occupies, with buffers.
     pub(crate) span: Span,
     pub(super) capacity: u32,
     pub(crate) state: State,

@@ -10,6 +10,7 @@ use super::claim::Key;
 /// The level from which nodes write [`Flag::Exchange`]. The other flags do not affect allocation.
 pub const EXCHANGE_LEVEL: Level = Level(3);
 
+/// A marker on a `Book` entry, encoded among its releases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flag {
     /// The event no longer uses the released times. They are booked again if it returns to them.

@@ -1,6 +1,8 @@
-//! What comes of all that was said of a resource: a pure function of it, whatever came first. Operations, which are
-//! what its owner says, have one order: by depth in the graph, then by hash. An owner's log lies in it as it is; only where
-//! an office signed two histories, or two had the resource at a time, is it needed.
+//! Computes a resource's state as a pure function of its entries, regardless of their order of arrival.
+//!
+//! Operations (the owner's entries) are totally ordered by depth in the graph, then by hash. This preserves the order
+//! of an owner's log. It makes a difference only if an office signed two histories, or two offices owned the resource
+//! concurrently.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::mutation::{Mutation, is};
@@ -14,10 +16,10 @@ use super::rows::{Kind, Rows};
 use super::said::{Said, What};
 use super::tenures::{Right, Tenure, Tenures};
 
-/// Most claims that a grant makes count.
+/// The maximum number of claims that one grant applies.
 pub(crate) const GRANTED_CLAIMS_MAX: usize = 4 * CLAIMS_MAX;
 
-/// A place in the order of operations. What lies under an entry has a lower one.
+/// A position in the order of operations. An entry's ancestors have lower positions.
 type Place = (u32, EntryHash);
 
 /// The part of the result that does not grow with bookings. The rest is in [`Rows`].
@@ -40,7 +42,7 @@ impl Fold {
         }
     }
 
-    /// Takes all of it at once, on top of what the definition says. It comes with parents before children.
+    /// Folds all statements, starting from the definition. `said` must list parents before children.
     pub(super) fn take_all(&mut self, graph: &Graph, rows: &mut Rows, said: &[Said]) {
         for it in said {
             if let What::Assign { owner, after, is_admin, .. } = it.what {
@@ -58,7 +60,8 @@ impl Fold {
         }
     }
 
-    /// Takes one more; says if it can't, as it belongs before others or changes what they are worth.
+    /// Folds one more statement. Returns false if the fold must be repeated, because the statement precedes an applied
+    /// operation or may change the owner.
     pub(super) fn take(&mut self, graph: &Graph, rows: &mut Rows, said: &Said) -> bool {
         if matches!(said.what, What::Assign { .. }) {
             return false;
@@ -75,7 +78,7 @@ impl Fold {
         is_last
     }
 
-    /// Notes what hangs on no order. Says whether it is an operation.
+    /// Records the effects that do not depend on order. Returns whether the statement is an operation.
     fn note(&self, graph: &Graph, rows: &mut Rows, said: &Said) -> bool {
         let resource = self.held.resource;
         let mut right = self.tenures.right(graph, said.at, &said.author);
@@ -114,7 +117,7 @@ impl Fold {
         right == Right::Owner
     }
 
-    /// Applies an operation to what those before it have come to.
+    /// Applies an operation to the result of the earlier ones.
     fn apply(&mut self, rows: &mut Rows, said: &Said) {
         match &said.what {
             What::Describe(description) => {
@@ -131,7 +134,7 @@ impl Fold {
         }
     }
 
-    /// Lets a booking count from here on: first what it gives up, then what it claims.
+    /// Applies a booking, at most once: first its releases, then its claims.
     fn count(&mut self, rows: &mut Rows, book: Index, is_owners: bool) {
         let resource = self.held.resource;
         if std::mem::replace(&mut rows.edit(resource, book).is_applied, true) {
@@ -161,8 +164,7 @@ impl Fold {
     }
 }
 
-/// Which of the requests that a grant names it makes count: not too much at once, so that few bytes can't cost all nodes
-/// much time.
+/// The requests that a grant applies. Their claims are limited, so that a small entry cannot cost every node much time.
 fn granted(rows: &Rows, resource: Index, requests: &[Index]) -> Vec<Index> {
     let mut claims = 0;
     let fits = |book: &Index| {

@@ -1,4 +1,4 @@
-//! Who holds and who waits: what operations on a resource come to, one after the other.
+//! Allocates a resource's capacity to claims, one operation at a time, and keeps the waiting list.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,10 @@ use super::claim::{Claimed, Key, Span, State, Why};
 use super::rows::{Kind, Rows};
 use super::times::Times;
 
-/// Most claims of one office that hold or wait on one resource, those of the past among them: 30 years of nine a day. So
-/// that a member can't take a resource's time, and every node's disk, for ever.
+/// The maximum number of held or waiting claims per office and resource, including past ones: nine a day for 30 years.
+/// It keeps one member from taking a resource's time, and every node's disk space, without bound.
 pub const OPEN_MAX: u32 = 100_000;
-/// Most claims that wait for overlapping times. Each is tried again whenever something frees its place.
+/// The maximum number of waiting claims that overlap a new one. Each is retried whenever an overlapping time is freed.
 pub(crate) const WAITING_MAX: usize = 64;
 
 /// The totals of a resource's claims. The claims themselves are in [`Rows`].
@@ -27,7 +27,7 @@ pub(super) struct Held {
     waiting: Times,
     /// Claims that hold or wait, by author.
     open: BTreeMap<OfficeId, u32>,
-    /// How many claims came up.
+    /// The number of claims that the fold has reached.
     count: u32,
 }
 
@@ -43,7 +43,7 @@ impl Held {
         }
     }
 
-    /// A time is claimed. It is held if there is room beside those that are; else it waits.
+    /// Allocates a new claim. It is held if there is capacity, and otherwise waits, within the limits.
     pub(super) fn claim(&mut self, rows: &mut Rows, key: Key, author: OfficeId, span: Span) {
         if self.claimed(rows, key).is_some() {
             return;
@@ -66,7 +66,7 @@ impl Held {
         rows.booking(self.resource, key.book).claimed(key)
     }
 
-    /// The claims of an index that overlap a span, in the order in which they came up.
+    /// The claims of an index that overlap a span, in the order of the fold.
     pub(super) fn in_order(&self, rows: &Rows, times: &Times, span: Span) -> Vec<(Key, Claimed)> {
         let keys = times.overlapping(rows, span, usize::MAX).into_iter().map(|(key, _)| key);
         let mut claims: Vec<_> =
@@ -81,13 +81,13 @@ impl Held {
         self.set(rows, key, Claimed { nth, span: taken, capacity, state });
     }
 
-    /// With what is needed before and after.
+    /// Extends a span by the buffers before and after it.
     fn taken(&self, span: Span) -> Span {
         let Terms { before, after, .. } = self.terms;
         Span { start: span.start - i64::from(before), end: span.end + i64::from(after) }
     }
 
-    /// Whether no moment of it is taken so many times.
+    /// Whether fewer than `capacity` claims are held at every moment of a span.
     fn is_free(&self, rows: &Rows, span: Span, capacity: u32) -> bool {
         if capacity == 1 {
             return self.holding.overlapping(rows, span, 1).is_empty();
@@ -105,7 +105,7 @@ impl Held {
     fn has_room(taken: impl Iterator<Item = (Key, Span)>, span: Span, capacity: u32) -> bool {
         let mut edges: Vec<(i64, i32)> =
             taken.flat_map(|(_, it)| [(it.start.max(span.start), 1), (it.end, -1)]).collect();
-        // Ends come before beginnings at the same moment.
+        // At the same moment, ends sort before starts.
         edges.sort_unstable();
         let mut now = 0;
         edges.into_iter().all(|(_, change)| {
@@ -114,7 +114,7 @@ impl Held {
         })
     }
 
-    /// The times within these in which a booking may lie, with what it needs before and after: the longest ones.
+    /// The maximal spans inside `within` in which a booking fits, allowing for its buffers.
     pub(super) fn free(&self, rows: &Rows, within: Span) -> Vec<Span> {
         let Terms { capacity, before, after } = self.terms;
         let all = self.taken(within);
@@ -172,7 +172,7 @@ impl Held {
         rows.still_waiting.insert((self.resource, uid));
     }
 
-    /// The mistake of [`Mutation::PushOut`].
+    /// Injects the fault [`Mutation::PushOut`].
     fn push_out(&mut self, rows: &mut Rows, span: Span) {
         for (key, held) in self.in_order(rows, &self.holding, span) {
             self.set(rows, key, Claimed { state: State::Waits, ..held });

@@ -1,14 +1,97 @@
-//! Bookings of resources. `docs/protocol.md` has the rule.
+//! Decides which bookings of a shared resource (a room, vehicle or person) get their time, without consensus.
 //!
-//! - Each resource has one owner at a time (`tenures`): what it writes are the *operations* on it. Who else books asks, and
-//!   the owner's node grants it (`handlers::claims`).
-//! - Operations have one order (`fold`). A claim is held if there is room beside those held before it (`held`), and then
-//!   it is settled.
+//! Fasti's offices replicate signed log entries, which form a causal graph. Each resource has one *owner*, an office
+//! whose log orders its bookings:
 //!
-//! All of it follows from the entries that are held and count, and not from their order of arrival. Leaves to `roster`
-//! who is a member, and to `replica` which entries count.
+//! 1. A `Book` entry makes *claims* on time slots for an event, releases earlier claims, or does both.
+//! 2. The owner's entries are *operations*. Another office's `Book` is a *request*, which is tentative until the owner
+//!    writes a `Grant` for it. [`Bookings::next_grant`] lists the requests to grant.
+//! 3. Operations apply in order of depth in the graph, then hash. This computation is the *fold*.
+//! 4. A claim is *held* if the resource has capacity for all of its time. Otherwise it waits for a release.
 //!
-//! Bookings and their states are stored (`rows`). Memory holds one `summary` per resource.
+//! Invariants:
+//!
+//! - After [`Bookings::refresh`], claims' states depend only on the accepted entries, not on their order of arrival.
+//! - A claim is held only if it fits within the capacity that applied at its turn.
+//! - No later operation displaces a held claim. Only concurrent entries of the owner, a takeover that did not include
+//!   the operation, or the rejection of an entry can.
+//! - Bookings and their states are stored as rows. Memory holds one summary per resource, and bounded caches.
+//!
+//! The caller decides membership and which entries are accepted ([`People`]), writes the grants, and commits the rows
+//! ([`Bookings::pages_mut`]). "Bookings" in `docs/protocol.md` specifies the rules. This crate is internal to Fasti:
+//! only the items that a released crate re-exports keep their paths and signatures.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | crate root | [`Bookings`]: applies entries, and tracks the events that need attention |
+//! | `register` | [`ResourceBookings`]: queries about one resource |
+//! | `summary` | One resource's state in memory, and the updates to its rows |
+//! | `tenures` | Determines the owner as of each entry |
+//! | `fold` | Orders and applies the operations |
+//! | `held` | Allocates capacity, and retries waiting claims |
+//! | `claim`, `said`, `flag` | Claims, stored statements, and the flags of a `Book` |
+//! | `rows`, `times` | The storage layout, and its interval index |
+//! | `small_worlds`, `measure` | The model checker and the benchmarks (tests only) |
+//!
+//! # Example
+//!
+//! A branch office requests a room that the head office owns, and then the head office books the same hour. The owner's
+//! order decides, so the request waits until the owner releases its claim.
+//!
+//! ```
+//! use std::sync::Arc;
+//!
+//! use fasti_base::disk::{Memory, Pages};
+//! use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
+//! use fasti_booking::{BookingState::*, Bookings, People, state};
+//! use fasti_replication::bodies::resource::*;
+//! use fasti_replication::log::graph::{Graph, Index};
+//! use fasti_replication::log::row::{Header, Verdict};
+//!
+//! /// Every entry is accepted, no key is replaced, and no office is an admin.
+//! struct Members;
+//! impl People for Members {
+//!     fn counts(&self, _: Index) -> bool { true }
+//!     fn origin(&self, key: OfficeId, _: Index) -> OfficeId { key }
+//!     fn is_admin(&self, _: Index) -> bool { false }
+//! }
+//!
+//! let (head, branch) = (OfficeId([1; 32]), OfficeId([2; 32]));
+//! let hash = |number: u8| EntryHash([number; 32]);
+//! let resource = ResourceId(hash(1).0);
+//! let mut graph = Graph::default();
+//! let mut bookings = Bookings::open(Pages::new(Arc::new(Memory::default())));
+//!
+//! // Applies entry `number`, which is number `seq` in its author's log. Returns the states of the live claims.
+//! let mut apply = |number, author, seq, parents: &[u8], body: Reservation| {
+//!     let (log, verdict) = (LogId { author, incarnation: Incarnation(1) }, Verdict::Accepted);
+//!     let header = Header { hash: hash(number), log, seq, time: 0, rules: 1, kind: 0, counter: 0, verdict };
+//!     let parents = parents.iter().filter_map(|parent| graph.index(&hash(*parent))).collect();
+//!     let at = graph.append(&header, parents);
+//!     bookings.take(&graph, at, &body, &Members);
+//!     bookings.refresh(&graph);
+//!     let room = bookings.register(&resource).expect("entry 1 defines the room");
+//!     ["training", "board"].map(|uid| room.live(uid, |_| true).next().map(|key| state(room, key)))
+//! };
+//! let book = |uid: &str, claims, releases| {
+//!     Reservation::Book(Book { resource, uid: uid.into(), claims, releases })
+//! };
+//! let hour = || vec![Slot { start: 0, end: 3600, occurrence: String::new() }];
+//!
+//! let terms = Terms { capacity: 1, before: 0, after: 0 };
+//! let description = Description { name: "Room 1".into(), kind: ResourceKind::Room, terms };
+//! apply(1, head, 1, &[], Reservation::Define(Define { description, owner: head }));
+//!
+//! // The two bookings are concurrent: each has only the definition as its parent.
+//! assert_eq!(apply(2, branch, 1, &[1], book("training", hour(), vec![])), [Some(Tentative), None]);
+//! assert_eq!(apply(3, head, 2, &[1], book("board", hour(), vec![])), [Some(Tentative), Some(Settled)]);
+//!
+//! let grant = Reservation::Grant(Grant { resource, requests: vec![hash(2)] });
+//! assert_eq!(apply(4, head, 3, &[3, 2], grant), [Some(Displaced), Some(Settled)]);
+//!
+//! let cancel = book("board", vec![], vec![ClaimId { entry: hash(3), slot: 0 }]);
+//! assert_eq!(apply(5, head, 4, &[4], cancel), [Some(Settled), None]);
+//! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -25,6 +108,8 @@ mod said;
 mod small_worlds;
 mod summary;
 mod tenures;
+#[cfg(test)]
+mod tests;
 mod times;
 
 #[cfg(test)]
@@ -47,21 +132,25 @@ pub use self::register::{ResourceBookings, state};
 use self::rows::{Kind, Rows};
 use self::summary::Summary;
 
-/// Most resources that an office defines under one key.
+/// The maximum number of resources that an office can define under one key.
 const RESOURCES_MAX: usize = 1000;
 /// How many changed policy meetings are remembered, for clashes between those that are not booked yet.
 const RECENT_MEETINGS_MAX: usize = 32;
 
-/// What removals may change of entries about resources.
+/// The facts about an entry that depend on membership. A later removal of an office can change them.
 pub trait People {
-    /// Whether an entry counts.
+    /// Whether an entry is accepted.
     fn counts(&self, at: Index) -> bool;
-    /// The office behind a key, as of an entry.
+    /// The first key of the office that has `key`, as of an entry.
     fn origin(&self, key: OfficeId, at: Index) -> OfficeId;
-    /// Whether the author of an entry was an admin there.
+    /// Whether an entry's author was an admin as of that entry.
     fn is_admin(&self, at: Index) -> bool;
 }
 
+/// The resources and bookings that one node knows.
+///
+/// A booking *follows* its event: when the event changes, the caller rebooks it. This type tracks the events for which
+/// that is still due, which are *unfollowed*.
 #[derive(Clone)]
 pub struct Bookings {
     rows: Rows,
@@ -72,11 +161,11 @@ pub struct Bookings {
     defined: BTreeMap<OfficeId, Vec<Index>>,
     /// Resources with requests that wait for the owner.
     asked: BTreeSet<ResourceId>,
-    /// Resources of which it has to be found anew what all comes to.
+    /// Resources whose fold must be repeated.
     stale: BTreeSet<ResourceId>,
-    /// Events of whose bookings something else has become.
+    /// Events whose bookings changed state.
     changed: BTreeSet<String>,
-    /// Events that were edited since their bookings were looked at.
+    /// Events whose bookings may need to be updated, usually after an edit.
     unfollowed: BTreeSet<String>,
     recent_meetings: VecDeque<String>,
 }
@@ -89,6 +178,7 @@ impl Default for Bookings {
 }
 
 impl Bookings {
+    /// Loads the summaries of the stored resources. A read error is recorded in `pages`.
     pub fn open(pages: Pages) -> Self {
         let mut bookings = Self {
             rows: Rows::new(pages),
@@ -117,6 +207,7 @@ impl Bookings {
         self.stale.clear();
     }
 
+    /// The write buffer, with the rows that this step changed.
     pub fn pages(&self) -> &Pages {
         &self.rows.pages
     }
@@ -127,7 +218,12 @@ impl Bookings {
         &mut self.rows.pages
     }
 
-    /// Whether this may be said on top of these, whoever says it.
+    /// Validates a statement against the ancestors of its entry. Does not check roles or ownership.
+    ///
+    /// # Errors
+    /// - [`Rejection::Malformed`] if the statement is not well-formed.
+    /// - [`Rejection::NotAllowed`] if it defines a resource, and its author has defined 1,000 among the ancestors.
+    /// - [`Rejection::NoEffect`] if the definition of its resource is not an ancestor.
     pub fn judge(
         &self,
         graph: &Graph,
@@ -149,7 +245,8 @@ impl Bookings {
         known.then_some(()).ok_or(Rejection::NoEffect)
     }
 
-    /// Takes the entry with this index.
+    /// Applies the statement of entry `at`. If that changes the owner or reorders operations, the resource is stale
+    /// until [`Self::refresh`].
     pub fn take(&mut self, graph: &Graph, at: Index, said: &Reservation, people: &dyn People) {
         if let Reservation::Define(define) = said {
             let mut summary = Summary::new(graph, at, define, people);
@@ -162,7 +259,7 @@ impl Bookings {
         }
     }
 
-    /// Finds anew what all that was said of a resource comes to.
+    /// Reevaluates all entries about a resource against `people`. The next [`Self::refresh`] repeats its fold.
     pub fn fold_anew(&mut self, graph: &Graph, resource: ResourceId, people: &dyn People) {
         self.update(resource, |summary, rows, changed| {
             summary.judge((graph, people), rows, None, changed);
@@ -177,7 +274,7 @@ impl Bookings {
         });
     }
 
-    /// Resources of which somebody said something under one of these keys, or that were given to one.
+    /// The resources that one of these keys wrote about or was assigned.
     pub fn involving(&self, keys: &BTreeSet<OfficeId>) -> Vec<ResourceId> {
         let involved = self.summaries.values().filter(|summary| !summary.keys.is_disjoint(keys));
         involved.map(|summary| summary.id).collect()
@@ -190,14 +287,14 @@ impl Bookings {
         grant.requests.iter().filter_map(find).map(|booked| booked.uid.clone()).collect()
     }
 
-    /// Makes sure that all has come to what it comes to.
+    /// Repeats the fold of every stale resource. Queries can return outdated results until then.
     pub fn refresh(&mut self, graph: &Graph) {
         while let Some(id) = self.stale.pop_first() {
             self.update(id, |summary, rows, changed| summary.fold_anew(graph, rows, changed));
         }
     }
 
-    /// Events of whose bookings something else has become since this was asked last, whatever was said by which entry.
+    /// Refreshes, and returns the UIDs of the events whose bookings changed since the last call, for any reason.
     pub fn take_changed(&mut self, graph: &Graph) -> BTreeSet<String> {
         self.refresh(graph);
         for (resource, uid) in std::mem::take(&mut self.rows.still_waiting) {
@@ -234,17 +331,19 @@ impl Bookings {
         };
     }
 
+    /// All resources whose definition is accepted, in order of ID.
     pub fn registers(&self) -> impl Iterator<Item = ResourceBookings<'_>> {
         let accepted = self.summaries.values().filter(|summary| summary.counts);
         accepted.map(|summary| ResourceBookings::new(summary, &self.rows))
     }
 
+    /// A resource, if its definition is known and accepted.
     pub fn register(&self, id: &ResourceId) -> Option<ResourceBookings<'_>> {
         let summary = self.summaries.get(id).filter(|summary| summary.counts)?;
         Some(ResourceBookings::new(summary, &self.rows))
     }
 
-    /// An event was edited: what it has booked may have to follow.
+    /// Marks an edited event as unfollowed, if it has bookings.
     pub fn note_edited(&mut self, uid: &str) {
         if self.of_event(uid).next().is_some() {
             self.unfollowed.insert(uid.to_owned());
@@ -284,20 +383,22 @@ impl Bookings {
         self.recent_meetings.iter()
     }
 
+    /// Whether [`Self::take_unfollowed`] would return any event.
     pub fn has_unfollowed(&self) -> bool {
         !self.unfollowed.is_empty()
     }
 
+    /// Records that an event's bookings are up to date.
     pub fn mark_followed(&mut self, uid: &str) {
         self.unfollowed.remove(uid);
     }
 
-    /// The booked events that were edited since the last call.
+    /// Removes and returns the UIDs of the unfollowed events.
     pub fn take_unfollowed(&mut self) -> BTreeSet<String> {
         std::mem::take(&mut self.unfollowed)
     }
 
-    /// On which resources an event has bookings.
+    /// The resources on which an event has bookings, in any state.
     pub fn of_event(&self, uid: &str) -> impl Iterator<Item = ResourceId> + use<> {
         let mut resources = BTreeSet::<ResourceId>::new();
         if !self.summaries.is_empty() {
@@ -307,17 +408,17 @@ impl Bookings {
         resources.into_iter()
     }
 
-    /// Whether an event has a booking of a resource that was not given up, by whichever office.
+    /// Whether an event has an unreleased claim on a resource, by any office.
     pub fn is_booked(&self, resource: &ResourceId, uid: &str) -> bool {
         self.register(resource).is_some_and(|it| it.live(uid, |_| true).next().is_some())
     }
 
-    /// Whether there are requests that wait for somebody.
+    /// Whether any resource has a request that awaits a grant.
     pub fn is_asked(&self) -> bool {
         !self.asked.is_empty()
     }
 
-    /// What an office may grant next, of one resource that it owns.
+    /// One of an office's resources that has open requests, and the requests for its next `Grant`.
     pub fn next_grant(&self, office: &OfficeId) -> Option<(ResourceId, Vec<EntryHash>)> {
         let mut registers = self.asked.iter().filter_map(|id| self.register(id));
         let register = registers.find(|register| register.owner() == *office)?;

@@ -1,5 +1,5 @@
-//! What bookings cost. Prints numbers and asserts none: `cargo test --release -p fasti-booking --lib
-//! measure -- --ignored --nocapture`.
+//! Benchmarks of bookings, which print timings and assert nothing. Run them with `cargo test --release -p fasti-booking
+//! --lib measure -- --ignored --nocapture`.
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)]
 
 use std::time::Instant;
@@ -16,7 +16,7 @@ use super::{Bookings, People};
 const HOUR: i64 = 3600;
 const OWNER: OfficeId = OfficeId([1; 32]);
 
-/// Nobody has another key, or is an admin.
+/// Every entry is accepted, no key is replaced, and no office is an admin.
 struct Strangers;
 
 impl People for Strangers {
@@ -33,7 +33,7 @@ impl People for Strangers {
     }
 }
 
-/// What the owner of a room has said, in one log.
+/// A node with a single log: that of the resource's owner.
 #[derive(Default)]
 struct Node {
     graph: Graph,
@@ -86,7 +86,7 @@ fn what_a_booking_costs_and_to_find_all_anew() {
     }
 }
 
-/// As many as may wait for one hour, and more: each that goes lets the others try.
+/// Overfills the waiting list for one hour. Each release then retries the waiting claims.
 #[test]
 #[ignore = "measures"]
 fn what_a_crowd_costs() {

@@ -15,7 +15,7 @@ use super::rows::{Kind, Rows, after, parse_timed, timed};
 use super::said::Booked;
 use super::summary::Summary;
 
-/// How far ahead free times are looked for: a quarter of a year.
+/// How far ahead to search for free times, in seconds: a quarter of a year.
 const AHEAD: i64 = 92 * 86_400;
 /// The range that is searched first, because a busy resource has hundreds of bookings within [`AHEAD`].
 const NEAR: i64 = 4 * 86_400;
@@ -23,6 +23,7 @@ const NEAR: i64 = 4 * 86_400;
 /// A resource with its bookings.
 #[derive(Clone, Copy)]
 pub struct ResourceBookings<'a> {
+    /// The resource's ID.
     pub id: ResourceId,
     summary: &'a Summary,
     rows: &'a Rows,
@@ -33,7 +34,7 @@ impl<'a> ResourceBookings<'a> {
         Self { id: summary.id, summary, rows }
     }
 
-    /// What it is now.
+    /// The current name, kind and terms.
     pub fn description(self) -> &'a Description {
         &self.summary.fold.description
     }
@@ -55,7 +56,7 @@ impl<'a> ResourceBookings<'a> {
         self.summary.fold.held.free(self.rows, within)
     }
 
-    /// Up to `count` times at which a displaced claim fits next. None if it only awaits its owner's confirmation.
+    /// Up to `count` next times at which a displaced claim fits. Empty if the claim only awaits a grant.
     pub fn next_free(self, key: Key, count: usize) -> Vec<Span> {
         if self.state(key).is_none() {
             return Vec::new();
@@ -80,12 +81,12 @@ impl<'a> ResourceBookings<'a> {
         holders.into_iter().map(|(key, claimed)| (key, claimed.span)).collect()
     }
 
-    /// Whose it is.
+    /// The first key of the current owner.
     pub fn owner(self) -> OfficeId {
         self.summary.fold.tenures.owner()
     }
 
-    /// The entry that made the present owner.
+    /// The entry that began the current owner's tenure.
     pub fn owned_since(self) -> EntryHash {
         self.summary.fold.tenures.present().hash
     }
@@ -106,15 +107,18 @@ impl<'a> ResourceBookings<'a> {
         asked.take_while(fits).map(|booked| booked.hash).collect()
     }
 
+    /// A claim's time and recurrence ID.
     pub fn slot(self, key: Key) -> Slot {
         let slot = self.book(key.book).claim(key).map(|claim| claim.slot.clone());
         slot.unwrap_or(Slot { start: 0, end: 0, occurrence: String::new() })
     }
 
+    /// A claim's time, without buffers.
     pub fn span(self, key: Key) -> Span {
         self.book(key.book).span(key)
     }
 
+    /// The booking in the entry with this index. If there is none, the step fails and the result is an empty booking.
     pub fn book(self, book: Index) -> Arc<Booked> {
         self.rows.booking(self.summary.defined, book)
     }
@@ -148,7 +152,7 @@ impl<'a> ResourceBookings<'a> {
         self.book(book).keys()
     }
 
-    /// The claims of an event that nobody has given up, by these offices.
+    /// An event's unreleased claims by the offices that `is_wanted` selects. Includes tentative and displaced claims.
     pub fn live(
         self,
         uid: &str,
@@ -159,12 +163,12 @@ impl<'a> ResourceBookings<'a> {
         books.flat_map(|booked| booked.keys().filter(move |key| !booked.is_given_up(*key)))
     }
 
-    /// The recurrence ids that those are for.
+    /// The recurrence IDs of the claims in [`Self::live`].
     pub fn occurrences(self, uid: &str, is_wanted: impl Fn(&OfficeId) -> bool) -> BTreeSet<String> {
         self.live(uid, is_wanted).map(|key| self.slot(key).occurrence).collect()
     }
 
-    /// How a claim is named on every node.
+    /// A claim's network-wide ID. A [`Key`] is local to one node.
     pub fn id(self, key: Key) -> ClaimId {
         ClaimId { entry: self.rows.origin(self.summary.defined, key.book).1, slot: key.slot }
     }
@@ -174,18 +178,18 @@ impl<'a> ResourceBookings<'a> {
         self.rows.origin(self.summary.defined, key.book).0
     }
 
-    /// What became of a claim that counts.
+    /// A claim's allocation, or `None` if no operation has applied or released it.
     pub fn state(self, key: Key) -> Option<State> {
         self.book(key.book).state(key)
     }
 
-    /// Whether a claim was given up, or is about to be.
+    /// Whether a claim is released, even if the release still awaits a grant.
     pub fn is_given_up(self, key: Key) -> bool {
         self.book(key.book).is_given_up(key)
     }
 
-    /// Whether a booking was final, as far as its office knew, until it was heard that the resource was another's; and the
-    /// new owner has not granted it.
+    /// Whether a former owner made or granted a booking without knowing of the new owner, and the new owner has not
+    /// granted it.
     pub(crate) fn is_lapsed(self, book: Index) -> bool {
         self.book(book).is_lapsed()
     }
@@ -268,6 +272,7 @@ impl<'a> ResourceBookings<'a> {
         })
     }
 
+    /// Whether [`Self::is_adopted`] holds for any office.
     pub fn is_adopted_by_any(self, uid: &str) -> bool {
         let mut books = self.books(uid).map(|book| self.book(book));
         books.any(|booked| booked.has(Flag::Adopt) && self.is_adopted(uid, &booked.author))

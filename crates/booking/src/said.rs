@@ -1,4 +1,4 @@
-//! What was said of a resource, entry by entry.
+//! The stored form of each entry's statement about a resource.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_replication::bodies::resource::{Description, Slot};
@@ -11,16 +11,22 @@ use super::flag::Flag;
 /// A booking, or the request for one, with its result in the fold.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Booked {
+    /// The entry's hash.
     pub hash: EntryHash,
+    /// The entry's local index.
     pub at: Index,
     /// The entry's time, in Unix milliseconds.
     pub time: i64,
+    /// The first key of the office that wrote the entry.
     pub author: OfficeId,
+    /// The UID of the event that the booking is for.
     pub uid: String,
+    /// The claims, in the order of the entry's slots.
     pub claims: Box<[Claim]>,
-    /// Claims under it; not all of them are its author's to give up. Also holds its flags.
+    /// The claims of ancestors that it names for release, even if its author may not release them. Also holds its
+    /// flags.
     pub(super) releases: Box<[Key]>,
-    /// Its entry counts.
+    /// Whether the entry is accepted.
     pub counts: bool,
     /// It is a request that the owner has not granted.
     pub(super) is_asked: bool,
@@ -134,13 +140,13 @@ impl Booked {
     }
 }
 
-/// What an entry says of a resource that is there.
+/// An entry's statement about an existing resource.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Said {
     pub(crate) at: Index,
     pub(crate) author: OfficeId,
     pub(crate) what: What,
-    /// Its entry counts.
+    /// Whether the entry is accepted.
     pub(crate) counts: bool,
 }
 
@@ -148,10 +154,10 @@ pub(crate) struct Said {
 pub(crate) enum What {
     Describe(Box<Description>),
     Book(u32),
-    /// The requests that it names, of those under it.
+    /// The requests that the grant names and that are its ancestors.
     Grant(Box<[u32]>),
     Assign {
-        /// Under which key the new owner was known.
+        /// The key by which the entry names the new owner.
         key: OfficeId,
         owner: OfficeId,
         after: EntryHash,

@@ -1,8 +1,8 @@
-//! Every small world: a few offices write a few things about two resources, each knowing any part of what was written
-//! before. What must hold in all of them is in `violation`; and each mistake that is easily made must show.
+//! A model checker for small histories, in which a few offices write a few entries about two resources.
 //!
-//! A world is what was written in all, and who knew what of it. A node holds any part of it that has, with each entry,
-//! what lies under it.
+//! A *story* lists each office's entries. A *world* also fixes each entry's ancestors, which can be any causally closed
+//! subset of the earlier entries. A node can hold any causally closed *part* of a world. `violation` checks the
+//! invariants in every part, and the mutation tests check that it detects likely bugs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,26 +19,26 @@ use fasti_replication::log::row::Header;
 use super::{BookingState, state};
 use super::{Bookings, People};
 
-/// A set of entries, by their place in the world.
+/// A set of entries, with one bit for each position in the world.
 type Mask = u32;
 
-/// What is written. Entries are named by their place in the story.
+/// An entry's content. It refers to other entries by their position in the story.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Op {
-    /// Both resources are there, and are `A`'s.
+    /// Defines one of the two resources, with `A` as its owner.
     Defined,
-    /// Takes some hours of a resource.
+    /// Claims a range of hours on a resource.
     Claim(usize, i64, i64),
     Cancel(usize),
-    /// Gives up one claim and makes another.
+    /// Releases one claim and makes another.
     Move(usize, i64, i64),
     Capacity(u32),
     Grant(usize),
-    /// Gives the first resource to another owner, after the entry at this place: see `World::with`.
+    /// Assigns the first resource to another owner, after the entry at this position. See `World::with`.
     Give(u8, usize),
 }
 
-/// Who writes what, in an order in which it can be written.
+/// Authors and their entries, in a causally possible order.
 type Story = Vec<(u8, Op)>;
 
 const A: u8 = 0;
@@ -51,9 +51,9 @@ const COPY: u8 = 5;
 
 #[derive(Clone)]
 struct World {
-    /// Which of two takeovers stands differs by this.
+    /// Varies the hashes, which decide between concurrent takeovers.
     salt: u8,
-    /// Author, what it knew, and what it wrote; the two definitions first.
+    /// Each entry's author, ancestors and content. The two definitions come first.
     entries: Vec<(u8, Mask, Op)>,
 }
 
@@ -83,19 +83,18 @@ impl World {
         (0..self.entries.len()).filter(is_own).fold(0, |mask, at| mask | 1 << at)
     }
 
-    /// All parts that a node may hold, which has the two definitions.
+    /// All causally closed subsets that include the two definitions.
     fn parts(&self) -> Vec<Mask> {
         let is_closed = |mask: &Mask| bits(*mask).all(|at| self.entries[at].1 & !mask == 0);
         (0..=self.all()).filter(|mask| mask & 3 == 3 && is_closed(mask)).collect()
     }
 
-    /// Those of a set that lie under no other one of it.
+    /// The entries of a set that are not ancestors of another entry in it.
     fn heads(&self, mask: Mask) -> Mask {
         bits(mask).fold(mask, |heads, at| heads & !self.entries[at].1)
     }
 
-    /// The world with one entry more. Who gives a resource to somebody names the entry that made the present owner, as
-    /// far as he knows.
+    /// Appends an entry with the ancestors `knew`. A `Give` names the entry that began the latest tenure among them.
     fn with(&self, author: u8, knew: Mask, op: Op) -> Self {
         let op = match op {
             Give(to, _) => {
@@ -158,7 +157,7 @@ impl World {
         }
     }
 
-    /// What a node has made of this part, if it came in this order; it is told of entries that count alone.
+    /// A node that received these entries in this order. Only accepted entries reach its bookings.
     fn node(&self, order: impl Iterator<Item = usize>, counts: impl Fn(usize) -> bool) -> Node {
         let mut node =
             Node { graph: Graph::default(), bookings: Bookings::default(), at: BTreeMap::new() };
@@ -184,7 +183,7 @@ impl World {
         node
     }
 
-    /// A part as it may come as well: the last that can comes first.
+    /// Another order of arrival for a part: always the latest entry whose ancestors have arrived.
     fn late(&self, part: Mask) -> impl Iterator<Item = usize> {
         let mut done: Mask = 0;
         std::iter::from_fn(move || {
@@ -195,7 +194,7 @@ impl World {
         })
     }
 
-    /// Whether somebody takes the first resource over here.
+    /// Whether this entry is a takeover of the first resource.
     fn takes_over(&self, at: usize) -> bool {
         let (author, _, op) = self.entries[at];
         let owner = |after: usize| match self.entries[after].2 {
@@ -205,8 +204,8 @@ impl World {
         matches!(op, Give(_, after) if office(owner(after)) != office(author))
     }
 
-    /// Whether what is new in a part excuses that something settled is displaced: a takeover, or an entry whose author
-    /// had written another one beside it.
+    /// Whether the new entries may displace a settled claim: one is a takeover, or is concurrent with an entry of the
+    /// same office in `part`.
     fn excuses(&self, part: Mask, new: Mask) -> bool {
         let is_concurrent = |at: usize, other: usize| {
             let [(author, knew, _), (of, known, _)] = [at, other].map(|it| self.entries[it]);
@@ -216,7 +215,7 @@ impl World {
     }
 }
 
-/// Which entries count: all of them, or these.
+/// Accepts the given entries, or all of them.
 struct Counting<'a> {
     graph: &'a Graph,
     entries: Option<&'a BTreeSet<Index>>,
@@ -243,7 +242,7 @@ struct Node {
     at: BTreeMap<usize, Index>,
 }
 
-/// What people are shown: of each claim, by the entry; who owns the resources; and what is listed.
+/// The state that users see: each entry's claim, the resources' owners, and the list of displaced claims.
 #[derive(Debug, PartialEq, Eq)]
 struct Shown {
     states: BTreeMap<EntryHash, BookingState>,
@@ -273,17 +272,17 @@ impl Node {
     }
 }
 
-/// What is wrong in a world.
+/// The first invariant that a world violates, if any.
 fn violation(world: &World) -> Option<String> {
     let parts = world.parts();
     let nodes: Vec<Node> = parts.iter().map(|part| world.node(bits(*part), |_| true)).collect();
     let shown: Vec<Shown> = nodes.iter().map(Node::shown).collect();
     for (part, here) in parts.iter().zip(&shown) {
-        // Whoever holds the same shows the same.
+        // Nodes with the same entries show the same state.
         if world.node(world.late(*part), |_| true).shown() != *here {
             return Some(format!("the order of arrival decides in {part:b}"));
         }
-        // Never more is settled than fits.
+        // Settled claims never exceed the capacity.
         let capacities = bits(*part).filter_map(|at| match world.entries[at].2 {
             Capacity(it) => Some(it as usize),
             _ => None,
@@ -302,12 +301,12 @@ fn violation(world: &World) -> Option<String> {
                 return Some(format!("too many hold hour {hour} in {part:b}"));
             }
         }
-        // What is displaced is listed, and nothing else is.
+        // The list has exactly the displaced claims.
         let displaced = here.states.iter().filter(|it| *it.1 == BookingState::Displaced);
         if !displaced.map(|it| it.0).eq(&here.listed) {
             return Some(format!("the list is not what is displaced in {part:b}"));
         }
-        // What is settled stays so, and what is given up; if it doesn't, by what excuses that, it is listed.
+        // Settled and canceled claims are stable, except as `excuses` allows. A settled claim never becomes tentative.
         for (other, there) in parts.iter().zip(&shown).filter(|it| it.0 & part == *part) {
             let excused = world.excuses(*part, other & !part);
             for (claim, state) in &here.states {
@@ -326,7 +325,7 @@ fn violation(world: &World) -> Option<String> {
             }
         }
     }
-    // What counts no more is as if it had never been there; and if it counts again, all is as before.
+    // A rejected entry has no effect, and accepting it again restores the earlier state.
     let (mut node, before) = (world.node(bits(world.all()), |_| true), shown.last()?);
     for last in (0..6).filter_map(|author| bits(world.own(author) & !3).last()) {
         node.judge(world, |at| at != last);
@@ -341,8 +340,8 @@ fn violation(world: &World) -> Option<String> {
     None
 }
 
-/// Writes the rest of a story in every way there is: everyone's entries in their order, each knowing any part of what
-/// was written before that has his own.
+/// Completes a story in every possible way. Each author writes in order, and an entry's ancestors are any part that
+/// includes the author's earlier entries.
 fn explore(
     world: &World,
     rest: &[(usize, u8, Op)],
@@ -351,7 +350,7 @@ fn explore(
     found: &mut dyn FnMut(&World),
 ) {
     if rest.is_empty() {
-        // The same world is met once for each order in which it could be written.
+        // The search reaches the same world once for each order in which it can be written.
         let story_of = |at: usize| places.iter().find(|it| *it.1 == at).map_or(99, |it| *it.0);
         let mut key: Vec<(usize, Mask)> = (2..world.entries.len())
             .map(|at| {
@@ -392,7 +391,7 @@ fn explore(
 }
 
 impl Op {
-    /// The same of the entry at this place.
+    /// The same operation, referring to the entry at this position.
     fn at(self, of: usize) -> Self {
         match self {
             Cancel(_) => Cancel(of),
@@ -403,15 +402,15 @@ impl Op {
     }
 }
 
-/// How many worlds were looked at, and the first that is wrong, and how.
+/// The number of worlds checked, and the first failing world with its violation.
 type Found = (u64, Option<(World, String)>);
 
-/// All worlds of a story.
+/// Checks all worlds of a story.
 fn tell(story: &Story) -> Found {
     let rest: Vec<(usize, u8, Op)> =
         story.iter().enumerate().map(|(at, (author, op))| (at, *author, *op)).collect();
     let (mut count, mut wrong) = (0, None);
-    // Odd, so that all hashes differ; and once they fall, and once they rise.
+    // Odd salts keep the hashes distinct. One makes them ascend, and the other descend.
     for salt in [1, 255] {
         let mut found = |world: &World| {
             if wrong.is_none() {
@@ -424,7 +423,7 @@ fn tell(story: &Story) -> Found {
     (count, wrong)
 }
 
-/// Stories that are told in every way.
+/// The stories that are checked exhaustively.
 fn stories() -> Vec<Story> {
     let asked = vec![(C, Claim(0, 0, 2)), (A, Claim(0, 1, 3)), (A, Grant(0))];
     let and = |mut story: Story, more: &[(u8, Op)]| {
@@ -432,19 +431,19 @@ fn stories() -> Vec<Story> {
         story
     };
     vec![
-        // One's own, another's, and what comes when they are given up or moved.
+        // The owner's claims and another office's, with releases and moves.
         and(asked.clone(), &[(C, Cancel(0)), (A, Grant(3)), (A, Claim(1, 0, 2))]),
         and(asked.clone(), &[(A, Capacity(2)), (A, Move(1, 0, 3))]),
         vec![(A, Claim(0, 0, 2)), (A, Claim(0, 2, 4)), (A, Claim(0, 1, 3)), (A, Cancel(0))],
-        // Who doesn't own it grants nothing.
+        // Only the owner's grants count.
         vec![(C, Claim(0, 0, 2)), (C, Grant(0)), (A, Claim(0, 1, 3))],
-        // It is handed on, and back.
+        // A handover, and a handover back.
         vec![(A, Claim(0, 0, 2)), (A, Give(B, 0)), (B, Claim(0, 1, 3)), (A, Claim(0, 2, 4))],
         vec![(A, Give(B, 0)), (B, Give(A, 0)), (B, Claim(0, 0, 2)), (A, Claim(0, 1, 3))],
-        // It is taken over, from one who had booked and granted.
+        // A takeover from an owner that has booked and granted.
         and(asked.clone(), &[(ADMIN, Give(B, 0)), (B, Claim(0, 0, 3))]),
         and(asked, &[(ADMIN, Give(B, 0)), (B, Grant(0))]),
-        // Twice, and while it is handed on.
+        // Two takeovers, and a takeover during a handover.
         vec![
             (ADMIN, Give(B, 0)),
             (OTHER_ADMIN, Give(C, 0)),
@@ -452,13 +451,13 @@ fn stories() -> Vec<Story> {
             (C, Claim(0, 1, 3)),
         ],
         vec![(A, Give(B, 0)), (ADMIN, Give(C, 0)), (B, Claim(0, 0, 2)), (C, Claim(0, 1, 3))],
-        // A copy of the owner's disk books, and hands it on.
+        // A copy of the owner's disk books the resource, or hands it over.
         vec![(A, Claim(0, 0, 2)), (COPY, Claim(0, 1, 3)), (A, Cancel(0)), (COPY, Claim(0, 0, 1))],
         vec![(A, Give(B, 0)), (COPY, Give(C, 0)), (B, Claim(0, 0, 2)), (C, Claim(0, 1, 3))],
     ]
 }
 
-/// A world by chance, of more operations than can be tried in every way.
+/// A random world, with more operations than an exhaustive search can cover.
 fn by_chance(rng: &mut Rng) -> World {
     let mut world = World::new(rng.below(128) as u8 * 2 + 1);
     let steps = 4 + rng.below(5);
@@ -496,7 +495,7 @@ fn draw(seeds: std::ops::Range<u64>) -> Found {
     (seeds.end, None)
 }
 
-/// How many worlds to draw: more for whoever has the time, with `WORLDS=200000`.
+/// The seeds of the random worlds. Set `WORLDS=200000` for a longer run.
 fn draws(otherwise: u64) -> std::ops::Range<u64> {
     let wanted = std::env::var("WORLDS").ok().and_then(|it| it.parse().ok());
     0..wanted.unwrap_or(otherwise)
@@ -525,7 +524,7 @@ fn what_is_settled_stays_so_in_worlds_by_chance() {
     assert_sound(worlds, wrong);
 }
 
-/// Tells the stories, and draws as many worlds by chance as it takes. It must be the mistake that is found.
+/// Asserts that a story or a random world detects a fault, and that the same world passes without the fault.
 fn shows(mutation: Mutation) {
     make(Some(mutation));
     let told = stories().into_iter().map(|story| tell(&story));
@@ -561,7 +560,7 @@ fn taking_operations_as_they_come_shows() {
     shows(Mutation::AsTheyCome);
 }
 
-/// As it is written in the protocol, so that other implementations come to the same.
+/// The protocol fixes this order, so that other implementations choose the same owner.
 #[test]
 fn a_takeover_comes_before_a_hand_over_and_of_two_the_lower_hash_stands() {
     for salt in [1, 255] {

@@ -1,5 +1,7 @@
-//! Who owns a resource, and since when: a path of tenures that begins with its definition. Each ends with the entry that
-//! begins the next one; of what an owner wrote that counts which lies under this entry, as whoever wrote it knew that.
+//! A resource's ownership: a sequence of tenures that begins with its definition.
+//!
+//! A tenure ends with the entry that begins the next one. The former owner's entries remain operations only if they are
+//! ancestors of that entry, which means that its author knew them.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +10,7 @@ use fasti_base::mutation::{Mutation, is};
 use fasti_replication::log::graph::{Graph, Index};
 use serde::{Deserialize, Serialize};
 
-/// The time for which a resource is one office's.
+/// A period in which one office owns a resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Tenure {
     pub(crate) owner: OfficeId,
@@ -17,39 +19,39 @@ pub(crate) struct Tenure {
     pub(crate) hash: EntryHash,
 }
 
-/// How a tenure began. Takeovers come first: who takes over has not heard of a hand-over beside that.
+/// How a tenure began. A takeover sorts first, because its admin did not know of a concurrent handover.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 enum How {
     TakenOver,
     HandedOn,
 }
 
-/// What an office's word on a resource is worth.
+/// An author's authority over a resource in one entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Right {
-    /// It owned the resource, and it counts.
+    /// The author owned the resource, so the entry is an operation.
     Owner,
-    /// It owned the resource as far as it knew, and somebody else did.
+    /// The author owned the resource according to the entry's ancestors, but a concurrent assignment overrides that.
     Lapsed,
-    /// It was somebody else's, and the office knew that.
+    /// Another office owned the resource according to the entry's ancestors.
     None,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Tenures {
-    /// Never empty. Each begins with an entry that lies under the next one's.
+    /// The effective tenures, never empty. Each one's first entry is an ancestor of the next one's.
     path: Vec<Tenure>,
-    /// Those that would follow a tenure, by its first entry: the first of them does.
+    /// The candidates to succeed each tenure, by the hash of its first entry. The first candidate wins.
     next: BTreeMap<EntryHash, BTreeMap<(How, EntryHash), Tenure>>,
 }
 
 impl Tenures {
-    /// As the definition has it.
+    /// Starts with the tenure that the definition begins.
     pub(crate) fn new(first: Tenure) -> Self {
         Self { path: vec![first], next: BTreeMap::new() }
     }
 
-    /// Who owns the resource, by all that is held.
+    /// The owner according to all known entries.
     pub(crate) fn owner(&self) -> OfficeId {
         self.present().owner
     }
@@ -59,8 +61,8 @@ impl Tenures {
         &self.path[self.path.len() - 1]
     }
 
-    /// Takes an entry that gives the resource to another owner, if it follows the last tenure that its author knew of.
-    /// So nobody who has handed a resource on takes it back.
+    /// Applies a handover or takeover, if it follows the latest tenure that its author knew. An owner thus cannot
+    /// revoke a handover.
     pub(crate) fn assign(
         &mut self,
         graph: &Graph,
@@ -95,10 +97,11 @@ impl Tenures {
         all.next().copied()
     }
 
-    /// The last tenure by what lies under an entry, and the place in the path up to which that is the same.
+    /// The last position in `path` that an entry's ancestors include, and the latest tenure according to those
+    /// ancestors.
     fn known_to(&self, graph: &Graph, at: Index) -> (usize, Tenure) {
         let knows = |it: &Tenure| graph.is_ancestor(it.since, &graph.node(at).parents);
-        // What is first of all is also first of those that the author knew.
+        // A candidate that wins among all candidates also wins among those that the author knew.
         let place = self.path[1..].partition_point(knows);
         let mut last = self.path[place];
         while let Some(next) = self.after(&last, knows) {
@@ -107,7 +110,7 @@ impl Tenures {
         (place, last)
     }
 
-    /// What this author's word is worth in this entry.
+    /// The authority of `author` in entry `at`.
     pub(crate) fn right(&self, graph: &Graph, at: Index, author: &OfficeId) -> Right {
         let (place, known) = self.known_to(graph, at);
         if known.owner != *author {

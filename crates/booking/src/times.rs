@@ -1,5 +1,7 @@
-//! Times that claims take, so that those which overlap a span are found without a look at all others: by how long
-//! they are, in powers of two, and then by their beginning.
+//! An interval index that finds the claims overlapping a span without a full scan.
+//!
+//! Rows sort by size class (the length, rounded up to a power of two) and then by start. A query scans one range per
+//! class.
 
 use fasti_replication::log::graph::Index;
 use serde::{Deserialize, Serialize};
