@@ -1,5 +1,7 @@
-//! Calendar user addresses (RFC 6638, section 2.4.1): what people type to invite a resource, or each other. Apps take nothing but
-//! mail addresses there, so these look like some, in a domain to which no mail ever goes (RFC 2606).
+//! Calendar user addresses (RFC 6638, section 2.4.1), which users type to invite a resource or another user.
+//!
+//! Calendar apps accept only mail addresses there, so these have that form, in a domain that never receives mail (RFC
+//! 2606).
 
 use fasti_base::account::Account;
 use fasti_base::error::Object;
@@ -10,7 +12,8 @@ use sha2::{Digest as _, Sha256};
 
 const DOMAIN: &str = "fasti.invalid";
 
-/// Longest part of an address that follows from a name: with what tells names apart it fits the 63 bytes of a DNS label.
+/// The limit on the part of an address that derives from a name. With a disambiguating suffix, it fits a DNS label's 63
+/// bytes.
 const LETTERS_MAX: usize = 40;
 
 /// Letters that are typed without their accents.
@@ -25,13 +28,13 @@ const ACCENTS: [(&str, &str); 8] = [
     ("ùúûü", "u"),
 ];
 
-/// Of a resource: `room-1@fasti.invalid`. With its id, where several have that.
+/// A resource's address, such as `room-1@fasti.invalid`. Pass `id` if several resources would share the address.
 pub fn of_resource(name: &str, id: Option<&ResourceId>) -> String {
     let id = id.map(|id| format!(".{}", hex::encode(&id.0[..4]))).unwrap_or_default();
     format!("{}{id}@{DOMAIN}", typed(name))
 }
 
-/// Of one of an office's people: `ann@denver.fasti.invalid`, unless their name is a mail address.
+/// A user's address, such as `ann@denver.fasti.invalid`. A name that is a mail address is its own address.
 pub fn of_person(name: &str, office: &str) -> String {
     match name.contains('@') && !name.contains(' ') {
         true => name.to_lowercase(),
@@ -85,12 +88,12 @@ pub fn is_of_resource(address: &str) -> bool {
     address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with('@'))
 }
 
-/// Whether an address means something in the network alone: mail can't be sent to it.
+/// Whether an address is internal to the network, and so cannot receive mail.
 pub fn is_of_network(address: &str) -> bool {
     address.strip_suffix(DOMAIN).is_some_and(|it| it.ends_with(['@', '.']))
 }
 
-/// The address in a `mailto:` URI, as addresses are compared.
+/// The address in a `mailto:` URI, trimmed and in lowercase for comparison.
 pub fn in_uri(uri: &str) -> String {
     let uri = uri.trim().to_lowercase();
     uri.strip_prefix("mailto:").unwrap_or(&uri).to_owned()
@@ -102,7 +105,7 @@ pub fn participants(event: &Object) -> impl Iterator<Item = (String, &Value)> {
     all.filter_map(|(_, it)| Some((in_uri(it["sendTo"]["imip"].as_str()?), it)))
 }
 
-/// A name in what every keyboard has. Where letters are lost, some of its hash stands for them.
+/// A name in ASCII letters, digits and hyphens. If that loses letters, part of the name's hash is appended.
 fn typed(name: &str) -> String {
     let (mut plain, mut is_whole) = (String::new(), true);
     for letter in name.to_lowercase().chars() {

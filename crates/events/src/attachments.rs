@@ -26,7 +26,7 @@ pub const WARNING: &str = "the event was too large with its new attachments, so 
 ///
 /// ```
 /// let text = format!("ATTACH;VALUE=BINARY:{}\r\nSUMMARY:Audit\r\n", "AAAA".repeat(300_000));
-/// let shorter = fasti_core::attachments::shorten_icalendar(text.as_bytes());
+/// let shorter = fasti_events::attachments::shorten_icalendar(text.as_bytes());
 /// assert!(shorter.len() < 300 && shorter.ends_with(b"\r\nSUMMARY:Audit\r\n"));
 /// ```
 pub fn shorten_icalendar(text: &[u8]) -> Cow<'_, [u8]> {
@@ -41,7 +41,7 @@ pub fn shorten_copy(copy: &str) -> Cow<'_, [u8]> {
 /// Puts the attachments of `copy` that Fasti replaced with notes back into the text that will overwrite it.
 ///
 /// ```
-/// use fasti_core::attachments::{restore_copy, shorten_copy};
+/// use fasti_events::attachments::{restore_copy, shorten_copy};
 ///
 /// let copy = format!("ATTACH;VALUE=BINARY:{}\r\nSUMMARY:Audit\r\n", "AAAA".repeat(300_000));
 /// let edited = String::from_utf8_lossy(&shorten_copy(&copy)).replace("Audit", "Review");

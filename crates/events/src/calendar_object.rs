@@ -82,6 +82,8 @@ impl CalendarObject {
         self.has_line("ORGANIZER")
     }
 
+    /// The object as a JSCalendar event.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn event(&self) -> &Object {
         &self.event

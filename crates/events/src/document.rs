@@ -4,12 +4,12 @@
 //! trusts its input: a crafted change with a valid hash can make it panic or corrupt what it saves. So no peer's bytes
 //! reach it.
 //!
-//! An edit's entry states its operation numbers, and its actor is half of the entry's hash. The edit replaces the values
-//! that its ancestors wrote, so a field's live values follow from the entries alone. Replaced values can be dropped at
-//! any time ([`Document::begin_anew`]), because the others keep their operation IDs.
+//! An edit's entry states its operation numbers, and its actor is half of the entry's hash. The edit replaces the
+//! values that its ancestors wrote, so a field's live values follow from the entries alone. Compaction can drop
+//! replaced values at any time, because the others keep their operation IDs.
 //!
-//! This module does not decide which of several live values users see. `state::calendars::documents` ranks them by their
-//! entries' times, and uses Automerge's order only for ties and for edits below feature level 3.
+//! This module does not decide which of several live values users see. `fasti-core` ranks them by their entries' times,
+//! and uses Automerge's order only for ties and for edits below feature level 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
@@ -26,42 +26,45 @@ use fasti_base::mutation::{Mutation, is};
 
 use crate::event::Leaf;
 
-/// Names the entry that wrote a value: half of its hash.
+/// Identifies the entry that wrote a value: the first half of its hash.
 pub type Author = [u8; 16];
 
-/// After so many edits a document is begun anew, as each costs a little for every one that is remembered; after more, if
-/// more than that is left of it then.
+/// The number of edits after which a document is compacted, because every remembered edit slows the next one. If
+/// compaction leaves more changes than this, their count is the limit.
 const EDITS_MAX: u32 = 32;
 
-/// The entry's name as the author of operations.
+/// The Automerge actor of an entry's operations.
 pub fn author(hash: &EntryHash) -> Author {
     let mut half = [0; 16];
     half.copy_from_slice(&hash.0[..16]);
     half
 }
 
-/// A value that nobody has overwritten.
+/// A live value: no descendant edit has set or removed its field.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Written {
+    /// The value.
     pub leaf: Leaf,
     /// The operation's number, which with its author is the value's ID.
     pub counter: u64,
+    /// The entry that wrote it.
     pub by: Author,
 }
 
-/// An edit of an event, as its entry has it.
+/// An edit of an event, as its log entry records it.
 pub struct Edit<'a> {
+    /// The entry that contains it.
     pub by: Author,
     /// The highest number of its operations.
     pub counter: u32,
-    /// Fields with their new values; none for those that go.
+    /// Field paths with their new values. `None` removes the field.
     pub fields: &'a [(String, Option<Leaf>)],
 }
 
-/// Why a document can't be used any more.
+/// Why a document is no longer usable.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Broken {
-    /// Automerge refused a change, or what it had saved.
+    /// Automerge rejected a change or a saved document.
     #[error(transparent)]
     Refused(Arc<AutomergeError>),
     /// Automerge panicked.
@@ -69,7 +72,7 @@ pub enum Broken {
     Panicked(String),
 }
 
-/// Does what Automerge might panic at: what is well-formed for us may still meet a fault in it.
+/// Turns a panic in Automerge into an error. Even well-formed input can trigger a bug in it.
 pub(super) fn caught<T>(work: impl FnOnce() -> Result<T, AutomergeError>) -> Result<T, Broken> {
     catch_unwind(AssertUnwindSafe(work))
         .map_err(|payload| {
@@ -80,50 +83,54 @@ pub(super) fn caught<T>(work: impl FnOnce() -> Result<T, AutomergeError>) -> Res
         .map_err(|error| Broken::Refused(Arc::new(error)))
 }
 
-/// See above.
+/// The live values of one event's fields. A field has several values after concurrent edits.
 #[derive(Clone)]
 pub struct Document {
     content: Content,
-    /// Edits that it still takes before it is begun anew.
+    /// The number of edits until the next compaction.
     left: u32,
 }
 
 #[derive(Clone)]
 enum Content {
-    /// Nobody has edited it.
+    /// No edit has been applied.
     New,
-    /// It was made by one edit, and is that: Automerge has something to merge once there is another. Most events stay so.
+    /// The values of the only edit. Automerge is needed only for a second edit, which most events never get.
     Made(BTreeMap<String, Written>),
-    /// The values of each field, while many edits are taken: see [`Document::loosen`].
+    /// Each field's live values during a batch of edits: see [`Document::loosen`].
     Loose(BTreeMap<String, Vec<Written>>),
     Merged(Box<Automerge>),
 }
 
 impl Document {
+    /// A document without edits.
+    #[expect(clippy::new_without_default, reason = "no caller needs `Default`")]
     pub fn new() -> Self {
         Self { content: Content::New, left: EDITS_MAX }
     }
 
-    /// From what [`Document::save`] gave, and what [`Document::left`] said then.
+    /// Restores a document from the results of [`Document::save`] and [`Document::left`].
     pub fn load(bytes: &[u8], left: u32) -> Result<Self, Broken> {
-        // The disk has checksums of its own.
+        // Storage has its own checksums.
         let options = LoadOptions::new().verification_mode(VerificationMode::DontCheck);
         let doc = caught(|| Automerge::load_with_options(bytes, options))?;
         Ok(Self { content: Content::Merged(Box::new(doc)), left })
     }
 
-    /// How many edits it still takes before it is begun anew.
+    /// The number of edits until the next compaction.
     pub fn left(&self) -> u32 {
         self.left
     }
 
-    /// None as long as it is what one edit made. Small enough as it is; compressing costs more time than all the rest.
+    /// Encodes the Automerge document. `None` before a second edit or a batch has built one, and during a batch.
+    ///
+    /// The bytes are not compressed: they are small, and compression would take longer than all the other work.
     pub fn save(&self) -> Option<Vec<u8>> {
         let Content::Merged(doc) = &self.content else { return None };
         Some(doc.save_with_options(SaveOptions { deflate: false, ..SaveOptions::default() }))
     }
 
-    /// The values of a field that nobody has overwritten: ascending by ID.
+    /// A field's live values, in ascending order of ID.
     pub fn values(&self, path: &str) -> Vec<Written> {
         let doc = match &self.content {
             Content::New => return Vec::new(),
@@ -177,8 +184,8 @@ impl Document {
         }
     }
 
-    /// Gets ready for many edits. What they come to follows from what Automerge keeps of each field: the values that nobody
-    /// replaced, each under its number. So it needs to hear of that alone, and once: see [`Document::tighten`].
+    /// Begins a batch of edits that bypasses Automerge. The result depends only on each field's live values and their
+    /// IDs, so [`Document::tighten`] can pass those to Automerge once, at the end.
     pub fn loosen(&mut self) {
         let fields = self.paths().into_iter().map(|path| {
             let values = self.values(&path);
@@ -187,12 +194,14 @@ impl Document {
         self.content = Content::Loose(fields.collect());
     }
 
-    /// After many edits.
+    /// Ends a batch that [`Document::loosen`] began, and rebuilds the Automerge document.
     pub fn tighten(&mut self) -> Result<(), Broken> {
         if let Content::Loose(_) = self.content { self.begin_anew() } else { Ok(()) }
     }
 
-    /// Takes an edit: of each field it replaces the values that its author knew. Whoever wrote those has to be held.
+    /// Applies an edit. In each of its fields, it replaces the values that its ancestors wrote.
+    ///
+    /// `knows` tells whether an entry is such an ancestor. The ancestors must have been applied first.
     pub fn edit(&mut self, edit: &Edit<'_>, knows: impl Fn(&Author) -> bool) -> Result<(), Broken> {
         if let Content::New = self.content {
             self.content = Content::Made(written_by(edit));
@@ -215,7 +224,7 @@ impl Document {
             let known = self.values(path).into_iter().filter(|it| knows(&it.by));
             known.map(|it| OpId::new(it.counter, &ActorId::from(&it.by[..]))).collect::<Vec<_>>()
         };
-        // What goes leaves nothing that could be named, so that only the values' numbers count.
+        // Removals come first. They leave no value to refer to, so only the values' operation numbers matter.
         let (set, gone): (Vec<_>, Vec<_>) = edit.fields.iter().partition(|it| it.1.is_some());
         let gone = gone.into_iter().map(|(path, _)| (path, OpType::Delete, replaced(path)));
         let mut operations: Vec<Op> = gone
@@ -244,7 +253,7 @@ impl Document {
         if self.left == 0 { self.begin_anew() } else { Ok(()) }
     }
 
-    /// Makes a document of what there is, and so forgets what was replaced.
+    /// Compacts the document: rebuilds it from the live values, which drops the replaced ones.
     fn begin_anew(&mut self) -> Result<(), Broken> {
         let mut values = BTreeMap::new();
         for path in self.paths() {
@@ -280,7 +289,7 @@ impl Document {
     }
 }
 
-/// The values that an edit writes, by path: its operations have consecutive numbers, of which its entry says the highest.
+/// The values that an edit writes, by path. Their operation numbers are consecutive and end at the edit's `counter`.
 pub fn written_by(edit: &Edit<'_>) -> BTreeMap<String, Written> {
     let set = edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
     let first = u64::from(edit.counter) + 1 - set.clone().count() as u64;
@@ -357,7 +366,8 @@ mod tests {
         Edit { by: [by; 16], counter, fields }
     }
 
-    /// As it is read from the disk again. What one edit made is read from that.
+    /// The document after a round trip through storage. One with a single edit is not saved, but derived from that
+    /// edit.
     fn stored(document: &Document) -> Document {
         match document.save() {
             Some(bytes) => Document::load(&bytes, document.left()).unwrap(),
@@ -385,13 +395,13 @@ mod tests {
             }
             assert_eq!(shown(&document, "a"), "\"other\"@3 \"one\"@2");
             assert_eq!(shown(&document, "b"), "");
-            // One that knows only one of them leaves the other.
+            // An edit that descends from only one of the values leaves the other.
             document.edit(&edits[3], |by| by[0] == 2).unwrap();
             assert_eq!(shown(&document, "a"), "\"other\"@3 \"other\"@4");
         }
     }
 
-    /// An edit that comes after the last number has it again.
+    /// Once the counter reaches its maximum, later edits reuse that number.
     #[test]
     fn numbers_that_have_come_to_their_end_end_no_event() {
         let mut document = Document::new();

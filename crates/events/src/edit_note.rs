@@ -1,4 +1,4 @@
-//! The note that tells a calendar's user what became of an edit. Only that calendar shows it, and inputs remove it.
+//! The note that tells a calendar's user the outcome of an edit. Only that calendar shows it, and inputs remove it.
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::KEPT;

@@ -1,7 +1,8 @@
-//! Events as JSCalendar objects (RFC 8984) and as the flat fields in which they are merged. A field is
-//! a leaf of the JSON tree, named by its JSON Pointer (RFC 6901) without the leading slash, as in a
-//! JSCalendar PatchObject: `locations/1/name`. Arrays and empty objects are leaves: JSCalendar uses
-//! maps with ids wherever parts are edited apart. Leaves merging to `document`.
+//! Events as JSCalendar objects (RFC 8984), and as the flat fields in which they merge.
+//!
+//! A field is a leaf of the JSON tree, named by its JSON Pointer (RFC 6901) without the leading slash, as in a
+//! JSCalendar PatchObject: `locations/1/name`. Arrays and empty objects are leaves, because JSCalendar uses maps with
+//! IDs wherever parts are edited separately. [`crate::document`] merges the fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,12 +54,13 @@ impl LeafExt for Leaf {
     }
 }
 
-/// An event as its fields.
+/// An event's fields, by path.
 pub type Flat = BTreeMap<String, Leaf>;
 
-/// What to write: fields with their new values, or `None` for those that go.
+/// Field paths with their new values. `None` removes the field.
 pub type FieldEdits = BTreeMap<String, Option<Leaf>>;
 
+/// Appends a key to a path, escaped as in a JSON Pointer. An empty prefix is the root.
 pub fn join(prefix: &str, key: &str) -> String {
     let mut path = String::with_capacity(prefix.len() + 1 + key.len());
     if !prefix.is_empty() {
@@ -85,10 +87,10 @@ fn leaf(path: &str, value: Value) -> Result<Leaf, CommandError> {
     }
 }
 
-/// The fields of an object. Null members are absent ones, as JSCalendar has it, but for PatchObjects.
+/// The fields of an object. As in JSCalendar, a null member counts as absent, except in PatchObjects and amendments.
 ///
 /// # Errors
-/// [`CommandError::Invalid`] for what no event can hold.
+/// [`CommandError::Invalid`] for a path, nesting depth or number that an event cannot store.
 pub fn flatten(object: &Object) -> Result<Flat, CommandError> {
     let mut flat = Flat::new();
     flatten_into(&mut flat, "", object, 0, is_patch)?;
@@ -182,7 +184,7 @@ fn flatten_into(
     Ok(())
 }
 
-/// Whether a member is inside of a PatchObject (RFC 8984, 1.4.9), where null says that a property goes.
+/// Whether a member is inside a PatchObject (RFC 8984, section 1.4.9) or an amendment, where null removes a property.
 fn is_patch(path: &str) -> bool {
     let mut parts = path.split('/');
     matches!(parts.next(), Some("recurrenceOverrides" | "localizations")) && parts.count() >= 2
@@ -218,12 +220,12 @@ fn check_depth(path: &str, value: &Value, depth: usize) -> Result<(), CommandErr
     }
 }
 
-/// Whether a field only says how the event was written in another program.
+/// Whether a field holds preserved iCalendar lines, which record how another program wrote the event.
 pub fn is_kept(path: &str) -> bool {
     path.starts_with("fasti:icalendar/")
 }
 
-/// An event's entity tag: equal exactly where the same is shown.
+/// An event's entity tag. Two events have the same tag exactly if their content is equal.
 pub fn etag(event: &Object) -> String {
     let hash = Sha256::digest(serde_json::to_vec(&SortedObject(event)).unwrap_or_default());
     hex::encode(&hash[..8])
@@ -245,7 +247,7 @@ pub fn is_created(fields: &Flat) -> bool {
     fields.contains_key("@type")
 }
 
-/// The edits that make `present` into `wanted`.
+/// The edits that turn `present` into `wanted`.
 pub fn replace(present: &Flat, wanted: &Flat) -> FieldEdits {
     let gone =
         present.keys().filter(|path| !wanted.contains_key(*path)).map(|path| (path.clone(), None));
@@ -256,10 +258,10 @@ pub fn replace(present: &Flat, wanted: &Flat) -> FieldEdits {
     gone.chain(set).collect()
 }
 
-/// The edits that make these members of one state of an event into those of another.
+/// Like [`replace`], for only the named members of two versions.
 ///
 /// # Errors
-/// [`CommandError::Invalid`] for what no event can hold.
+/// [`CommandError::Invalid`] for a path, nesting depth or number that an event cannot store.
 pub fn replace_members(
     names: &BTreeSet<&str>,
     present: &Object,
@@ -272,8 +274,8 @@ pub fn replace_members(
     Ok(replace(&of(present)?, &of(wanted)?))
 }
 
-/// Edits of another state of an event, as edits of this one: only what differs, and nothing beside what it can't stand
-/// beside.
+/// Rebases edits of another version onto `present`. It drops those that change nothing, and removes the fields above
+/// and below each written path, because a member cannot be both a leaf and an object.
 pub fn carried_over(present: &Flat, edits: &FieldEdits) -> FieldEdits {
     let mut carried = FieldEdits::new();
     for (path, leaf) in edits {
@@ -296,11 +298,11 @@ pub fn carried_over(present: &Flat, edits: &FieldEdits) -> FieldEdits {
     carried
 }
 
-/// The edits that a JSON Merge Patch (RFC 7396) makes: only what differs, so that concurrent edits of
-/// other fields survive.
+/// The edits that a JSON Merge Patch (RFC 7396) makes. Unchanged fields are left out, so concurrent edits of them
+/// survive.
 ///
 /// # Errors
-/// [`CommandError::Invalid`] for what no event can hold.
+/// [`CommandError::Invalid`] for a path, nesting depth or number that an event cannot store.
 pub fn merge_patch(present: &Flat, patch: &Object) -> Result<FieldEdits, CommandError> {
     let mut edits = FieldEdits::new();
     patch_into(&mut edits, present, "", patch, 0)?;
@@ -345,17 +347,17 @@ fn patch_into(
     Ok(())
 }
 
-/// The fields inside of a member.
+/// The fields inside a member.
 fn under<'a>(flat: &'a Flat, path: &str) -> impl Iterator<Item = (&'a String, &'a Leaf)> {
     let prefix = format!("{path}/");
     flat.range(prefix.clone()..).take_while(move |(path, _)| path.starts_with(&prefix))
 }
 
-/// Checks an event against RFC 8984. What stands as it stood `before` the edit passes: what another program, or a later
-/// version, let in must not keep anybody from editing the rest.
+/// Validates an event against RFC 8984. Properties that are unchanged from `before` pass, so that a value from another
+/// program or a later release does not block edits of the rest.
 ///
 /// # Errors
-/// [`CommandError::Invalid`] naming the first property that is wrong.
+/// [`CommandError::Invalid`] naming the first invalid property.
 pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandError> {
     let changed = |name: &str| before.is_none_or(|before| before.get(name) != event.get(name));
     let is_new = |name: &str| before.is_none_or(|before| !before.contains_key(name));
@@ -408,7 +410,7 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
 
 type Check = (&'static str, fn(&Value) -> bool, &'static str);
 
-/// The properties of RFC 8984 whose type a program would trip over.
+/// The properties of RFC 8984 in which a value of the wrong type would break clients.
 const CHECKS: &[Check] = &[
     ("uid", is_text, "a string"),
     ("title", is_text, "a string"),
@@ -486,7 +488,7 @@ fn is_set(value: &Value) -> bool {
     value.as_object().is_some_and(|map| map.values().all(|value| value == &Value::Bool(true)))
 }
 
-/// RFC 8984, 1.4.4: no zone, seconds always there.
+/// RFC 8984, section 1.4.4: no zone, and seconds are required.
 fn is_local_date_time(text: &str) -> bool {
     text.len() >= 19
         && text.as_bytes()[10] == b'T'
@@ -503,8 +505,8 @@ fn is_duration(value: &Value) -> bool {
         })
 }
 
-/// When an event starts and ends, on its own clock; of a task, when it starts or is due. For listing by date;
-/// recurrences count once.
+/// The local start and end of an event's first occurrence, for listing by date. A task without a start uses its due
+/// time.
 pub fn local_span(event: &Object) -> Option<(DateTime, DateTime)> {
     Schedule::of(event).local_span()
 }

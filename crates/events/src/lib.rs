@@ -1,4 +1,74 @@
-//! What an event says: JSCalendar as fields, and the fields in Automerge; where events are.
+//! Calendar events as conflict-free replicated data types (CRDTs), and the merge of their values.
+//!
+//! Fasti replicates calendars between *offices*, each of which appends its edits to a signed log. An event is a
+//! JSCalendar object (RFC 8984), which [`event`] flattens into *fields* such as `locations/1/name`. An edit sets or
+//! removes fields. A [`document::Document`] applies the edits, and keeps all concurrent values of a field. [`merge`]
+//! then combines concurrent texts, lists and sets, given the value of their common ancestor.
+//!
+//! Invariants:
+//!
+//! - A value is *live* until a descendant edit sets or removes its field. The live values depend only on the set of
+//!   edits, in whichever causal order they are applied.
+//! - No bytes from a peer reach Automerge. Each node derives the Automerge changes from the field edits.
+//! - The results of [`merge`] and [`text`] are part of the protocol, so every node must compute the same ones.
+//!   `docs/protocol.md` specifies them, and the network's *feature level* selects between them.
+//! - The crate has no clock, thread or storage, and does not read the log. The caller supplies ancestry, and chooses
+//!   the value that users see in a conflict.
+//!
+//! This crate is internal to Fasti: only the items that a released crate re-exports keep their paths and signatures.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | [`event`], [`property`] | Flatten, patch and validate events |
+//! | [`document`] | The live values of each field, in Automerge |
+//! | [`merge`] | The three-way merge of texts, lists and sets, from feature level 4 on |
+//! | [`text`] | The line-based merge of texts, below level 4 |
+//! | [`overwrite`] | Marks a write over a value that its author had not seen |
+//! | [`parsed`], [`schedule`], [`status`], [`policy_terms`] | Typed views of an event |
+//! | [`time_fields`], [`timing`], [`schedule_input`] | Name, compare and normalize the fields of a schedule |
+//! | [`overrides`], [`series_edit`], [`series_move`] | Changes to single occurrences, and how they follow their series |
+//! | [`participant`], [`meeting`], [`address`] | Organizers, attendees and their addresses |
+//! | [`responses`] | Attendees' responses, and their reset when a meeting moves |
+//! | [`origin`] | Marks of meetings that another calendar system organizes |
+//! | [`personal`], [`privacy`] | One user's own fields, and the fields that other offices see |
+//! | [`people`] | Finds and removes a person, for erasure |
+//! | [`place`], [`collection`], [`calendar_object`], [`scheduling`] | CalDAV's names, request bodies and scheduling |
+//! | [`attachments`], [`edit_note`], [`room_label`] | Notes and labels that calendar apps show in place of warnings |
+//!
+//! # Example
+//!
+//! During a network partition, two offices edit different sentences of a description. Both edits survive:
+//!
+//! ```
+//! use fasti_events::document::{Document, Edit};
+//! use fasti_events::event::Leaf;
+//! use fasti_events::merge::{Shape, merge};
+//! use serde_json::json;
+//!
+//! // An edit's author is the ID of its log entry.
+//! let (created, austin, boston) = ([1; 16], [2; 16], [3; 16]);
+//! let base = "Meals are $50. Submit by May.";
+//! let mut document = Document::new();
+//! for (by, counter, text) in [
+//!     (created, 1, base),
+//!     (austin, 2, "Meals are $60. Submit by May."),
+//!     (boston, 2, "Meals are $50. Submit by June."),
+//! ] {
+//!     let fields = [("description".to_owned(), Some(Leaf::Text(text.into())))];
+//!     // Each office's only ancestor is the edit that created the event.
+//!     document.edit(&Edit { by, counter, fields: &fields }, |entry| *entry == created)?;
+//! }
+//!
+//! // The edits are concurrent, so both values are live.
+//! let live = Vec::from_iter(document.values("description").iter().map(|value| value.leaf.to_json()));
+//! assert_eq!(live.len(), 2);
+//!
+//! // The merge has one variant for each side. Equal variants mean that there is no conflict.
+//! let merged = json!("Meals are $60. Submit by June.");
+//! let variants = merge(Shape::Text, &json!(base), &[&live[1], &live[0]]);
+//! assert_eq!(variants, Some(vec![merged.clone(), merged]));
+//! # Ok::<(), fasti_events::document::Broken>(())
+//! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

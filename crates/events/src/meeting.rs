@@ -1,4 +1,4 @@
-//! Who organizes a meeting and who is invited, in the series and in single occurrences.
+//! A meeting's organizer and attendees, in the series and in single occurrences.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,7 @@ pub struct Meeting {
 }
 
 impl Meeting {
+    /// Reads a JSCalendar object. The organizer is its `replyTo`, or else the participant with the role `owner`.
     pub fn of(event: &Object) -> Self {
         let series = Participant::all(event);
         let reply_to = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
@@ -34,6 +35,7 @@ impl Meeting {
         self.organizer.as_deref()
     }
 
+    /// Whether the organizer's address is one of the user's.
     pub fn is_organized_by(&self, user: &User) -> bool {
         self.organizer().is_some_and(|address| user.has_address(address))
     }

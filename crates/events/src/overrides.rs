@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::event::{self, Flat};
 use super::status::Status;
 
+/// The member of an event that maps recurrence IDs to their overrides.
 pub const OVERRIDES: &str = "recurrenceOverrides";
 
 /// The prefix of an override's fields.
@@ -34,11 +35,12 @@ pub fn all(event: &Object) -> impl Iterator<Item = (&String, &Value)> {
     event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten()
 }
 
+/// Whether an override removes its occurrence from the series.
 pub fn is_excluded(patch: &Value) -> bool {
     patch["excluded"] == true
 }
 
-/// Those of these recurrence IDs that follow neither from the event's start nor from its rules.
+/// The recurrence IDs among `ids` that neither the event's start nor its rules generate.
 pub fn not_in_rules<'a>(event: &Object, ids: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
     let changes: Object = ids.map(|id| (id.to_owned(), json!({ "title": "" }))).collect();
     if changes.is_empty() {
@@ -49,6 +51,7 @@ pub fn not_in_rules<'a>(event: &Object, ids: impl Iterator<Item = &'a str>) -> B
     lost(&probe).into_iter().collect()
 }
 
+/// Removes the orphaned overrides, and the whole member if that empties it.
 pub fn remove_orphans(event: &mut Object) {
     let orphans = lost(event);
     if let Some(Value::Object(overrides)) = event.get_mut(OVERRIDES) {

@@ -1,4 +1,4 @@
-//! The mark by which an edit says that it overwrites a value that its author had not seen.
+//! The mark that records that an edit overwrites a value that its author had not seen.
 //!
 //! The mark removes a field that never exists. It is therefore no part of any content, and older releases ignore it.
 
@@ -11,6 +11,7 @@ pub fn mark(path: &str) -> String {
     format!("{PREFIX}{}", hex::encode(&Sha256::digest(path)[..8]))
 }
 
+/// Whether a path is a result of [`mark`].
 pub fn is_mark(path: &str) -> bool {
     path.starts_with(PREFIX)
 }

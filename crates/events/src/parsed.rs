@@ -14,7 +14,7 @@ use super::privacy::Privacy;
 use super::schedule::Schedule;
 use super::status::Status;
 
-/// A JSCalendar object (RFC 8984) and the values parsed from it. See [`crate::domain`].
+/// A JSCalendar object (RFC 8984) and the typed values parsed from it. Unknown fields are preserved.
 #[derive(Clone, Debug)]
 pub struct Event {
     object: Arc<Object>,

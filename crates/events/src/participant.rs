@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::address;
 use super::overrides::OVERRIDES;
 
+/// The member of an event that maps IDs to participants.
 pub const PARTICIPANTS: &str = "participants";
 
 /// A participant of an event (RFC 8984, section 4.4.6).

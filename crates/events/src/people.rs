@@ -55,6 +55,7 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
+    /// Collects the names and addresses that the event gives the person, and those of its other participants.
     pub fn new(person: &'a Names, event: &Value) -> Self {
         let mut search = Self { person, aliases: person.clone(), others: Names::default() };
         for participant in participants(event) {
@@ -68,6 +69,7 @@ impl<'a> Search<'a> {
         search
     }
 
+    /// Whether any text in a value names the person. Properties with fixed vocabularies are skipped.
     pub fn mentions(&self, value: &Value) -> bool {
         match value {
             Value::String(text) => self.is_in(text),
@@ -91,6 +93,7 @@ impl<'a> Search<'a> {
         self.mentions(rest) && !Search::new(self.person, rest).mentions(rest)
     }
 
+    /// Whether a text names the person, and is not an iCalendar line about a time zone.
     pub fn is_in(&self, text: &str) -> bool {
         let is_zone_line = || {
             let head = text.split(':').next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The personal layer: what one user keeps of an event or a calendar, at their own node.
+//! The personal layer: one user's own data about an event or a calendar, which stays on their node.
 //!
 //! The shared values of these fields are defaults, which apply until a user sets their own.
 
@@ -35,6 +35,7 @@ pub enum Aspect {
     Reminders,
     /// Whether the event makes the user busy.
     Availability,
+    /// The display color.
     Color,
     /// The state that calendar apps keep in an event.
     Bookkeeping,
@@ -179,7 +180,7 @@ pub struct Personal {
     pub deleted_occurrences: BTreeSet<String>,
     /// Values of [`CALENDAR_SETTINGS`]. Null hides the default.
     pub settings: Object,
-    /// What became of the user's last edit in a calendar app. It is loaded from a row of its own.
+    /// The outcome of the user's last edit in a calendar app. It is loaded from a row of its own.
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
     pub note: Option<EditNote>,
 }
@@ -230,7 +231,7 @@ impl Personal {
         Some(event)
     }
 
-    /// Whether the user deleted the invitation, and nothing has asked them to respond again since.
+    /// Whether the user deleted the invitation, and has not been asked to respond again since.
     pub fn hides(&self, event: &Object, addresses: &[String]) -> bool {
         if !self.is_deleted {
             return false;

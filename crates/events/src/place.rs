@@ -1,4 +1,5 @@
-//! Where events are: in which calendar, and under which name there (RFC 4791, section 4.2). An event says so itself.
+//! An event's location in CalDAV: its calendar and its resource name there (RFC 4791, section 4.2). The event stores
+//! both.
 
 use fasti_base::error::{CommandError, Object};
 pub use fasti_base::field::{NAME_BYTES_MAX, is_name};
@@ -13,15 +14,15 @@ use crate::status::Status;
 /// The calendar of events that name none.
 pub const DEFAULT_CALENDAR: &str = "default";
 
-/// Which calendar an event is in.
+/// The member that holds the ID of an event's calendar.
 pub const CALENDAR: &str = "fasti:calendar";
-/// Its name there, if that doesn't follow from its uid.
+/// The member that holds an event's resource name, if its UID does not determine that.
 pub const NAME: &str = "fasti:name";
-/// It was taken out of its calendar, and not only cancelled. Of what takes place all the same, as somebody else said so, it
-/// means nothing.
+/// The member that marks a canceled event as also deleted from its calendar. It has no effect if another edit leaves
+/// the event uncanceled.
 pub const REMOVED: &str = "fasti:removed";
 
-/// Members that say when an event takes place, or that it doesn't.
+/// The members that determine when and whether an event takes place.
 const WHEN: [&str; 14] = [
     "due",
     "duration",
@@ -39,35 +40,35 @@ const WHEN: [&str; 14] = [
     REMOVED,
 ];
 
-/// Whether the field at this path is of one of them.
+/// Whether a field belongs to a member that determines when or whether the event takes place.
 pub fn says_when(path: &str) -> bool {
     event::keys(path).next().is_some_and(|it| WHEN.contains(&it.as_str()))
 }
 
-/// The UID that apps know it by, where another event had that already: in another calendar, in which UIDs are their own
-/// (RFC 4791, section 5.3.2.1).
+/// The member that holds the UID that apps see, if an event in another calendar already has that UID. CalDAV requires
+/// UIDs to be unique only within a calendar (RFC 4791, section 5.3.2.1).
 pub const KNOWN_AS: &str = "fasti:uid";
 
-/// Members that say where an event is and how Fasti handles it. Calendar apps do not get them.
+/// The members for an event's place and its handling by Fasti. Calendar apps do not get them.
 pub(crate) const PLACING: [&str; 5] = [CALENDAR, NAME, REMOVED, KNOWN_AS, INVITE];
 
 /// The property of a calendar that lists the iCalendar components that it accepts.
 pub const COMPONENTS: &str = "fasti:components";
 
-/// Uids of calendars begin so.
+/// The prefix of a calendar's UID.
 pub const CALENDAR_UIDS: &str = "fasti:calendar/";
 
-/// Where an event is found.
+/// An event's calendar and resource name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// The calendar's id.
+    /// The calendar's ID.
     pub calendar: String,
-    /// The name in it, such as `4711.ics`.
+    /// The resource name in that calendar, such as `4711.ics`.
     pub name: String,
 }
 
 impl Place {
-    /// Of an event; none if it was taken out of its calendar.
+    /// An event's place. `None` if it was deleted from its calendar, or if the UID is a calendar's.
     pub fn of(uid: &str, event: &Object) -> Option<Self> {
         let text = |name: &str| event.get(name).and_then(Value::as_str);
         let is_removed =
@@ -83,11 +84,13 @@ impl Place {
         })
     }
 
-    /// The name that follows from a uid.
+    /// The default resource name for a UID.
     pub fn name_of(uid: &str) -> String {
         format!("{uid}.ics")
     }
 
+    /// Validates the calendar's ID and the resource name.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn check(&self) -> Result<(), CommandError> {
         for name in [&self.calendar, &self.name] {
@@ -102,7 +105,7 @@ impl Place {
         Ok(())
     }
 
-    /// The members that say so.
+    /// The merge patch that puts an event in this place.
     ///
     /// Internal: outside the compatibility promise.
     pub fn members(&self, uid: &str) -> Object {
@@ -116,12 +119,12 @@ impl Place {
     }
 }
 
-/// Whether a uid is a calendar's.
+/// Whether a UID is a calendar's.
 pub fn is_calendar(uid: &str) -> bool {
     uid.starts_with(CALENDAR_UIDS)
 }
 
-/// An event without what says where it is, and with the UID that apps know it by.
+/// An event as calendar apps see it: without the members for its place and handling, and with the UID that they know.
 pub fn content(event: &Object) -> Object {
     let content = event.iter().filter(|(name, _)| !PLACING.contains(&name.as_str()));
     let mut content: Object = content.map(|(name, value)| (name.clone(), value.clone())).collect();
@@ -131,12 +134,12 @@ pub fn content(event: &Object) -> Object {
     content
 }
 
-/// The UID that apps know an event by, if it isn't its own.
+/// The UID that apps see, if it differs from the event's own.
 pub fn known_as(event: &Object) -> Option<&str> {
     event.get(KNOWN_AS).and_then(Value::as_str)
 }
 
-/// The uid of an event that apps know by one that another event has, in another calendar. The same in every office.
+/// The internal UID of an event whose UID is already taken in another calendar. Every office derives the same one.
 pub fn uid_beside(uid: &str, calendar: &str) -> String {
     let hash = Sha256::digest(format!("{}\0{uid}\0{calendar}", calendar.len()));
     hex::encode(&hash[..16])

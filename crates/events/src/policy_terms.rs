@@ -5,24 +5,26 @@ use fasti_base::ids::OfficeId;
 use jiff::civil::Date;
 use serde_json::Value;
 
-/// What happened to the policy.
+/// The type of a publication.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PolicyKind {
-    /// It begins on a day. Creates the event, or moves it.
+    /// Sets the first day. Creates the policy, moves it, or reinstates a canceled one.
     Start,
-    /// Something about it changed.
+    /// Changes the given fields.
     Update,
-    /// It ends on a day.
+    /// Sets the last day.
     End,
-    /// It will not take effect.
+    /// Cancels the policy.
     Cancel,
 }
 
 impl PolicyKind {
+    /// All types.
+    ///
     /// Internal: outside the compatibility promise.
     pub const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
 
-    /// As publishers write it.
+    /// The name in a publication, such as `policy_start`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Start => "policy_start",
@@ -62,12 +64,16 @@ impl Policy {
     ///
     /// Internal: outside the compatibility promise.
     pub const FIELD: &str = "fasti:policy";
-    /// The paths of the terms among an event's flattened fields.
+    /// The field path of the policy ID.
     ///
     /// Internal: outside the compatibility promise.
     pub const ID_PATH: &str = "fasti:policy/id";
+    /// The field path of the last publication's type.
+    ///
     /// Internal: outside the compatibility promise.
     pub const KIND_PATH: &str = "fasti:policy/type";
+    /// The field path of the last day.
+    ///
     /// Internal: outside the compatibility promise.
     pub const END_PATH: &str = "fasti:policy/end";
 

@@ -31,6 +31,8 @@ pub enum Privacy {
 }
 
 impl Privacy {
+    /// The member that holds the setting.
+    ///
     /// Internal: outside the compatibility promise.
     pub const FIELD: &str = "privacy";
 
@@ -48,6 +50,8 @@ impl Privacy {
         }
     }
 
+    /// Like [`Self::of`], for flattened fields.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn of_fields(fields: &Flat) -> Self {
         Self::parse(fields.get(Self::FIELD).and_then(Leaf::as_str))
@@ -67,7 +71,7 @@ impl Privacy {
         fields.iter().map(|(path, leaf)| Self::of_mark(path, leaf)).max().unwrap_or(Self::Public)
     }
 
-    /// What one field marks an occurrence as.
+    /// The privacy that one field gives an occurrence. `Public` if the field is not such a mark.
     ///
     /// Internal: outside the compatibility promise.
     pub fn of_mark(path: &str, leaf: &Leaf) -> Self {
@@ -87,6 +91,8 @@ impl Privacy {
         }
     }
 
+    /// The value of [`Self::FIELD`] for this setting.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn leaf(self) -> Leaf {
         Leaf::Text(self.as_str().into())

@@ -1,5 +1,5 @@
-//! Names of an event's properties: those of JSCalendar, and what others call their own. A misspelt one would be kept, and
-//! mean nothing to anybody.
+//! Validates the names of an event's properties, which are JSCalendar's or have a vendor prefix. A misspelled name
+//! would otherwise be stored and have no effect.
 
 use fasti_base::error::CommandError;
 
@@ -55,10 +55,10 @@ const PROPERTIES: [&str; 48] = [
     "virtualLocations",
 ];
 
-/// Letters that differ between a name and the one that was meant, at most.
+/// The largest edit distance at which a name counts as a misspelling.
 const TYPOS_MAX: usize = 2;
 
-/// Refuses a name that is none of a property, unless it has the prefix of whoever made it up (RFC 8984, 3.3).
+/// Refuses an unknown property name, unless it has a vendor prefix (RFC 8984, section 3.3).
 pub(crate) fn check(name: &str) -> Result<(), CommandError> {
     if PROPERTIES.contains(&name) {
         return Ok(());
@@ -102,8 +102,7 @@ fn nested_form(name: &str) -> Option<String> {
     Some(keys.iter().rev().fold("...".into(), |inner, key| format!("{{{key:?}: {inner}}}")))
 }
 
-/// How many letters have to be put in, taken out or changed to make one name of the other (Levenshtein's distance). Upper and
-/// lower case are the same.
+/// The Levenshtein distance between two names, ignoring case.
 pub fn typos(one: &str, other: &str) -> usize {
     let other: Vec<char> = other.to_lowercase().chars().collect();
     let mut row: Vec<usize> = (0..=other.len()).collect();

@@ -1,8 +1,8 @@
 //! The response layer: each attendee's answer to a series or to one occurrence.
 //!
-//! A response is the field `participationStatus`. An edit that reschedules resets the responses that
-//! it knows. For those that it cannot know, each response has a *stamp* that names the time it was
-//! given for. Readers never see stamps, and see a response to another time as unanswered.
+//! A response is the field `participationStatus`. An edit that reschedules resets the responses among its ancestors. To
+//! catch concurrent ones, each response has a *stamp* that names the time it was given for. Readers never see stamps,
+//! and see a response to another time as unanswered.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,10 +34,12 @@ pub struct Slot {
 }
 
 impl Slot {
+    /// A participant's response to one occurrence, or to the series for `None`.
     pub fn new(occurrence: Option<&str>, participant: &str) -> Self {
         Self { occurrence: occurrence.map(str::to_owned), participant: participant.to_owned() }
     }
 
+    /// The response that a field path holds. `None` for other fields.
     pub fn parse(path: &str) -> Option<Self> {
         if !path.ends_with(STATUS) {
             return None;
@@ -58,7 +60,8 @@ impl Slot {
         }
     }
 
-    /// An override may replace all participants, one participant, or only the response.
+    /// The response's field path. It depends on whether the override replaces all participants, one participant, or
+    /// only the response.
     pub fn path(&self, fields: &Flat) -> String {
         let participant = format!("{PARTICIPANTS}/{}", escape(&self.participant));
         let Some(id) = &self.occurrence else { return format!("{participant}/{STATUS}") };
@@ -152,7 +155,7 @@ pub fn reset(before: &Flat, edits: &mut FieldEdits, editor: Option<&User>, keeps
     }
 }
 
-/// Lets the occurrences that have only responses follow a change of their series.
+/// Makes the occurrences that have only responses follow a change of their series.
 ///
 /// iCalendar repeats all values in such an occurrence, so apps send it back with the series' old ones.
 /// A guest who is removed from a private series also leaves its edited occurrences, which would let them read it.

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::overrides::OVERRIDES;
 
-/// Another booking has the time.
+/// The opening of the label for a room that another booking holds at that time.
 pub const TAKEN: &str = "[Room taken";
-/// The booking was canceled, or is for another time.
+/// The opening of the label for a booking that was canceled, or is for another time.
 pub const UNBOOKED: &str = "[Room not booked";
 
 const DAYS_LISTED: usize = 3;
@@ -28,7 +28,8 @@ pub fn remove_room_labels(event: &mut Object) {
     }
 }
 
-/// Without days, a label applies to all occurrences. It has no character that iCalendar escapes.
+/// A label with a list of days, given [`TAKEN`] or [`UNBOOKED`]. Without days, it applies to all occurrences. It has no
+/// character that iCalendar escapes.
 pub fn label(opening: &str, days: &[Date]) -> String {
     let mut listed: Vec<String> = days.iter().take(DAYS_LISTED).map(Date::to_string).collect();
     listed.extend((days.len() > DAYS_LISTED).then(|| format!("{} more", days.len() - DAYS_LISTED)));
@@ -36,6 +37,7 @@ pub fn label(opening: &str, days: &[Date]) -> String {
     format!("{opening}{on}{}]", listed.join(" and "))
 }
 
+/// Puts a label before the titles of an event and its occurrences.
 pub fn add(event: &mut Object, label: &str) {
     event.entry("title").or_insert(json!(""));
     retitle(event, &|title| {

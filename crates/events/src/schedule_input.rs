@@ -1,4 +1,4 @@
-//! Applies the nonstandard zone names and rules in an edit whose meaning is clear, and warns about the others.
+//! Normalizes an edit's nonstandard zone names and rules if their meaning is clear, and warns about the others.
 
 use fasti_base::error::{CommandError, Object};
 use fasti_calendar::NORMALIZED;

@@ -82,7 +82,7 @@ pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<String> {
     ))
 }
 
-/// What edits are about: the series' schedule, single occurrences, and other members.
+/// The subjects of edits: the series' schedule, single occurrences, and other members.
 fn subjects(edits: &FieldEdits) -> BTreeSet<String> {
     let is_content = |path: &&String| !is_response(path) && !event::is_kept(path);
     let subject = |path: &String| match overrides::recurrence_id(path) {

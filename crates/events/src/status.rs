@@ -53,6 +53,8 @@ impl Status {
         event.extend(Self::cancellation(Kind::of(event)));
     }
 
+    /// The field that holds the status for this type of object.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn field(kind: Kind) -> &'static str {
         Self::FIELDS[usize::from(kind == Kind::Task)]

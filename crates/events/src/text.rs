@@ -1,4 +1,4 @@
-//! Merges concurrent versions of a text through an Automerge Text.
+//! The line-based merge of concurrent texts through an Automerge Text, below feature level 4.
 //!
 //! The result is part of the protocol, so the line diff is specified exactly and uses no
 //! heuristics. `docs/protocol.md` has the rules.

@@ -2,14 +2,23 @@
 
 use super::overrides;
 
+/// The local start time.
 pub const START: &str = "start";
+/// A task's local due time.
 pub const DUE: &str = "due";
+/// The length of an event, such as `PT1H`.
 pub const DURATION: &str = "duration";
+/// The time zone of the local times. A floating event has none.
 pub const TIME_ZONE: &str = "timeZone";
+/// The flag of an all-day event.
 pub const ALL_DAY: &str = "showWithoutTime";
+/// The rules that generate occurrences.
 pub const RULES: &str = "recurrenceRules";
+/// The rules that exclude occurrences.
 pub const EXCLUDED_RULES: &str = "excludedRecurrenceRules";
+/// A policy's first day.
 pub const FIRST_DAY: &str = "fasti:policy/start";
+/// A policy's last day.
 pub const LAST_DAY: &str = "fasti:policy/end";
 /// In an override, drops its occurrence.
 pub const EXCLUDED: &str = "excluded";
@@ -18,14 +27,15 @@ pub const EXCLUDED: &str = "excluded";
 pub const OF_SERIES: [&str; 9] =
     [START, DUE, DURATION, TIME_ZONE, ALL_DAY, RULES, EXCLUDED_RULES, FIRST_DAY, LAST_DAY];
 
-/// How a publisher wrote "no last day".
+/// The fields that record how a publisher wrote "no last day".
 pub const OPEN_END: [&str; 2] = ["fasti:policy/payload/end_date", "fasti:policy/verbatim/end_date"];
 
 /// The time of one occurrence.
 pub const OF_OCCURRENCE: [&str; 5] = [START, DUE, DURATION, TIME_ZONE, ALL_DAY];
 
-/// The parts of a path before and after the UID of a split series' continuation.
+/// The part of a link's path before the UID of a split series' continuation.
 pub const RELATIONS: &str = "relatedTo/";
+/// The part after that UID.
 const NEXT: &str = "/relation/next";
 
 /// The path of a field in an override, or in the event itself for an empty recurrence ID.

@@ -12,7 +12,7 @@ use super::overrides::{self, OVERRIDES};
 use super::schedule::Schedule;
 use super::time_fields::{OF_OCCURRENCE, RULES, START};
 
-/// How many occurrences two rules are compared by.
+/// The number of occurrences by which two rules are compared.
 const COMPARED_MAX: usize = 4000;
 
 /// Whether the series' first occurrence, or the given one, starts and ends at the same moments in both.
@@ -181,7 +181,7 @@ fn times(event: &Object, occurrence: Option<&str>) -> Object {
     OF_OCCURRENCE.into_iter().filter_map(member).collect()
 }
 
-/// The recurrence rules without their ends, and without what apps add or omit at will.
+/// The recurrence rules without their ends, and without the members that apps freely add or omit.
 pub(crate) fn pattern(event: &Object) -> Vec<Value> {
     let is_significant = |(name, value): &(&String, &Value)| match name.as_str() {
         "@type" | "until" | "count" | "firstDayOfWeek" => false,

@@ -65,7 +65,7 @@ pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
     paths.filter(|path| path != DUE.name).filter_map(warning).collect()
 }
 
-/// `before` and `after` are the working copy.
+/// The warnings about field edits. `before` and `after` are the working copy.
 pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<String> {
     let (all, timeline, mut warnings) =
         (amendments::all(after), Timeline::of(after), BTreeSet::new());
@@ -118,7 +118,7 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
     warnings
 }
 
-/// `before` is the working copy.
+/// The warnings about the parts of a publication that have no effect. `before` is the working copy.
 pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<String> {
     let Ok(dated) = Dated::of(publication, Some(before)) else { return Vec::new() };
     let existing = amendments::all(before);

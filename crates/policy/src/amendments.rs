@@ -17,9 +17,10 @@ use super::{parse_day, text};
 
 /// The period of the original terms, which precedes every amendment.
 pub const ORIGINAL: Date = Date::MIN;
+/// The limit on a policy's amendments. Each approval contains them all.
 pub const AMENDMENTS_MAX: usize = 500;
 
-/// The readable amendments.
+/// The well-formed amendments, by their first day.
 pub fn all(event: &Object) -> BTreeMap<Date, &Object> {
     let all = AMENDMENTS.value(event).and_then(Value::as_object).into_iter().flatten();
     all.filter_map(|(day, fields)| Some((parse_day(day)?, fields.as_object()?))).collect()
@@ -121,7 +122,7 @@ pub fn open_requests(before: &Flat, edits: &mut FieldEdits) {
     }
 }
 
-/// Whether a field path is more than the form of a publication.
+/// Whether a field holds content, as opposed to the type or formatting of a publication.
 pub fn is_substantive(path: &str) -> bool {
     !is_verbatim(path) && path != Policy::KIND_PATH && !event::is_kept(path)
 }
@@ -135,6 +136,7 @@ pub fn locate(path: &str) -> Option<(Date, &str)> {
     Some((parse_day(day)?, name))
 }
 
+/// The stored path of a field in the amendment from a day.
 pub fn path_in(day: Date, name: &str) -> String {
     format!("{}{day}/{name}", event::AMENDMENTS)
 }
@@ -180,7 +182,7 @@ pub fn sets(patch: &Object, path: &str) -> bool {
     true
 }
 
-/// A value that replaces an object, or the reverse, needs no null for what it replaces.
+/// A value that replaces an object, or the reverse, needs no null for the replaced fields.
 fn without_replaced_nulls(mut edits: FieldEdits) -> FieldEdits {
     let mut replaced = Vec::new();
     for (path, leaf) in edits.iter().filter(|(path, _)| path.starts_with(event::AMENDMENTS)) {

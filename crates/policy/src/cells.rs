@@ -14,11 +14,12 @@ pub const REMOVED: &str = "(removed)";
 /// The field and column header that mark the exported rows of a canceled policy. Imports skip the column.
 pub const CANCELED_MARK: &str = "Canceled (read-only)";
 
+/// Whether a value is equivalent to an empty cell.
 pub fn is_unset(name: &str, value: &Value) -> bool {
     value.is_null() || value == "" || *value == json!([]) || name == "end_date" && value == NO_END
 }
 
-/// Equal for values that look the same in a cell.
+/// A hash that is equal for values that look the same in a cell.
 pub fn tag(name: &str, value: &Value) -> Tag {
     match value {
         _ if is_unset(name, value) => Tag::of(""),
@@ -34,6 +35,7 @@ pub fn tag(name: &str, value: &Value) -> Tag {
     }
 }
 
+/// Replaces an amendment's nulls and an empty audience with [`REMOVED`].
 pub fn mark_removals(fields: &mut Object) {
     for (name, value) in fields {
         if value.is_null() || name == OFFICES.name && *value == json!([]) {
@@ -61,6 +63,7 @@ pub fn exported_tag(digests: &str, name: &str) -> Tag {
     bytes.map_or_else(|| Tag::of(""), Tag)
 }
 
+/// Whether [`cell_digests`] came from a row with [`CANCELED_MARK`].
 pub fn is_marked_canceled(digests: &str) -> bool {
     digests.contains(&label(CANCELED_MARK))
 }

@@ -23,7 +23,7 @@ pub struct Dated {
 }
 
 impl Dated {
-    /// `present` is the policy before the publication.
+    /// Divides a publication. `present` is the policy before it.
     pub fn of(publication: &PolicyEvent, present: Option<&Object>) -> Result<Self, CommandError> {
         let mut correction = publication.clone();
         let mut take = |term: &Term| {

@@ -144,7 +144,9 @@ pub fn new_first_day(before: &Object, after: &Object) -> Option<Date> {
 /// Which form is right when the two disagree.
 #[derive(Clone, Copy)]
 pub enum Authority {
+    /// The event's start, duration and rules.
     Calendar,
+    /// The days in `fasti:policy`.
     Terms,
     /// The calendar's first day and the terms' last day. Fasti 0.1 stored a move and an end that way.
     Both,

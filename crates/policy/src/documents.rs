@@ -20,6 +20,7 @@ pub const DOCUMENT_BYTES_MAX: u64 = 25 << 20;
 
 const NAME_BYTES_MAX: usize = 255;
 
+/// The error message for a malformed list of documents.
 pub const EXPECTED: &str = "expected a list of uploaded documents, each with name, sha256 and size";
 
 /// A file that is part of a policy.

@@ -58,7 +58,9 @@ impl fmt::Display for DutyState {
 pub struct Request {
     /// The value that sign-offs store. It changes when new terms come with a new due date.
     pub id: String,
+    /// The first day of the amendment that made the request, or [`ORIGINAL`].
     pub period: Date,
+    /// The last day on which a sign-off is on time.
     pub due: Date,
 }
 
@@ -77,6 +79,7 @@ impl Request {
         amendments::values(event, &DUE).filter_map(read).collect()
     }
 
+    /// The name that users see: `original`, or the amendment's day.
     pub fn name(&self) -> String {
         name(self.period)
     }
@@ -94,7 +97,7 @@ impl Request {
         }
     }
 
-    /// `signed` is the day of the office's first answer.
+    /// The request's state at an office on a day. `signed` is the day of the office's first answer.
     pub fn state(
         &self,
         timeline: &Timeline,

@@ -72,7 +72,9 @@ pub struct PolicyEffect {
 /// Whether effects have their whole values beside the text.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Detail {
+    /// Only the text.
     Text,
+    /// Also [`PolicyEffect::values`].
     Values,
 }
 
@@ -125,8 +127,11 @@ impl Effects {
 
 /// One version of a policy, with everything that decides its standings and duties.
 pub struct Facts {
+    /// The policy ID.
     pub id: String,
+    /// The policy's event.
     pub content: Object,
+    /// Its standings by office and day.
     pub timeline: Timeline,
     /// The members, sorted by name. May be empty if the policy treats all of them alike and requests no sign-off.
     pub offices: Vec<Office>,
@@ -134,15 +139,20 @@ pub struct Facts {
     pub has_applied: bool,
 }
 
+/// A member of the network.
 pub struct Office {
+    /// The identity that audiences and stays list.
     pub identity: OfficeIdentity,
+    /// Its display name.
     pub name: String,
+    /// The facts that decide its duties.
     pub answers: Answers,
 }
 
 /// The facts about an office that decide its duties.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Answers {
+    /// Auditors have no duties.
     pub is_auditor: bool,
     /// The day on which it joined or entered the audience, if that was after the first publication.
     pub added: Option<Date>,
@@ -181,11 +191,13 @@ pub struct Comparison<'a> {
 }
 
 impl<'a> Comparison<'a> {
+    /// Compares two states. `None` is a policy that does not exist.
     pub fn new(before: Option<&'a Facts>, after: Option<&'a Facts>, today: Date) -> Self {
         let sides = [before, after];
         Self { sides, today, offices: OfficeChanges::between(sides, today) }
     }
 
+    /// Lists the changed terms, then the standings, then the duties.
     pub fn effects(&self, detail: Detail) -> Effects {
         let ([before, after], mut list) = (self.sides, Effects::default());
         let Some(policy) = after.or(before).map(|facts| &facts.id) else { return list };

@@ -25,8 +25,12 @@ pub struct Term {
     pub label: &'static str,
     /// Its column names in a spreadsheet: best first, in lowercase, without punctuation and separated by spaces.
     pub columns: &'static str,
+    /// The type of its value.
+    ///
     /// Internal: outside the compatibility promise.
     pub kind: Kind,
+    /// Whether amendments can change it.
+    ///
     /// Internal: outside the compatibility promise.
     pub scope: Scope,
     /// The feature level that introduces it.
@@ -40,29 +44,42 @@ pub struct Term {
 /// The type of a term's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
+    /// A policy ID.
     Id,
+    /// A string.
     Text,
+    /// A day, as `YYYY-MM-DD`.
     Day,
+    /// A day, or a placeholder for "no end".
     LastDay,
+    /// An audience: a list of offices.
     Offices,
+    /// A recurring meeting.
     Meeting,
+    /// Days by name.
     Deadlines,
+    /// A list of documents.
     Documents,
+    /// A list of suspended offices, or a boolean for all or none.
     Stay,
+    /// New start times, by a meeting's regular day.
     Moves,
+    /// Amendments' fields, by day.
     Amendments,
+    /// `draft` or `proposal`.
     Review,
     /// Fasti sets it, and payloads never have it.
     Internal,
 }
 
+/// How a term relates to a policy's periods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// An amendment can change it.
     Dated,
     /// It has one value for all days.
     Undated,
-    /// It says how to apply a publication.
+    /// It controls how a publication is applied.
     Directive,
 }
 
@@ -140,6 +157,8 @@ terms! {
 }
 
 impl Term {
+    /// The term with this name in a payload. `None` for a custom field.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn named(name: &str) -> Option<&'static Self> {
         TERMS.iter().find(|term| term.name == name)

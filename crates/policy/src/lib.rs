@@ -1,7 +1,73 @@
-//! The rules for policies: publications, terms by day, standing and duties. None of them reads the log or a clock.
+//! The pure rules for policies: publications, terms by day, standing and sign-off duties.
 //!
-//! A policy is the event `policy-<ID>`. Publications change it field by field, so concurrent changes to different
-//! fields merge.
+//! Fasti replicates a calendar of policies between *offices*. A policy is the event `policy-<ID>`, and its *terms* are
+//! fields such as a title, an audience or a spending limit. A *publication* ([`PolicyEvent`]) changes it field by
+//! field, so concurrent changes to different fields merge. An *amendment* changes terms from a given day on, which
+//! divides the policy into *periods*. A *stay* is an amendment that suspends it. Its [`Standing`] tells whether it
+//! binds an office on a day. An external system that receives a policy can return it with changes, as a *write-back*.
+//!
+//! Invariants:
+//!
+//! - No rule reads the log, a clock or storage. The caller passes the day, the office and the policy's version: its
+//!   *working copy*, which includes changes that await approval, or an adopted one.
+//! - The terms on a day are the original terms, patched by each amendment that has begun, in the order of their days.
+//!   The first day, the last day and the deadlines are never dated.
+//! - [`fields::TERMS`] lists the terms that Fasti interprets. Other fields are the publisher's own, and are passed on.
+//! - [`timeline::Timeline`] alone decides standings. The caller adds the facts that come from the log: cancellations,
+//!   successors, and whether the policy is a draft.
+//! - Calendar events for meetings and deadlines are derived from the policy, and are never in the log.
+//! - The stored base of a write-back has salted digests in place of the delivered values.
+//!
+//! This crate is internal to Fasti: only the items that a released crate re-exports keep their paths and signatures.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | The root, `id`, `payload` | Parse a publication, turn it into a patch, and rebuild its payload |
+//! | [`fields`], [`schemas`], [`paths`] | The table of terms, their JSON Schemas, and a payload as flat paths |
+//! | [`days`], [`text`], [`documents`], [`meeting`] | The rules for single terms |
+//! | [`dating`], [`amendments`] | Assign changes to periods, and compute the terms on a day |
+//! | [`carry`], [`marks`] | Carry a change into later amendments, and mark removals and reviews |
+//! | [`timeline`], `succession` | The standing at an office on a day, and the span that calendars show |
+//! | [`duties`] | Sign-off requests and their states |
+//! | [`selection`] | The parts of a change that approvers can decide separately |
+//! | [`write_back`], [`term_edits`] | The three-way merge of an edited record |
+//! | [`sender_time`], [`outcomes`] | Order publications by their senders' times, and report each field's result |
+//! | [`effects`], [`advice`] | List the effects of a change, and warn of unexpected ones |
+//! | [`parts`], [`meeting_edit`], [`readable`] | Show a policy in calendar apps, and interpret their edits |
+//! | [`display`], [`paragraphs`], [`cells`] | Terms as text, as changed paragraphs and as spreadsheet cells |
+//!
+//! # Example
+//!
+//! A salary threshold takes effect in July, and an amendment raises it from January:
+//!
+//! ```
+//! use fasti_base::ids::{OfficeId, OfficeIdentity};
+//! use fasti_policy::timeline::Timeline;
+//! use fasti_policy::{PolicyEvent, Standing, amendments, published};
+//! use jiff::civil::date;
+//! use serde_json::json;
+//!
+//! let publication = PolicyEvent::from_json(json!({
+//!     "type": "policy_start",
+//!     "payload": {
+//!         "policy_id": "OT-2024",
+//!         "start_date": "2024-07-01",
+//!         "weekly": 844,
+//!         "fasti:amendments": { "2025-01-01": { "weekly": 1128 } },
+//!     },
+//! }))?;
+//! // The patch for a new policy is its whole event. A node would also validate and split it (see `dating`).
+//! let policy = publication.patch(None)?;
+//!
+//! let weekly = |day| published(&amendments::on(&policy, day)).map(|terms| terms["weekly"].clone());
+//! assert_eq!(weekly(date(2024, 12, 31)), Some(json!(844)));
+//! assert_eq!(weekly(date(2025, 1, 1)), Some(json!(1128)));
+//!
+//! let (timeline, ohio) = (Timeline::of(&policy), OfficeIdentity::from_first_key(OfficeId([1; 32])));
+//! assert_eq!(timeline.standing(&ohio, date(2024, 6, 30)), Standing::Upcoming);
+//! assert_eq!(timeline.standing(&ohio, date(2024, 7, 1)), Standing::InForce);
+//! # Ok::<(), fasti_base::error::CommandError>(())
+//! ```
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -66,10 +132,10 @@ pub use self::payload::{amended_fields, name_in_payload, payload, published};
 pub use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;
 
-/// The calendar that policies are in.
+/// The ID of the calendar that holds policies.
 pub const POLICIES: &str = "policies";
 
-/// The payload field in which deliveries say why a policy does not simply apply. It is never stored.
+/// The payload field in which a delivery gives the reason that a policy does not apply normally. It is never stored.
 pub const STATUS: &str = "fasti:status";
 
 /// The payload field that names the delivery which a publication edits. It is never stored.
@@ -87,22 +153,22 @@ const ENVELOPE: &[&str] = &[
 /// A publication about a policy.
 #[derive(Clone, Debug, PartialEq)]
 pub struct PolicyEvent {
-    /// What happened.
+    /// The publication's type.
     pub kind: PolicyKind,
-    /// The publisher's number for the policy, such as `YSP-2024`.
+    /// The publisher's ID for the policy, such as `YSP-2024`.
     pub policy: String,
-    /// Its first day.
+    /// The policy's first day.
     pub start: Option<Date>,
-    /// Its last day.
+    /// The policy's last day.
     pub end: Option<Date>,
-    /// What people call it.
+    /// The title in calendars.
     pub title: Option<String>,
-    /// Whatever else the publisher says; kept as it is. With `fasti:base`, this is the whole payload, which the node parses after
+    /// The custom fields, unchanged. With `fasti:base`, this is the whole payload, which the node parses after
     /// comparing it with that base.
     pub data: Object,
     /// The payload's `fasti:` fields, under their member names in `fasti:policy`. `sent` holds the sender's time.
     pub terms: Box<Object>,
-    /// Whether the publisher said that the policy has no end, which removes an earlier end date.
+    /// Whether the publication states that the policy has no end, which removes an earlier end date.
     pub open_ended: bool,
     /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get nulls and
     /// placeholders back as they were published.
@@ -114,8 +180,8 @@ pub struct PolicyEvent {
 }
 
 impl PolicyEvent {
-    /// From `{"type", "payload": {"policy_id", "start_date", ...}}`, or from a CloudEvent 1.0 in JSON,
-    /// where the payload is called `data`.
+    /// Parses `{"type", "payload": {"policy_id", "start_date", ...}}`, or a CloudEvent 1.0 in JSON, which has the
+    /// payload in `data`.
     ///
     /// # Errors
     /// [`CommandError::Invalid`] naming the field.
@@ -179,7 +245,7 @@ impl PolicyEvent {
         Ok(publication)
     }
 
-    /// From the fields of a payload.
+    /// Parses the fields of a payload.
     ///
     /// # Errors
     /// [`CommandError::Invalid`] naming the field.
@@ -313,16 +379,16 @@ impl PolicyEvent {
         self.data.get(BASE)?.as_str()
     }
 
-    /// The event that it is about.
+    /// The UID of the policy's event.
     pub fn uid(&self) -> String {
         uid(&self.policy)
     }
 
-    /// What it changes, as a JSON Merge Patch, given the event as it is now.
+    /// The publication as a JSON Merge Patch for the policy's current event, which is `None` for a new policy.
     ///
     /// # Errors
-    /// [`CommandError::UnknownEvent`] for anything but a start, if there is no such policy;
-    /// [`CommandError::Invalid`] if it would end before it starts.
+    /// [`CommandError::UnknownEvent`] if the policy does not exist and this is not a start. [`CommandError::Invalid`]
+    /// if the policy would end before it starts, or if the publication has a base.
     pub fn patch(&self, present: Option<&Object>) -> Result<Object, CommandError> {
         if self.base().is_some() {
             return Err(invalid(BASE, "only a publication can return a base; remove this field"));
@@ -375,7 +441,7 @@ impl PolicyEvent {
         }
         patch.insert(Policy::FIELD.into(), Value::Object(policy));
         let status = if self.kind == PolicyKind::Cancel { "cancelled" } else { "confirmed" };
-        // An update of a cancelled policy doesn't bring it back: only a new start does.
+        // Only a start reinstates a canceled policy. An update does not.
         if matches!(self.kind, PolicyKind::Start | PolicyKind::Cancel) {
             patch.insert("status".into(), json!(status));
         }

@@ -15,12 +15,17 @@ use super::text;
 
 /// An edit that writes this field awaits approval.
 pub const REVIEW_PATH: &str = "fasti:policy/fasti:review";
+/// The value of [`REVIEW_PATH`] for a draft.
 pub const DRAFT: &str = "draft";
+/// The value of [`REVIEW_PATH`] for a proposal.
 pub const PROPOSAL: &str = "proposal";
 
+/// The mark that every edit of an amendment writes.
 pub const EDITED: &str = "fasti:edited";
+/// The mark that the removal of an amendment writes.
 pub const REMOVED: &str = "fasti:removed";
 
+/// Whether a stored path is [`REVIEW_PATH`] or one of an amendment's marks.
 pub fn is_mark(path: &str) -> bool {
     path == REVIEW_PATH
         || amendment_of(path).is_some_and(|(_, name)| [EDITED, REMOVED].contains(&name))

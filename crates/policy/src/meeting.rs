@@ -24,6 +24,7 @@ use super::fields::MEETING;
 
 const LENGTH_MAX: SignedDuration = SignedDuration::from_hours(24);
 
+/// A recurring meeting: its time, zone, length and rule, with an optional title, room and skipped days.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Meeting {
@@ -45,7 +46,7 @@ pub struct Meeting {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Room {
     pub(crate) id: ResourceId,
-    /// Its name when it was chosen, which is what approvers sign.
+    /// The room's name when it was chosen. Approvers sign that name.
     pub(crate) name: String,
 }
 

@@ -48,6 +48,7 @@ const BOOKKEEPING: [&str; 13] = [
 
 /// One series of a policy's meeting.
 pub struct MeetingSeries {
+    /// The UID of the series, which is one of the policy's [`parts`].
     pub uid: String,
     /// The series as calendars show it now.
     pub event: Object,
@@ -55,6 +56,7 @@ pub struct MeetingSeries {
     pub shown: Object,
     /// The version that an edit changes.
     pub working: Object,
+    /// The current day in the network's time zone.
     pub today: Date,
 }
 
@@ -63,6 +65,7 @@ pub struct MeetingSeries {
 pub struct MeetingEdit {
     /// New starts by regular day. `None` moves a meeting back.
     moves: BTreeMap<Date, Option<DateTime>>,
+    /// The first day and the meeting of the amendment that the edit makes.
     pub amendment: Option<(Date, Meeting)>,
     /// The days of later amendments that only repeat the old meeting, and so get the new one too.
     repeats: Vec<Date>,
@@ -72,26 +75,35 @@ pub struct MeetingEdit {
     pub reaches_back: bool,
     /// The first day that a shortened series lost. The edit may be half of "this and following".
     pub cut: Option<Date>,
+    /// The reasons for which parts of the edit were not applied.
     pub dropped: BTreeSet<Dropped>,
 }
 
 /// Why the terms cannot take a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Dropped {
+    /// The edit deletes a meeting, or ends the series early.
     #[error("its meetings cannot be deleted in a calendar")]
     Deletion,
+    /// The edit adds or restores meetings, or changes their number.
     #[error("its terms set the number of meetings and the last one")]
     Count,
+    /// The edit changes something other than the time, such as a title or one meeting's length.
     #[error("only the time of its meetings can be changed in a calendar")]
     Details,
+    /// The new schedule cannot be expressed as a policy's meeting.
     #[error("its meeting needs a time of day, an IANA time zone and a daily to yearly rule")]
     Schedule,
+    /// A moved meeting corresponds to no occurrence of the new rule.
     #[error("a moved meeting has no day under the new rule")]
     Moved,
+    /// The edit changes only past meetings.
     #[error("past meetings keep their time")]
     Past,
+    /// The meeting has changed since the editor's version.
     #[error("the meeting was changed or canceled in the meantime")]
     Outdated,
+    /// The network's feature level is too low.
     #[error("changing its meetings in a calendar needs feature level 3")]
     Level,
 }
@@ -105,6 +117,7 @@ struct Slot {
 }
 
 impl MeetingEdit {
+    /// An edit of which nothing is applied.
     pub fn dropped(reason: Dropped) -> Self {
         Self { dropped: [reason].into(), ..Self::default() }
     }
@@ -128,7 +141,8 @@ impl MeetingEdit {
 }
 
 impl MeetingSeries {
-    /// `before` is the version that the editor had. A change that the series already has is no edit.
+    /// Interprets an edit. `before` is the version that the editor had. A change that the series already has is no
+    /// edit.
     pub fn edit(&self, before: &Object, after: &Object) -> MeetingEdit {
         match (Status::has_cancellation(&self.event), Status::has_cancellation(after)) {
             (true, true) => return MeetingEdit::default(),

@@ -34,7 +34,8 @@ impl fmt::Display for ChangedParagraph {
 /// Every paragraph repeats its heading, so longer ones are cut off.
 const HEADING_CHARS_MAX: usize = 80;
 
-/// Each line is a paragraph. Moving one can also list the paragraphs that it passes.
+/// The paragraphs that were removed or added. Each line is a paragraph. Moving one can also list the paragraphs that it
+/// passes.
 pub fn changed(old: &str, new: &str) -> Vec<ChangedParagraph> {
     let mut sides =
         [old, new].map(|text| text.lines().filter(|line| !line.trim().is_empty()).peekable());

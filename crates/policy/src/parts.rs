@@ -21,7 +21,9 @@ use super::{amended_fields, amendments, display, parse_day};
 
 /// Part UIDs begin with this. Users cannot write such events.
 pub const UID_PREFIX: &str = "fasti-part-";
+/// The limit on a policy's moved meetings, which each write checks. Concurrent edits can exceed it.
 pub const MOVES_MAX: usize = 500;
+/// The limit on a policy's deadlines, which each write checks. Concurrent edits can exceed it.
 pub const DEADLINES_MAX: usize = 32;
 
 /// The member of a part that names its policy.
@@ -34,6 +36,7 @@ pub fn is_part(uid: &str) -> bool {
     uid.starts_with(UID_PREFIX)
 }
 
+/// Whether a UID is that of a policy's meeting series.
 pub fn is_meeting(uid: &str) -> bool {
     is_part(uid) && uid.contains(MEETING_SUFFIX)
 }

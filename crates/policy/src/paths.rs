@@ -9,7 +9,7 @@ use super::amendments::{self, ORIGINAL};
 use super::fields::{AMENDMENTS, END, FROM, MEETING, START, Scope, Term};
 use super::{STATUS, marks, parse_day};
 
-/// Keeps nulls. A meeting is one value, because it is replaced as a whole.
+/// A payload's fields by path, including nulls. A meeting is one value, because it is replaced as a whole.
 pub fn flatten(payload: Object) -> Result<Flat, CommandError> {
     event::flatten_patch(&with_meetings(payload, |meeting| MEETING.stored(meeting)))
 }
@@ -67,7 +67,7 @@ pub fn name_in_any_period(path: &str) -> String {
     }
 }
 
-/// Whether a path says how to apply a publication, and is no change itself.
+/// Whether a path controls how a publication is applied, and is no change itself.
 pub(crate) fn is_directive(path: &str) -> bool {
     path != AMENDMENTS.name && Term::named(path).is_some_and(|term| term.scope == Scope::Directive)
 }

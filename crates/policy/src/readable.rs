@@ -9,13 +9,16 @@ use serde_json::{Value, json};
 use super::fields::DOCUMENTS;
 use super::{documents, text};
 
+/// The title prefix of a proposed policy.
 pub const PROPOSED: &str = "[Proposed] ";
+/// The title prefix of a disputed policy.
 pub const DISPUTED: &str = "[Disputed] ";
 
 const NOTE: &str = "[Fasti] ";
 const LINK: &str = "Link: ";
 const LINKS_MAX: usize = 20;
 
+/// Puts a label before the event's title.
 pub fn add_label(event: &mut Object, label: &str) {
     let title = format!("{label}{}", member(event, "title"));
     event.insert("title".into(), json!(title));

@@ -22,7 +22,7 @@ enum Meeting {}
 enum PlainEnvelope {}
 enum CloudEnvelope {}
 
-/// The stored value of a term.
+/// The schema of a term's stored value.
 pub fn value(generator: &mut SchemaGenerator, kind: Kind) -> Value {
     let day = json!({ "type": "string", "format": "date" });
     let map = |values: Value| json!({ "type": "object", "additionalProperties": values });

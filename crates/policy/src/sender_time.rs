@@ -20,10 +20,12 @@ const MEMBER: &str = "sent";
 /// How far a sender's clock can be ahead, in microseconds.
 pub const LEAD_MAX: i64 = 5 * 60 * 1_000_000;
 
+/// The reason given for a write-back's change that is older than a change in Fasti.
 pub const OUTDATED: &str =
     "not applied, because Fasti has a change that is newer than this edit's time";
 const OVERTAKEN: &str =
     "not applied, because Fasti has a value that is newer than this publication's time";
+/// The warning for a time that is more than [`LEAD_MAX`] ahead.
 pub const AHEAD: &str = "\"time\" is more than five minutes ahead of this node's clock, so it counts as now; check the sender's clock";
 const SUPERSEDED: &str =
     "not applied, because it was set by a publication from the same source with a later time";
@@ -54,18 +56,20 @@ pub struct SentTimes {
 /// Its methods take the paths of one field, in every period that a change to it can reach.
 #[derive(Default)]
 pub struct Sender {
+    /// The publication's time, as Unix time in microseconds.
     pub time: Option<i64>,
     /// The credential and the CloudEvent's source. Without one, the sender's own changes are not ordered by their times.
     pub source: Option<String>,
     /// The salt of the policy's first edit. Once that is erased, no repeated value can be guessed from its hash.
     pub salt: [u8; 16],
+    /// The times that earlier publications of the policy recorded.
     pub times: SentTimes,
     /// The paths that newer changes have set.
     pub newer: BTreeSet<String>,
 }
 
 impl Sender {
-    /// Notes that this publication sets a field. A parent with a trailing slash says that something inside it was set.
+    /// Records that this publication sets a field. A parent path with a trailing slash stands for a change inside it.
     pub fn record(&mut self, paths: &[String]) {
         for path in paths {
             for path in parents(path).map(|parent| format!("{parent}/")).chain([path.clone()]) {
@@ -136,10 +140,12 @@ impl Sent {
         Self { time: time.as_microsecond(), source, is_delivery }.add_to(publication);
     }
 
+    /// Stores this in a publication's terms.
     pub fn add_to(self, publication: &mut PolicyEvent) {
         publication.terms.insert(MEMBER.into(), json!(self));
     }
 
+    /// Reads the value that [`Self::add_to`] stored.
     pub fn of(publication: &PolicyEvent) -> Option<Self> {
         Self::deserialize(publication.terms.get(MEMBER)?).ok()
     }
@@ -158,6 +164,7 @@ pub fn set_by(kind: PolicyKind, fields: &Flat) -> impl Iterator<Item = &str> {
     fields.keys().map(String::as_str).filter(|path| !paths::is_directive(path)).chain(status)
 }
 
+/// Whether a publication sets neither a field nor the status.
 pub fn is_empty(kind: PolicyKind, fields: &Flat) -> bool {
     set_by(kind, fields).next().is_none()
 }

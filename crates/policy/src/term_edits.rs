@@ -28,6 +28,7 @@ pub struct Edited {
 }
 
 impl Edited {
+    /// Compares a policy's payload before the edit, `base`, with the one after it, `terms`. `policy` is its ID.
     pub fn between(policy: &str, mut base: Object, terms: Object) -> Result<Self, CommandError> {
         base.retain(|name, _| Term::named(name).is_none_or(|term| term.scope != Scope::Directive));
         let mut record = with_removals(&base, terms);

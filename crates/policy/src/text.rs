@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 /// The name in both the event and the payload.
 pub const FIELD: &str = "description";
+/// The field path of the text's copy in the payload.
 pub const COPY_PATH: &str = "fasti:policy/payload/description";
 
 /// The room that an approval or a rejection needs beside the content.

@@ -1,4 +1,4 @@
-//! A policy's standing at an office on a day. Every output asks this module.
+//! A policy's standing at an office on a day. All outputs derive standings from this module.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -64,32 +64,42 @@ impl fmt::Display for Standing {
 /// The dated facts of one version of a policy.
 #[derive(Clone, Debug)]
 pub struct Timeline {
+    /// The policy's first day.
     pub first: Date,
+    /// The policy's last day, if it has one.
     pub last: Option<Date>,
     /// Whether it has never been adopted.
     pub is_draft: bool,
-    /// By day. False reinstates the policy.
+    /// Whether the policy is canceled from each of these days on. False reinstates it.
     pub cancellations: BTreeMap<Date, bool>,
-    /// Includes the successors of successors.
+    /// The policies that supersede it, including the successors of successors.
     pub successors: Vec<Successor>,
+    /// The first day of each amendment.
     pub amendments: BTreeSet<Date>,
     /// By the day from which each applies.
     audiences: BTreeMap<Date, Offices>,
     stays: BTreeMap<Date, Offices>,
 }
 
+/// A policy that supersedes another.
 #[derive(Clone, Debug)]
 pub struct Successor {
+    /// Its policy ID.
     pub id: String,
+    /// Its title.
     pub title: String,
+    /// Its own timeline, which decides where and when it replaces the predecessor.
     pub timeline: Timeline,
 }
 
 /// Consecutive days with the same terms and standing.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Period {
+    /// The first day.
     pub from: Date,
+    /// The last day. `None` for the final period.
     pub until: Option<Date>,
+    /// The standing on all of these days.
     pub standing: Standing,
 }
 
@@ -118,6 +128,8 @@ impl Timeline {
         }
     }
 
+    /// The standing at an office on a day. The first that applies wins: draft, not applicable, canceled, ended,
+    /// superseded, suspended, upcoming, in force.
     pub fn standing(&self, office: &OfficeIdentity, day: Date) -> Standing {
         if self.is_draft {
             Standing::Draft
@@ -249,6 +261,7 @@ impl Timeline {
         self.audiences.range(..=self.first).next_back()?.1.as_ref()?.first().copied()
     }
 
+    /// Whether an office is in the audience on a day. Days before the first have the first day's audience.
     pub fn covers(&self, office: &OfficeIdentity, day: Date) -> bool {
         self.includes(&self.audiences, office, day).unwrap_or(true)
     }
@@ -258,6 +271,7 @@ impl Timeline {
         self.covers(office, day.min(self.last.unwrap_or(day)))
     }
 
+    /// Whether the policy was canceled by this day, and not reinstated.
     pub fn is_canceled(&self, day: Date) -> bool {
         self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
     }

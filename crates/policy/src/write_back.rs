@@ -1,4 +1,4 @@
-//! Three-way write-backs: what a system changed in a record that it was delivered, and what changed in Fasti meanwhile.
+//! Write-backs: the three-way merge of a system's changes to a delivered record with the concurrent changes in Fasti.
 
 mod base;
 mod copies;
@@ -38,13 +38,15 @@ const UNSEEN: &str =
 
 /// The changes in a write-back.
 pub struct WriteBack {
-    /// Has only the fields that the system changed.
+    /// A publication of only the fields that the system changed.
     pub publication: PolicyEvent,
-    /// Has those among them that also changed in Fasti, to another value.
+    /// The subset of those fields that also changed in Fasti, to another value.
     pub collisions: PolicyEvent,
+    /// The amendments that supplied the changed fields in the delivery.
     pub periods: Periods,
     /// Whether the system has changed this delivery before.
     pub is_repeat: bool,
+    /// The values that were merged by their parts.
     pub merges: Vec<MergedValue>,
 }
 
@@ -62,8 +64,9 @@ pub struct MergedValue {
 
 /// The result of [`merge`].
 pub struct Merged {
-    /// `None` if there is nothing to write.
+    /// The changes to write. `None` if there are none.
     pub write: Option<WriteBack>,
+    /// The result of each change.
     pub outcomes: Vec<FieldOutcome>,
     /// The system's record from now on.
     pub after: Base,
@@ -150,7 +153,7 @@ pub fn merge(
             let Some([result, other]) = sides.merge(&path, from, &own, is_newer) else { continue };
             let rival = Some(other).filter(|other| *other != result && !is_seen);
             if rival.is_some() && !is_newer {
-                // Nothing of it may remain to be written.
+                // Skip the merge if none of the system's change remains to be written.
                 if stored.pointer(&format!("/{}", paths::target(&path, from)))
                     == Some(&result.to_json())
                 {

@@ -1,3 +1,5 @@
+//! Tests of the merge: the protocol's vectors, tables for each shape, and properties of random edits.
+
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};

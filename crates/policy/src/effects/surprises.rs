@@ -14,8 +14,8 @@ use crate::meeting::Meeting;
 use crate::timeline::Standing;
 use crate::{PolicyEvent, amendments, display, parse_day, parts};
 
-/// What a request says about the days and values that it changes. It also names the days between an old and a new first
-/// or last day.
+/// The days and values that a request explicitly changes. It also names the days between an old and a new first or last
+/// day.
 #[derive(Clone, Debug, Default)]
 pub struct Named {
     /// The day in `fasti:from`.
@@ -29,9 +29,11 @@ pub struct Named {
 }
 
 impl Named {
+    /// For a decision, an undo or a resolution, which names all of its changes.
     pub const ALL: Self =
         Self { from: None, amendments: BTreeSet::new(), has_base: true, covers_all: true };
 
+    /// For a publication. `has_base` tells whether its author has seen the values that it replaces.
     pub fn by_publication(publication: &PolicyEvent, today: Date, has_base: bool) -> Self {
         let terms = &publication.terms;
         let from = terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
@@ -45,6 +47,7 @@ impl Named {
         Self { amendments: days_in(AMENDMENTS.value(event)), has_base, ..Self::default() }
     }
 
+    /// Whether the request names all of its changes, like [`Self::ALL`].
     pub fn covers_all(&self) -> bool {
         self.covers_all
     }

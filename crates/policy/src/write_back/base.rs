@@ -48,14 +48,18 @@ pub struct Base {
 pub struct Delivered<'a> {
     /// The delivered version, with the terms of `day`.
     pub terms: &'a Object,
+    /// The day whose terms were delivered.
     pub day: Date,
+    /// The delivered type, such as `policy_update`.
     pub kind: &'a str,
+    /// Whether the policy was delivered as canceled.
     pub is_ended: bool,
     /// The working copy, if a successor ends the delivered version.
     pub uncut: Option<&'a Object>,
 }
 
 impl Base {
+    /// The record that a system holds after a delivery.
     pub fn new(salt: Salt, delivered: Delivered<'_>) -> Self {
         let Delivered { terms, day, kind, is_ended, uncut } = delivered;
         let values = Self::of_values(salt, &record_of(terms, terms), terms, day);

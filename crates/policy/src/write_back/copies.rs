@@ -13,11 +13,12 @@ pub const ENVELOPE: &str = "fasti:envelope";
 
 const NAMES: [&str; 2] = ["event", "amendments"];
 
-/// The digests of the delivered copies, in the order of [`NAMES`]. Stored with postcard.
+/// The digests of the delivered copies, `event` and then `amendments`. Stored with postcard.
 #[derive(Serialize, Deserialize)]
 pub struct Copies([Digest; 2]);
 
 impl Copies {
+    /// Digests the copies that a delivery of this event has.
     pub fn of(salt: Salt, event: &Object) -> Self {
         let copies = [event.clone(), published_amendments(event)];
         Self(copies.map(|copy| salt.digest_value(&Value::Object(copy))))

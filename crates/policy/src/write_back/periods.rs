@@ -12,6 +12,7 @@ use super::fingerprint::Salt;
 use crate::fields::AMENDMENTS;
 use crate::paths;
 
+/// The amendments that a write-back corrects, with the changed fields that each had set in the base.
 pub struct Periods(Vec<AmendedField>);
 
 struct AmendedField {

@@ -11,7 +11,7 @@ use super::base::{Base, record_of};
 use super::fingerprint::Salt;
 use crate::{amendments, carry, paths};
 
-/// What a write-back needs from the log to merge a value by its parts.
+/// The data that a write-back needs from the log to merge a value by its parts.
 pub trait History {
     /// The adopted version, if the write-back takes effect at once. A merge must not put a pending passage in force.
     fn protected(&self) -> Option<&Object>;

@@ -1,0 +1,9 @@
+//! The rules for policies, checked against the manual. Each module names the pages that its expected values come from.
+#![allow(clippy::unwrap_used)]
+
+mod amendments;
+mod duties;
+mod publications;
+mod support;
+mod timelines;
+mod write_backs;
