@@ -1,4 +1,4 @@
-//! The bodies of statements about calendars, and their format checks. `state` and `booking` give them meaning.
+//! The bodies of statements about calendars, and their format checks. Higher crates give them meaning.
 
 pub mod approval;
 pub mod receipts;

@@ -1,9 +1,11 @@
-//! How entries and notices get around: pushing what is new (`push`), passing it on (`forward`), comparing frontiers (here),
-//! fetching what is missing (`fetch`), saying what we hold (`notices`). It never decides what an entry counts for:
-//! that is `replica`'s.
+//! Replication of entries and notices between peers.
 //!
-//! The state for each linked peer is small: since when it has known as much as we do, which
-//! notices it has seen, and with whom it is not linked. One fetch runs at a time.
+//! New entries are pushed (`push`) and relayed (`forward`). Anti-entropy repairs losses: peers compare frontiers (this
+//! module) and fetch missing entries (`fetch`). Offices acknowledge entries in notices (`notices`). Gossip never
+//! decides an entry's verdict; [`crate::replica`] does.
+//!
+//! The state per linked peer is small: the point up to which it holds this node's entries, the notices that it has
+//! seen, and its missing links. One fetch runs at a time.
 
 pub mod catch_up;
 pub mod clocks;
@@ -44,8 +46,8 @@ use crate::log::graph::{Index, Line};
 use crate::notice::{SignedNotice, Topic};
 use crate::replica::{Replica, StateMachine};
 
-/// How often a node compares frontiers with one of its peers, in turn, when nothing calls for it. Ten
-/// seconds: what a lost push costs at worst, for 72 bytes.
+/// The interval at which an idle node compares frontiers with one peer, in rotation. It is the worst-case delay after a
+/// lost push, and costs 72 bytes.
 const HEARTBEAT: u64 = 10 * SECOND;
 
 /// An acknowledgment crosses a network of 1,000 offices in about 90 seconds.
@@ -53,42 +55,43 @@ const ACKNOWLEDGMENT_MS_MAX: i64 = 180_000;
 
 #[derive(Debug, Default)]
 struct Peer {
-    /// The number of its current start.
+    /// The boot number of its current run.
     boot: Option<u64>,
-    /// It holds all our entries below this index.
+    /// It holds all of this node's entries below this index.
     base: Index,
-    /// It has seen all our notices up to this version.
+    /// It has seen this node's notices up to this version.
     notices_seen: u64,
-    /// Heartbeats in a row whose notices differed while ours stood still.
+    /// The number of consecutive heartbeats with a different notice digest, while this node's notices stayed at this
+    /// version.
     notices_differ: (u32, u64),
-    /// With which of its neighbours it is not linked, once it has said so.
+    /// Its neighbors without a link, once it has reported them.
     unlinked: Option<BTreeSet<OfficeId>>,
-    /// What we last told it of that.
+    /// The missing links that this node last reported to it.
     told_unlinked: Option<BTreeSet<OfficeId>>,
-    /// How many entries we held when we last sent it lines.
+    /// This node's entry count when it last sent its frontier to the peer.
     told: Option<Index>,
-    /// What it holds and we lacked when it said so.
+    /// The lines of its frontier that this node lacked on receipt.
     offers: Parts<Line>,
-    /// The number of its entries when it said so.
+    /// Its entry count in that frontier.
     offered_at: u64,
-    /// What it asks for, until all of it is here.
+    /// The ranges that it requests, until the last part arrives.
     wants: Parts<(LogId, u64)>,
-    /// Logs of which its last fetch brought what doesn't follow what we hold.
+    /// The logs for which its last fetch delivered entries that do not follow the stored ones.
     strays: BTreeSet<LogId>,
-    /// Fetches that failed in a row.
+    /// The number of consecutive failed fetches.
     failures: u32,
-    /// Things that it sent and that were refused.
+    /// The number of its messages that were refused.
     refusals: u64,
-    /// Don't fetch from it before.
+    /// The earliest time for the next fetch from it.
     pause: Instant,
-    /// Wall clock of its last frame.
+    /// The wall-clock time of its last frame.
     last_seen: i64,
-    /// It was told what takes place.
+    /// It has been sent a preview.
     knows_present: bool,
 }
 
 impl Peer {
-    /// Whether something may be fetched from it.
+    /// Whether it has sent a complete, nonempty offer.
     fn offers_some(&self) -> bool {
         self.offers.whole && !self.offers.list.is_empty()
     }
@@ -98,60 +101,67 @@ impl Peer {
 struct Fetch {
     from: OfficeId,
     number: u32,
-    /// It has to bring something by then.
+    /// The fetch ends unless new entries arrive by this time.
     deadline: Instant,
-    /// The latest that the deadline may become.
+    /// The limit for extending `deadline`.
     end: Instant,
 }
 
-/// A deadline and why it is there.
+/// A deadline and its reason.
 type Due = (Instant, &'static str);
 
-/// What a node keeps because of what peers said, apart from entries. See [`crate::Core::load`].
+/// The amount of data from peers that a node keeps, apart from stored entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Load {
-    /// Bundles that wait for what they build upon.
+    /// The number of bundles that wait for missing ancestors.
     pub waiting: usize,
     /// Their size in bytes.
     pub waiting_bytes: usize,
-    /// Lines that linked peers said they hold and we don't.
+    /// The number of frontier lines that linked peers offer and this node lacks.
     pub offered: usize,
-    /// Notices.
+    /// The number of notices.
     pub notices: usize,
 }
 
+/// One node's side of the gossip protocol.
+///
+/// The caller reports links, messages and time, and sends [`Self::take_effects`] once the step's writes are durable.
 pub struct Gossip {
     office: OfficeId,
+    /// Each office's latest notices.
     pub latest: LatestNotices,
+    /// This office's position in the topology.
     pub overlay: Overlay,
-    /// Whom to be linked with in place of neighbours: see `forward`.
+    /// The offices to link with in place of unreachable neighbors: see `forward`.
     pub substitutes: BTreeSet<OfficeId>,
     peers: BTreeMap<OfficeId, Peer>,
+    /// The offsets of the peers' clocks.
     pub clocks: Clocks,
     last_seen: BTreeMap<OfficeId, i64>,
+    /// The last contact with each office.
     pub contacts: Contacts,
-    /// What was taken from members: see `push`.
+    /// Each member's use of its rate limit: see `push`.
     pub(crate) taken: BTreeMap<OfficeId, Allowance>,
     pending: Pending,
     fetch: Option<Fetch>,
     fetches: u32,
     present: Present,
-    /// Somebody was seen to hold no entries of ours that we lack.
+    /// Some peer was seen to hold no entry of this office that this node lacks.
     heard_of_ourselves: bool,
     boot: u64,
     rng: Rng,
     heartbeat_due: Instant,
     heartbeat_last: Option<OfficeId>,
-    /// Whom to ask for what is missing, and when.
+    /// The peers to ask for missing ancestors, and when.
     gaps: BTreeMap<OfficeId, Instant>,
     notices_due: Option<Instant>,
     notices_pause: Instant,
     rounds: Rounds,
     polls: Polls,
-    /// We heard what we said before our disk was restored.
+    /// A peer returned a notice that this office signed before its disk was restored.
     pub heard_own: bool,
     save_due: Option<Instant>,
-    /// How many entries we held when we last acknowledged.
+    /// The entry count at the last acknowledgment.
     acknowledged: Option<Index>,
     addresses: Vec<String>,
     version: String,
@@ -160,6 +170,8 @@ pub struct Gossip {
 }
 
 impl Gossip {
+    /// Starts without peers. `seed` determines the boot number and all jitter, and `version` is announced in the
+    /// presence notice.
     pub fn new(office: OfficeId, seed: u64, version: String, now: Now) -> Self {
         let mut rng = Rng(seed);
         let boot = rng.next();
@@ -184,7 +196,7 @@ impl Gossip {
             heartbeat_last: None,
             rng,
             gaps: BTreeMap::new(),
-            // Whoever is there to hear them makes them due.
+            // The first link schedules them.
             notices_due: None,
             notices_pause: now.monotonic,
             rounds: Rounds::new(),
@@ -199,18 +211,19 @@ impl Gossip {
         }
     }
 
+    /// The linked peers.
     pub fn peers(&self) -> impl Iterator<Item = OfficeId> {
         self.peers.keys().copied()
     }
 
-    /// For [`crate::Core::load`].
+    /// The current sizes of the buffers that peers can fill.
     pub fn load(&self) -> Load {
         let (waiting, waiting_bytes) = self.pending.load();
         let offered = self.peers.values().map(|peer| peer.offers.list.len()).sum();
         Load { waiting, waiting_bytes, offered, notices: self.latest.len() }
     }
 
-    /// How many entries a peer brings that we don't hold yet, as far as it said.
+    /// An estimate of the entries still to fetch, from the count that the serving peer reported.
     pub fn awaited(&self, replica: &Replica) -> u64 {
         let from = match (&self.fetch, self.present) {
             (Some(fetch), _) => fetch.from,
@@ -221,7 +234,7 @@ impl Gossip {
         offered.saturating_sub(u64::from(replica.graph().len()))
     }
 
-    /// Whether somebody was seen to hold no entries of ours that we lack, and nobody else offers any.
+    /// Whether some peer was seen to hold no entry of this office that this node lacks, and no peer offers one.
     pub fn heard_of_ourselves(&self, replica: &Replica) -> bool {
         let own = replica.office();
         let mut offers = self.peers.values().flat_map(|peer| &peer.offers.list);
@@ -230,18 +243,19 @@ impl Gossip {
                 .any(|line| line.log.author == own && replica.graph().index(&line.hash).is_none())
     }
 
-    /// It is later now.
+    /// Advances the time. If the wall clock was set, greets all peers to compare clocks again.
     pub fn turn(&mut self, replica: &Replica, now: Now) {
         if self.clocks.turn(now) && !self.peers.is_empty() {
             self.hello(replica, self.peers.keys().copied().collect());
         }
     }
 
+    /// Whether this node has a direct link with an office.
     pub fn is_connected(&self, office: &OfficeId) -> bool {
         self.peers.contains_key(office)
     }
 
-    /// Whether we are linked with an office, or in a mesh with somebody who says that it is.
+    /// Whether an office is linked directly or, in a mesh, with a peer that reports that link.
     pub fn is_in_touch(&self, office: &OfficeId) -> bool {
         let linked = |peer: &Peer| peer.unlinked.as_ref().is_some_and(|it| !it.contains(office));
         self.is_connected(office) || self.overlay.mesh && self.peers.values().any(linked)
@@ -262,6 +276,7 @@ impl Gossip {
         !self.overlay.mesh && !self.peers.is_empty() && !lost_link && lag() < patience
     }
 
+    /// The warnings for operators since the last call.
     pub fn take_alarms(&mut self) -> Vec<String> {
         std::mem::take(&mut self.alarms)
     }
@@ -284,15 +299,17 @@ impl Gossip {
         }
     }
 
+    /// Whether messages wait to be sent.
     pub fn has_effects(&self) -> bool {
         !self.effects.is_empty()
     }
 
+    /// The messages to send since the last call.
     pub fn take_effects(&mut self) -> Vec<Outgoing> {
         std::mem::take(&mut self.effects)
     }
 
-    /// Sends what may be in parts: one alone as any other message, more of them as fast as the peer takes them.
+    /// Sends a list: a single part on the push lane, and several on the sync lane, as fast as the peer reads them.
     fn send_all(&mut self, to: OfficeId, parts: impl Iterator<Item = Message>) {
         let mut frames: Vec<_> = parts.map(|part| part.encode()).collect();
         self.effects.push(match frames.len() {
@@ -303,6 +320,7 @@ impl Gossip {
 
     // ---- Links ----
 
+    /// Records a new link and starts a frontier comparison. Ignores a removed office.
     pub fn connected(&mut self, replica: &mut Replica, now: Now, peer: OfficeId) {
         if replica.roster().removed().contains_key(&peer) {
             return;
@@ -310,17 +328,18 @@ impl Gossip {
         let state = self.peers.entry(peer).or_default();
         state.last_seen = now.wall;
         self.contacts.note(peer, now.wall, now);
-        // It may have what nobody else had.
+        // It may have bodies that no other peer had.
         replica.retry_missing_bodies();
         self.hello(replica, vec![peer]);
         self.report_now(replica, now);
     }
 
+    /// Records a lost link, and moves a fetch that used it to another peer.
     pub fn disconnected(&mut self, replica: &Replica, now: Now, peer: OfficeId) {
         self.clocks.forget(&peer);
         if let Some(state) = self.peers.remove(&peer) {
             self.last_seen.insert(peer, state.last_seen);
-            // Others are told, and what it should have passed on to us may be missing.
+            // Other peers must learn of the lost link, and entries that it should have forwarded may be missing.
             self.notices_soon(replica, now);
             self.compare_with_next(replica);
         }
@@ -334,7 +353,7 @@ impl Gossip {
         }
     }
 
-    /// These are no members any more: what they said is forgotten, and nothing more is heard of them.
+    /// Drops the links and notices of removed offices. Their later messages are ignored.
     pub fn forget<'a>(&mut self, offices: impl Iterator<Item = &'a OfficeId>) {
         for office in offices {
             self.latest.forget(office);
@@ -349,7 +368,7 @@ impl Gossip {
         }
     }
 
-    /// Frames to this peer were dropped: compare.
+    /// Starts a frontier comparison, because frames to this peer were dropped.
     pub fn congested(&mut self, replica: &Replica, peer: OfficeId) {
         if let Some(state) = self.peers.get_mut(&peer) {
             state.told = None;
@@ -369,7 +388,7 @@ impl Gossip {
 
     // ---- Messages ----
 
-    /// Returns the events of a preview, as UID and JSON, if the message is one that was requested.
+    /// Handles a linked peer's message. Returns the events of a requested preview, as UID and JSON.
     pub fn received(
         &mut self,
         replica: &mut Replica,
@@ -387,7 +406,7 @@ impl Gossip {
                 self.contacts.note_boot(from, boot, now.wall);
                 self.note_contacts_through(&from, now);
                 if replica.roster().member(&from).is_some() && self.clocks.heard(from, time) {
-                    // It has forgotten what it knew of ours.
+                    // Its clock was set, so it has discarded this node's offset.
                     self.hello(replica, vec![from]);
                 }
                 self.compare(replica, from, frontier);
@@ -459,7 +478,7 @@ impl Gossip {
         }
     }
 
-    /// Sends what of our frontier the peer may not know.
+    /// Sends the frontier lines that the peer may not know.
     fn tell(&mut self, replica: &Replica, to: OfficeId, ask: bool) {
         let Some(peer) = self.peers.get_mut(&to) else { return };
         peer.told = Some(replica.graph().len());
@@ -478,7 +497,7 @@ impl Gossip {
 
     // ---- Time ----
 
-    /// The next moment at which something is due, and what.
+    /// The time of the next [`Self::tick`], and its reason.
     pub fn next_due(&self) -> Due {
         let due = [
             Some((self.heartbeat_due, "heartbeat")),
@@ -497,6 +516,7 @@ impl Gossip {
             .unwrap_or((self.heartbeat_due, "heartbeat"))
     }
 
+    /// Runs the timers that are due.
     pub fn tick(&mut self, replica: &mut Replica, now: Now) {
         let is_due = |due: Option<Instant>| due.is_some_and(|due| due <= now.monotonic);
         if is_due(Some(self.heartbeat_due)) {
@@ -539,11 +559,11 @@ impl Gossip {
         self.polls.expire(replica.roster().members().len(), now.monotonic);
         self.compare_with_next(replica);
         self.ask_for_bodies(replica);
-        // What nobody has is waited for no longer, and the rest is held.
+        // Once no member has a missing body, the node stops waiting for it and acknowledges the rest.
         self.note_progress(replica, now);
     }
 
-    /// Compares frontiers with one of the peers, in turn.
+    /// Compares frontiers with the next peer in rotation.
     fn compare_with_next(&mut self, replica: &Replica) {
         let after = self.heartbeat_last.and_then(|last| {
             self.peers.range((std::ops::Bound::Excluded(last), std::ops::Bound::Unbounded)).next()

@@ -1,4 +1,5 @@
-//! The log: entries, how they lie on each other and on the disk, and chunks cut from them. Knows no calendar.
+//! The log: signed entries, their causal graph, their storage, and the chunks in which they are served. It knows
+//! nothing about calendars.
 
 pub mod block;
 mod chunks;

@@ -1,4 +1,4 @@
-//! Who belongs to the network, by what the log says.
+//! The network's members, as derived from the log.
 
 pub mod join;
 pub(crate) mod removal;
@@ -15,13 +15,13 @@ use crate::membership::removal::{Statements, decide, proposal};
 use crate::membership::roster::{Context, Roster};
 use crate::statement::Statement;
 
-/// The roster, with all that was said of it: so that it can be found anew when a removal comes.
+/// The roster and all membership statements, from which it is recomputed when a removal arrives.
 #[derive(Clone, Default)]
 pub struct Membership {
     pub(crate) roster: Roster,
-    /// All that is said of membership, whether it counts or not.
+    /// All membership statements, accepted or not.
     statements: Vec<(Index, Statement)>,
-    /// Whether members or tickets changed since somebody asked.
+    /// Whether members or tickets changed since the last [`Self::take_changed`].
     changed: bool,
 }
 
@@ -31,8 +31,8 @@ impl Membership {
         Self { roster: decide(context, &statements), statements, changed: true }
     }
 
-    /// Takes what an entry says of membership. Gives the offices of which something else is true now, if a removal made
-    /// that so: what they wrote has to be judged again.
+    /// Adds a membership statement. If removals had to be decided again, returns the offices whose entries need
+    /// revalidation.
     pub(crate) fn take(
         &mut self,
         context: &Context<'_>,
@@ -60,7 +60,7 @@ impl Membership {
         None
     }
 
-    /// Other removals may count than before.
+    /// Recomputes the roster, because the effective removals may have changed.
     fn decide(&mut self, context: &Context<'_>, newest: Index) -> BTreeSet<OfficeId> {
         let roster = decide(context, &self.statements);
         let before = std::mem::replace(&mut self.roster, roster);
@@ -70,7 +70,7 @@ impl Membership {
         before.offices().chain(self.roster.offices()).filter(|it| !is_same(it)).copied().collect()
     }
 
-    /// Takes all that was said, of which these entries count.
+    /// Builds the roster from all stored statements. `counts` returns whether an entry is accepted.
     pub(crate) fn load(
         &mut self,
         context: &Context<'_>,
@@ -96,6 +96,7 @@ impl Membership {
         (self.statements, self.changed) = (statements, true);
     }
 
+    /// All membership statements, accepted or not, in order of arrival.
     pub fn statements(&self) -> &Statements {
         &self.statements
     }
@@ -104,7 +105,7 @@ impl Membership {
         self.changed = true;
     }
 
-    /// Whether members or tickets changed since this was asked last.
+    /// Whether members or tickets changed since the last call.
     pub(crate) fn take_changed(&mut self) -> bool {
         std::mem::take(&mut self.changed)
     }

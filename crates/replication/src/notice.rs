@@ -1,6 +1,6 @@
-//! Notices: what each office says about itself right now. Signed, latest-only, and never part of the
-//! calendar: an acknowledgement of everything costs a few hundred bytes, however many entries and
-//! offices there are.
+//! Notices: each office's signed reports of its current state. They are outside the log, and only the latest per topic
+//! is kept. An acknowledgment of the whole log takes a few hundred bytes, regardless of the number of entries and
+//! offices.
 
 pub mod systems;
 
@@ -14,14 +14,14 @@ use sha2::{Digest as _, Sha256};
 
 use crate::log::entry::{Signature, Signer, Verifier};
 
-/// Most heads that an acknowledgement lists. With more concurrent heads it lists some, which says
-/// less but nothing false, and the frontier's digest says the rest to whoever holds the same.
+/// The maximum number of heads in an acknowledgment. A truncated list is incomplete but true, and a node with the same
+/// frontier learns the rest from the digest.
 pub const ACK_HEADS_MAX: usize = 64;
 
-/// Largest body in bytes: what is said of external systems is the longest.
+/// The largest body, in bytes. Reports on external systems are the longest.
 pub const NOTICE_BYTES_MAX: usize = 16 * 1024;
 
-/// What a notice is about; each office has one latest notice for each.
+/// A notice's topic. Each office has one latest notice per topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Topic {
     /// [`Acknowledgement`].
@@ -44,15 +44,14 @@ impl Topic {
         [Self::Acknowledgement, Self::Presence, Self::Systems, Self::Users];
 }
 
-/// "I hold durably all that lies under these heads."
+/// An office's statement that it durably holds these heads and their ancestors.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acknowledgement {
     /// The log that the office is writing.
     pub incarnation: Incarnation,
     /// Its last sequence number in that log at that moment; 0 before its first entry.
     pub seq: u64,
-    /// Whether it understands all that it holds. What it doesn't understand, what it writes next doesn't build
-    /// upon.
+    /// Whether it holds no deferred entry. Its next entry does not descend from deferred ones.
     pub understands: bool,
     /// The digest of its frontier.
     pub digest: Digest,
@@ -60,7 +59,7 @@ pub struct Acknowledgement {
     pub heads: Vec<EntryHash>,
 }
 
-/// Where an office can be reached and what it runs.
+/// An office's addresses and software version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Presence {
     /// Multiaddresses, most useful first.
@@ -78,7 +77,7 @@ impl Presence {
         format!("{version}{TZDB_TAG}{tzdb}")
     }
 
-    /// This release's version, with the tags of [`Self::supports_clocks`] and [`Self::supports_selections`].
+    /// This release's version, with the tags `+clocks` and [`SELECTIONS_TAG`].
     ///
     /// Internal: outside the compatibility promise.
     pub fn own_version() -> String {
@@ -113,7 +112,9 @@ impl Presence {
 const TZDB_TAG: &str = "+tzdb.";
 const CLOCKS_TAG: &str = "+clocks";
 
-/// Precedes [`TZDB_TAG`], so release 0.3 takes it for part of the program's version.
+/// The tag of [`Presence::supports_selections`].
+///
+/// It precedes the tag `+tzdb.`, so release 0.3 takes it for part of the program's version.
 pub const SELECTIONS_TAG: &str = "+selections";
 
 /// The calendar addresses of an office's users: the parts before the last `@`, by domain.
@@ -184,11 +185,11 @@ impl Users {
 /// A notice with its signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedNotice {
-    /// Who says it.
+    /// The signing office.
     pub office: OfficeId,
-    /// About what.
+    /// The topic, which determines the body's type.
     pub topic: Topic,
-    /// Rises with each notice of the office on the topic; the highest counts.
+    /// Increases with each of the office's notices on the topic. The highest wins.
     pub counter: u64,
     /// The encoded [`Acknowledgement`], [`Presence`], [`Systems`](systems::Systems) or [`Users`].
     #[serde(with = "serde_bytes")]
@@ -198,7 +199,7 @@ pub struct SignedNotice {
 }
 
 impl SignedNotice {
-    /// Signs.
+    /// Encodes and signs a notice.
     pub fn new(signer: &Signer, topic: Topic, counter: u64, body: &impl Serialize) -> Self {
         let office = signer.office();
         let body = postcard::to_stdvec(body).unwrap_or_default();
@@ -213,20 +214,20 @@ impl SignedNotice {
             && verifier.verify(&self.office, &digest, &self.signature)
     }
 
-    /// As the store keeps it.
+    /// Encodes the notice for storage.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// From the store.
+    /// Decodes a stored notice.
     ///
     /// # Errors
-    /// Bytes that [`SignedNotice::encode`] didn't make.
+    /// If the bytes do not start with a notice.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         postcard::from_bytes(bytes)
     }
 
-    /// The body as an acknowledgement, if it is one.
+    /// The body as an acknowledgment, if it is one.
     pub fn acknowledgement(&self) -> Option<Acknowledgement> {
         (self.topic == Topic::Acknowledgement).then(|| exactly(&self.body).ok()).flatten()
     }

@@ -121,14 +121,17 @@ impl Replica {
         Ok(writes)
     }
 
+    /// The log's rows outside the graph's tables, including uncommitted writes.
     pub fn pages(&self) -> &Pages {
         &self.pages
     }
 
+    /// The warnings for operators since the last call.
     pub fn take_alarms(&mut self) -> Vec<String> {
         std::mem::take(&mut self.alarms)
     }
 
+    /// The network's ID, which is its founding entry's hash.
     pub fn network(&self) -> NetworkId {
         self.network
     }
@@ -137,10 +140,12 @@ impl Replica {
         self.limits.rules
     }
 
+    /// The stored entries and their causal order.
     pub fn graph(&self) -> &Graph {
         &self.graph
     }
 
+    /// The active and supported feature levels.
     pub fn levels(&self) -> &Levels {
         &self.levels
     }
@@ -150,11 +155,12 @@ impl Replica {
         Capacity::at(self.levels.active())
     }
 
+    /// The known erasures and missing bodies.
     pub fn erasures(&self) -> &Erasures {
         &self.erasures
     }
 
-    /// The graph, with what is needed to check signatures.
+    /// The graph, with the network ID and the signature verifier.
     pub fn context(&self) -> Context<'_> {
         Context { graph: &self.graph, network: &self.network, verifier: &*self.verifier }
     }
@@ -170,6 +176,7 @@ impl Replica {
         (!person.is_empty()).then(|| person.into())
     }
 
+    /// Whether a stored entry currently takes effect.
     pub fn is_accepted(&self, at: Index) -> bool {
         self.graph.node(at).verdict == Verdict::Accepted
     }

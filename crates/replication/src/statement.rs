@@ -1,5 +1,5 @@
-//! What an entry says: an edit of an event, a statement about who belongs to the network, or one about
-//! resources.
+//! Statements, the contents of entries: event edits, membership changes, approvals, bookings and others. This module
+//! defines their kinds, encodings and required roles.
 
 mod amend;
 pub mod annotation;
@@ -73,16 +73,16 @@ impl std::fmt::Display for Role {
     }
 }
 
-/// The network's first entry; its hash is the network's id.
+/// The network's first entry. Its hash is the network ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Found {
-    /// The founder's name, as people call the office.
+    /// The founding office's name.
     pub name: String,
     /// Random, so that founding twice makes two networks.
     pub nonce: [u8; 16],
 }
 
-/// An admin's promise to admit whoever holds the ticket's secret key.
+/// An admin's invitation for the holder of a ticket's secret key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invite {
     /// The ticket's public key.
@@ -91,7 +91,7 @@ pub struct Invite {
     pub name: String,
     /// The roles that it will have; sorted, never empty.
     pub roles: Vec<Role>,
-    /// After this wall-clock time (milliseconds since 1970) the ticket is worth nothing.
+    /// When the ticket expires, in Unix milliseconds.
     pub expires: i64,
 }
 
@@ -102,20 +102,20 @@ impl Invite {
     pub const REVOKED: i64 = 0;
 }
 
-/// A member's statement that an invited office came with its ticket.
+/// A sponsor's statement that an invited office presented its ticket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Admit {
-    /// Which ticket was used.
+    /// The ticket that was used.
     pub ticket: TicketId,
     /// The new member.
     pub office: OfficeId,
-    /// By the ticket's key, over network and office: so that a sponsor can't give the ticket to
-    /// somebody else.
+    /// The ticket key's signature over the network and the office, so that a sponsor cannot give the ticket to another
+    /// office.
     pub proof: Signature,
 }
 
 impl Admit {
-    /// Made by the newcomer, who holds the ticket's secret.
+    /// Creates the newcomer's request, signed with the ticket's key.
     pub fn new(network: &NetworkId, office: OfficeId, ticket: &Signer) -> Self {
         let key = ticket.office();
         Self { ticket: TicketId(key.0), office, proof: ticket.sign(&Self::claim(network, &office)) }
@@ -136,25 +136,26 @@ impl Admit {
     }
 }
 
-/// An admin's statement that an office is no member any more, for ever: who is to come back comes with a new
-/// key. A member who is no admin may say it of itself, and each of the key that it succeeded.
+/// Permanently removes a key from the network. An office can return only with a new key.
+///
+/// An admin can remove other members. A non-admin can remove itself, and a new key can remove its predecessor.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remove {
-    /// Whom.
+    /// The key to remove.
     pub office: OfficeId,
 }
 
-/// A member's statement that it goes on under a new key, with the name and the roles that it has.
+/// A key rotation: the author continues under a new key, with its current name and roles.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Succeed {
     /// The new key.
     pub office: OfficeId,
-    /// By the new key, over network and old key: so that nobody can name a key of another's.
+    /// The new key's signature over the network and the old key, so that an office cannot claim another's key.
     pub proof: Signature,
 }
 
 impl Succeed {
-    /// Made by who holds both keys.
+    /// Signs a rotation with the new key. The old key must write the entry.
     pub fn new(network: &NetworkId, old: &OfficeId, new: &Signer) -> Self {
         Self { office: new.office(), proof: new.sign(&Self::claim(network, old)) }
     }
@@ -173,18 +174,18 @@ impl Succeed {
     }
 }
 
-/// What was edited of an event, and nothing else. The Automerge change that it becomes follows from it, from its entry and
-/// from what is below that, and is made by every node for itself: so nothing that a peer could craft reaches Automerge.
+/// The changed fields of one event. Every node derives the Automerge change itself from this edit, its entry and its
+/// ancestors, so no change crafted by a peer reaches Automerge.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct EventEdit {
-    /// The event. It is created if there is none below the entry.
+    /// The event's UID. The edit creates the event if no ancestor did.
     pub uid: String,
-    /// Fields in the order of their paths, with their new values; none for those that go.
+    /// The new values, sorted by path. `None` removes a field.
     pub fields: Vec<(String, Option<Leaf>)>,
 }
 
 impl EventEdit {
-    /// Whether it is a valid list of fields, in its one order.
+    /// Whether the UID and the fields are valid, within the limits and sorted.
     ///
     /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
@@ -197,37 +198,37 @@ impl EventEdit {
     }
 }
 
-/// An admin's word that an office which signed several histories was looked into, and may stay.
+/// An admin's statement that an office's fork was investigated, and that the office may stay.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Review {
-    /// The first entries of the histories that were looked into; sorted.
+    /// The first entries of the reviewed histories; sorted.
     pub histories: Vec<EntryHash>,
 }
 
-/// Most histories in a review.
+/// The maximum number of histories in a [`Review`].
 pub const REVIEWED_MAX: usize = 64;
 
 impl Review {
-    /// Whether it is in its one order, and not too long.
+    /// Whether the list is nonempty, sorted and within the limit.
     pub(crate) fn is_sound(&self) -> bool {
         (1..=REVIEWED_MAX).contains(&self.histories.len())
             && self.histories.is_sorted_by(|a, b| a < b)
     }
 }
 
-/// An admin's order that nothing be left of what was said of some events. Edits and approvals that don't lie over it count for
-/// nothing, whenever they come; their bodies are destroyed once every office that writes has heard of it.
+/// An admin's order to erase events. Their edits and approvals that do not descend from it are rejected, whenever they
+/// arrive. Those bodies are destroyed once every writing office holds the erasure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erase {
-    /// Which; sorted.
+    /// The events' subjects; sorted.
     pub events: Vec<About>,
 }
 
-/// Most events that are erased at once.
+/// The maximum number of events in an [`Erase`].
 pub const ERASED_MAX: usize = 256;
 
 impl Erase {
-    /// Whether it is in its one order, and not too long.
+    /// Whether the list is nonempty, sorted and within the limit, and names only events.
     pub(crate) fn is_sound(&self) -> bool {
         (1..=ERASED_MAX).contains(&self.events.len())
             && self.events.is_sorted_by(|a, b| a < b)
@@ -235,7 +236,7 @@ impl Erase {
     }
 }
 
-/// The kind of edits, which are most of all entries.
+/// The kind of [`EventEdit`], which most entries have.
 pub const EDIT: u16 = 3;
 
 /// The kinds that book a resource and grant a request.
@@ -246,6 +247,7 @@ const APPROVALS: std::ops::RangeInclusive<u16> = 11..=13;
 
 /// The kind of [`Activate`], the first one that Fasti 0.1 does not know.
 pub(crate) const ACTIVATE: u16 = 18;
+/// The kind of [`FourEyes`].
 pub const FOUR_EYES: u16 = 17;
 
 /// The kind of [`Receipt`].
@@ -289,7 +291,7 @@ pub fn is_sign_off(kind: u16) -> bool {
     matches!(kind, SIGN_OFF | SIGN_OFF_REQUESTS | RETRACT_SIGN_OFF)
 }
 
-/// Whether what entries of this kind say can be erased: what is said of events. Of a later version's kinds nobody knows.
+/// Whether entries of this kind may lack a body: edits, approvals, and all kinds that Fasti 0.1 does not know.
 pub fn is_erasable(kind: u16) -> bool {
     // A 0.1 node stores and relays any kind that it does not know without a body, so this node must take those too.
     kind == EDIT || APPROVALS.contains(&kind) || kind >= ACTIVATE
@@ -358,8 +360,8 @@ pub enum Statement {
     Replace(Replace),
 }
 
-/// Whether all that a network agrees on follows from what entries of this kind say: who belongs to it, and what was erased.
-/// Of other kinds the bodies can be left out where somebody else's events are nobody's business.
+/// Whether this kind determines network-wide state, such as membership and erasures. A report bundle may omit the
+/// bodies of other kinds, to keep unrelated events confidential.
 pub fn is_for_all(kind: u16) -> bool {
     matches!(kind, 0..=2 | 4 | 5 | 15 | FOUR_EYES | ACTIVATE | AMEND | SETTING | REPLACE)
 }
@@ -367,16 +369,16 @@ pub fn is_for_all(kind: u16) -> bool {
 /// Why a body could not be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable {
-    /// A kind that this version doesn't know: a later version's.
+    /// The kind belongs to a later release.
     Unknown,
-    /// A known kind whose body is malformed: nobody's.
+    /// The kind is known, but no release writes such a body.
     Malformed,
-    /// It is not there any more.
+    /// The entry has only the body's commitment.
     Erased,
 }
 
 impl Statement {
-    /// Whom it would admit, if it counts.
+    /// The key that it admits if it is accepted.
     ///
     /// Internal: outside the compatibility promise.
     pub fn admits(&self) -> Option<OfficeId> {
@@ -414,7 +416,7 @@ impl Statement {
         }
     }
 
-    /// The event that it is about.
+    /// The UID of the event that it concerns.
     pub fn event(&self) -> Option<&str> {
         match self {
             Self::Edit(it) => Some(&it.uid),
@@ -456,8 +458,8 @@ impl Statement {
         )
     }
 
-    /// Whether its content is canonical and within the limits. The roster checks statements about
-    /// membership, and `booking` checks reservations.
+    /// Whether its content is canonical and within the limits. The roster checks statements about membership, and
+    /// `fasti-booking` checks reservations.
     ///
     /// Internal: outside the compatibility promise.
     pub fn is_well_formed(&self) -> bool {
@@ -515,7 +517,7 @@ impl Statement {
         }
     }
 
-    /// Whether it is about who belongs to the network.
+    /// Whether it is a membership statement.
     ///
     /// Internal: outside the compatibility promise.
     pub fn is_of_roster(&self) -> bool {
@@ -586,7 +588,7 @@ impl Statement {
         (kind, body.unwrap_or_default())
     }
 
-    /// What an entry says.
+    /// Decodes an entry's body.
     ///
     /// # Errors
     /// [`Unreadable`]

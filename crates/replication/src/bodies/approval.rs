@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-/// Most policies that an approval may supersede.
+/// The maximum number of policies that one approval supersedes.
 pub const SUPERSEDED_MAX: usize = 64;
 
 /// The longest reason for a rejection, in bytes.
@@ -19,7 +19,7 @@ pub const REJECTIONS: Feature = Feature { name: "rejecting policies", level: Lev
 /// The members of an event that proposals and decisions omit.
 pub const UNSIGNED: [&str; 4] = ["uid", "created", "updated", "fasti:icalendar"];
 
-/// What is said of a policy.
+/// A statement about a policy's approval.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Approval {
     /// Kind 11.
@@ -45,7 +45,7 @@ impl Approval {
         }
     }
 
-    /// All policies that it is about.
+    /// The UIDs of its policy and of the policies that it supersedes.
     pub fn uids(&self) -> impl Iterator<Item = &String> {
         let (uid, others) = match self {
             Self::Propose(it) => (&it.uid, &[][..]),
@@ -68,7 +68,7 @@ impl Approval {
         }
     }
 
-    /// Whether it is as this program writes it.
+    /// Whether it is canonical and within the limits.
     pub(crate) fn is_sound(&self) -> bool {
         let is_content = |content: &[u8]| {
             matches!(serde_json::from_slice(content),
@@ -91,7 +91,7 @@ impl Approval {
     }
 }
 
-/// A member's wish that this content be approved.
+/// A member's request for the approval of this content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Propose {
     /// The policy's event.
@@ -101,7 +101,7 @@ pub struct Propose {
     pub content: Vec<u8>,
 }
 
-/// An approver's signature over a policy's content: that of the entry.
+/// An approval of a policy's content. The entry's signature is the approver's signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Approve {
     /// The policy's event.
@@ -109,11 +109,11 @@ pub struct Approve {
     /// See [`content`].
     #[serde(with = "serde_bytes")]
     pub content: Vec<u8>,
-    /// Policies that it takes the place of; sorted.
+    /// The UIDs of the policies that it supersedes; sorted.
     pub supersedes: Vec<String>,
 }
 
-/// An end to what was proposed or approved.
+/// Ends a policy's proposals or approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Withdraw {
     /// The policy's event.
@@ -140,8 +140,8 @@ pub struct FourEyes {
     pub on: bool,
 }
 
-/// What of an event is approved, as canonical JSON: all but what is derived from the log, and how it was written in
-/// another program.
+/// The approvable part of an event, as canonical JSON. It omits [`UNSIGNED`]: the members derived from the log, and the
+/// event's representation in another program.
 pub fn content(event: &Object) -> Vec<u8> {
     let mut content = event.clone();
     for name in UNSIGNED {
@@ -150,6 +150,7 @@ pub fn content(event: &Object) -> Vec<u8> {
     field::canonical(&Value::Object(content))
 }
 
+/// Parses the result of [`content`]. Invalid content gives an empty object.
 pub fn object(content: &[u8]) -> Object {
     match serde_json::from_slice(content) {
         Ok(Value::Object(content)) => content,
@@ -157,7 +158,7 @@ pub fn object(content: &[u8]) -> Object {
     }
 }
 
-/// The short name of a content: equal exactly where it is.
+/// A short ID for a content: the first 8 bytes of its SHA-256, in hex.
 pub fn version(content: &[u8]) -> String {
     hex::encode(&Sha256::digest(content)[..8])
 }

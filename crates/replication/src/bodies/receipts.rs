@@ -16,7 +16,9 @@ pub const SIGN_OFF_ENTRIES_MAX: usize = 1024;
 /// The longest note on a sign-off, in bytes.
 pub const NOTE_BYTES_MAX: usize = 2000;
 
+/// The feature of [`Receipt`].
 pub const RECEIPTS: Feature = Feature { name: "receipts", level: Level(2) };
+/// The feature of [`SignOff`].
 pub const SIGN_OFFS: Feature = Feature { name: "signing off policies", level: Level(2) };
 
 /// A node's automatic record of policy versions. Hashes that are not its ancestors are ignored.
@@ -42,22 +44,30 @@ pub struct SignOff {
 /// The list of a [`Receipt`] that names an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Claim {
+    /// [`Receipt::stored`].
     Stored,
+    /// [`Receipt::confirmed`].
     Confirmed,
 }
 
 impl Receipt {
+    /// Whether it names no entry.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_empty(&self) -> bool {
         self.stored.is_empty() && self.confirmed.is_empty()
     }
 
+    /// Each named entry, with the list that names it.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn claims(&self) -> impl Iterator<Item = (Claim, &EntryHash)> {
         let stored = self.stored.iter().map(|hash| (Claim::Stored, hash));
         stored.chain(self.confirmed.iter().map(|hash| (Claim::Confirmed, hash)))
     }
 
+    /// Whether it names an entry, and both lists are strictly ascending and within the limit.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_well_formed(&self) -> bool {
         !self.is_empty()
@@ -67,6 +77,8 @@ impl Receipt {
 }
 
 impl SignOff {
+    /// Whether the UID is valid, the entries are nonempty and strictly ascending, and all limits hold.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_well_formed(&self) -> bool {
         field::is_uid(&self.uid)

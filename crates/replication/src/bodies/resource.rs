@@ -1,21 +1,21 @@
-//! What entries say about resources (rooms, people, vehicles) and their bookings: how it lies in bodies, and
-//! whether it is well-formed. Leaves to `booking` what follows from it.
+//! Statements about resources (rooms, people and vehicles) and their bookings, with format checks. `fasti-booking`
+//! computes their effects.
 
 use fasti_base::field;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId, is_name};
 use serde::{Deserialize, Serialize};
 
-/// Most bookings side by side: seats of the largest hall.
+/// The maximum number of simultaneous bookings: the seats of the largest hall.
 pub const CAPACITY_MAX: u32 = 1000;
-/// Longest time before or after a booking: a week, in seconds.
+/// The longest buffer before or after a booking: a week, in seconds.
 pub const BUFFER_MAX: u32 = 7 * 86_400;
-/// Most intervals, and most releases, that an entry carries: three years of every day.
+/// The maximum number of claims, and of releases, in one entry: about three years of daily bookings.
 pub const CLAIMS_MAX: usize = 1000;
-/// Longest interval: a leap year and a day, in seconds.
+/// The longest slot: a leap year and a day, in seconds.
 pub const SPAN_MAX: i64 = 367 * 86_400;
-/// Most requests that an entry grants.
+/// The maximum number of requests that one entry grants.
 pub const GRANTS_MAX: usize = 256;
-/// Longest recurrence id in bytes: a local date-time with its zone fits.
+/// The longest recurrence ID, in bytes. A local date-time with its zone fits.
 pub const OCCURRENCE_BYTES_MAX: usize = 64;
 /// 1970 to 9999, in seconds.
 const TIMES: std::ops::RangeInclusive<i64> = 0..=253_402_300_799;
@@ -69,79 +69,79 @@ impl Description {
     }
 }
 
-/// A new resource; the entry's hash is its name for nodes.
+/// Creates a resource. The entry's hash is the resource's ID.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Define {
-    /// What it is.
+    /// The initial properties.
     pub description: Description,
-    /// Whose it is: this office's word counts.
+    /// The office that decides on its bookings.
     pub owner: OfficeId,
 }
 
-/// The owner's statement that a resource is another than it was.
+/// The owner's change to a resource's properties.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Describe {
     /// The resource's ID.
     pub resource: ResourceId,
-    /// What it is from now on.
+    /// The new properties.
     pub description: Description,
 }
 
-/// A time that an event takes of a resource.
+/// An interval during which an event occupies a resource.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Slot {
-    /// Its first second (since 1970, UTC).
+    /// The inclusive start, in Unix seconds.
     pub start: i64,
-    /// The second after its last.
+    /// The exclusive end, in Unix seconds.
     pub end: i64,
-    /// The recurrence id of the occurrence; empty if the event doesn't recur.
+    /// The occurrence's recurrence ID. Empty if the event does not recur.
     pub occurrence: String,
 }
 
-/// Names a claim: the place of its slot in an entry.
+/// Identifies a claim by its slot's position in an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ClaimId {
     /// The entry of the [`Book`].
     pub entry: EntryHash,
-    /// Which of its claims.
+    /// The index in [`Book::claims`].
     pub slot: u32,
 }
 
-/// Claims time of a resource for an event, or gives it up; a move does both, and gives up first. Of the owner it
-/// counts where it stands, of anybody else it is a request, and counts once the owner grants it.
+/// Claims or releases a resource's time for an event. A move does both, and releases first. The owner's `Book` takes
+/// effect at its own entry. Another office's is a request, which takes effect when the owner grants it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Book {
     /// The resource's ID.
     pub resource: ResourceId,
-    /// For which event.
+    /// The event's UID.
     pub uid: String,
-    /// What is given up; strictly ascending.
+    /// The claims to release; strictly ascending.
     pub releases: Vec<ClaimId>,
-    /// What is claimed; strictly ascending.
+    /// The slots to claim; strictly ascending.
     pub claims: Vec<Slot>,
 }
 
-/// The owner's word that others' bookings count from here on.
+/// The owner's statement that other offices' booking requests take effect at this entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
-    /// Of which resource.
+    /// The resource's ID.
     pub resource: ResourceId,
-    /// The entries of the [`Book`]s, in the order in which they count.
+    /// The entries of the [`Book`]s, in the order in which they take effect.
     pub requests: Vec<EntryHash>,
 }
 
-/// Gives a resource to another office. Its present owner hands it on so; an admin who isn't that takes it over.
+/// Transfers a resource to another office: a handover by its current owner, or a takeover by another admin.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assign {
     /// The resource's ID.
     pub resource: ResourceId,
-    /// Whose it is from now on.
+    /// The new owner.
     pub owner: OfficeId,
-    /// The entry that made the present owner: the [`Define`], or the last `Assign`.
+    /// The entry that set the current owner: the [`Define`], or the last `Assign`.
     pub after: EntryHash,
 }
 
-/// What an entry may say of resources.
+/// A statement about a resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reservation {
     /// Kind 6.
@@ -157,7 +157,7 @@ pub enum Reservation {
 }
 
 impl Reservation {
-    /// Which resource must be known where this is said.
+    /// The resource whose [`Define`] must be an ancestor of this statement's entry.
     pub fn resource(&self) -> Option<ResourceId> {
         match self {
             Self::Define(_) => None,
@@ -168,7 +168,7 @@ impl Reservation {
         }
     }
 
-    /// Whether it is within the limits and in its one order.
+    /// Whether it is canonical and within the limits.
     pub fn is_sound(&self) -> bool {
         match self {
             Self::Define(it) => it.description.is_sound(),
@@ -189,7 +189,7 @@ impl Reservation {
 }
 
 impl Slot {
-    /// Whether it is a time that can be booked.
+    /// Whether it is a valid interval within the limits.
     pub fn is_sound(&self) -> bool {
         TIMES.contains(&self.start)
             && TIMES.contains(&self.end)

@@ -7,33 +7,35 @@ use fasti_base::field::is_uid;
 pub use fasti_base::names::HashedNames;
 use serde::{Deserialize, Serialize};
 
-/// The longest time, in months.
+/// The longest retention period, in months.
 pub const MONTHS_MAX: u16 = 1200;
 
-/// Longest reason of a hold in bytes.
+/// The longest reason for a legal hold, in bytes.
 pub const HOLD_BYTES_MAX: usize = 200;
 
-/// What is kept.
+/// The target of a retention period or a legal hold.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kept {
-    /// All events of a calendar, by its id.
+    /// All events of a calendar, by its ID.
     Calendar(String),
-    /// One event, by its uid.
+    /// One event, by its UID.
     Event(String),
 }
 
-/// An admin's word on that. It takes the place of what was said of the same before.
+/// An admin's retention period and legal hold. It replaces its ancestors that have the same target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Keep {
-    /// What it is about.
+    /// The target.
     pub what: Kept,
-    /// For so many months after the end of each event; for ever if there is none. Only of calendars.
+    /// The retention period after each event's end. `None` means forever. Only a calendar can have one.
     pub months: Option<u16>,
-    /// Why nothing of it may go, whatever its time; none if it may.
+    /// The reason for a legal hold, which blocks erasure regardless of the period. `None` without a hold.
     pub hold: Option<String>,
 }
 
 impl Keep {
+    /// Whether the target, the period and the reason are valid.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
         let is_named = match &self.what {

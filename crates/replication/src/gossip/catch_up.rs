@@ -45,6 +45,7 @@ impl CatchUp {
         !self.synced.is_empty() && has_waited && !is_fetching
     }
 
+    /// When the wait for the remaining neighbors ends.
     pub fn next_due(&self) -> Option<Instant> {
         self.grace_ends
     }

@@ -1,7 +1,8 @@
-//! How this machine's clock compares with those of linked offices. All that is written has a date, and reports go by it: who
-//! is far from the others writes nothing until the clock is right.
+//! Compares this node's wall clock with those of its peers. Every entry has a time, and reports depend on it, so a node
+//! whose clock is far from the others refuses writes until it is corrected.
 //!
-//! A branch has too few links to know which of two clocks is wrong, so its hub tells it how many other peers agree with each.
+//! A branch office has too few links to know which of two clocks is wrong, so its hub reports how many other peers
+//! agree with each.
 
 use std::collections::BTreeMap;
 
@@ -10,16 +11,17 @@ use fasti_base::time::{MILLISECOND, Now};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Two clocks that are further apart are not both right (milliseconds). As in Kerberos: no time zone is that near to another, and
-/// no line that slow.
+/// The largest tolerated difference between two clocks, in milliseconds, as in Kerberos. It is below any difference
+/// between time zones, and above any link's latency.
 pub const APART: i64 = 5 * 60 * 1000;
 
-/// So many others know better. Fewer may be wrong themselves.
+/// The number of peers that can outvote this node's clock. Fewer may be wrong themselves.
 const ENOUGH: usize = 3;
 
+/// The offsets of the linked peers' clocks, and their reports on this node's clock.
 pub struct Clocks {
     now: Now,
-    /// How far those of linked offices are ahead of ours, by their last word.
+    /// How far each peer's clock is ahead of this node's, as of its last `Hello`.
     ahead: BTreeMap<OfficeId, i64>,
     /// The reports from peers whose clocks differ from this node's, and the last ones sent to them.
     received: BTreeMap<OfficeId, Witnesses>,
@@ -40,8 +42,8 @@ impl Clocks {
         Self { now, ahead: BTreeMap::new(), received: BTreeMap::new(), sent: BTreeMap::new() }
     }
 
-    /// It is later now. If somebody set our clock meanwhile, nothing is known of the others' until they speak again: gives
-    /// whether that is so.
+    /// Advances the time, and returns whether the wall clock was set since the last call. That discards all offsets
+    /// until the peers send their times again.
     pub(crate) fn turn(&mut self, now: Now) -> bool {
         let passed = now.monotonic.0.saturating_sub(self.now.monotonic.0) / MILLISECOND;
         let set = now.wall.saturating_sub(self.now.wall).saturating_sub_unsigned(passed);
@@ -53,12 +55,12 @@ impl Clocks {
         was_set
     }
 
-    /// Our own.
+    /// This node's wall clock.
     pub(crate) fn wall(&self) -> i64 {
         self.now.wall
     }
 
-    /// Gives whether the other one was set since it spoke last.
+    /// Records a peer's time, and returns whether its clock was set since its previous one.
     pub(crate) fn heard(&mut self, office: OfficeId, time: i64) -> bool {
         let ahead = time.saturating_sub(self.now.wall);
         let before = self.ahead.insert(office, ahead);
@@ -77,6 +79,7 @@ impl Clocks {
         self.ahead.get(office).copied().filter(|ahead| !agree(*ahead, 0))
     }
 
+    /// Each peer whose clock differs from this node's, with its [`Self::difference`].
     pub fn differences(&self) -> impl Iterator<Item = (OfficeId, i64)> {
         self.ahead.keys().filter_map(|office| Some((*office, self.difference(office)?)))
     }
@@ -112,7 +115,7 @@ impl Clocks {
         self.sent.remove(office);
     }
 
-    /// None if nobody is linked.
+    /// This node's clock compared with the others. `None` without peers.
     pub fn view(&self) -> Option<ClockView> {
         let mut all: Vec<i64> = self.ahead.values().copied().collect();
         all.sort_unstable();
@@ -163,7 +166,7 @@ pub struct ClockView {
 }
 
 impl ClockView {
-    /// In words, as "3 hours ahead of".
+    /// The offset in words, such as "3 hours ahead of".
     pub fn words(&self) -> String {
         fasti_base::error::apart(self.ahead)
     }

@@ -12,12 +12,13 @@ use crate::replica::Replica;
 
 const ROW: &[u8] = b"contacts";
 
-/// An idle node writes to its disk no more often.
+/// The minimum interval between an idle node's disk writes.
 const SAVE_INTERVAL: u64 = 60 * SECOND;
 
 /// Duplicate nodes displace each other at every redial, which is at most 30 seconds apart.
 const DUPLICATE_LIFETIME_MS: u64 = 3 * 60_000;
 
+/// The last contact with each office, and evidence of duplicate nodes.
 #[derive(Default)]
 pub struct Contacts {
     /// Unix milliseconds.
@@ -31,10 +32,12 @@ pub struct Contacts {
 }
 
 impl Contacts {
+    /// Reads the stored contact times.
     pub fn load(pages: &Pages) -> Self {
         Self { times: pages.read_as(Table::Meta, ROW).unwrap_or_default(), ..Self::default() }
     }
 
+    /// Stores the contact times if a save is due.
     pub fn save(&mut self, pages: &mut Pages, now: Instant) {
         if std::mem::take(&mut self.needs_save) {
             pages.put_as(Table::Meta, ROW, &self.times);
@@ -47,6 +50,7 @@ impl Contacts {
         self.times.get(office).copied()
     }
 
+    /// Whether two nodes were seen running with this key in the last three minutes.
     pub fn is_duplicate(&self, office: &OfficeId, wall: i64) -> bool {
         self.duplicates.get(office).is_some_and(|time| time.abs_diff(wall) < DUPLICATE_LIFETIME_MS)
     }
@@ -58,7 +62,7 @@ impl Contacts {
         self.needs_save |= previous.is_none() || self.next_save <= now.monotonic;
     }
 
-    /// A start that has ended cannot return, so a returning one belongs to a second node.
+    /// A boot number never returns after a restart, so one that does belongs to a second node.
     pub(super) fn note_boot(&mut self, peer: OfficeId, boot: u64, wall: i64) {
         let [last, before] = self.boots.entry(peer).or_default();
         if *last != Some(boot) {

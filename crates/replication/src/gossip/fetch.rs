@@ -1,5 +1,4 @@
-//! Fetching: asking one peer for all that is missing, so that what comes is closed under causality and nothing
-//! is sent twice.
+//! Fetches all missing entries from one peer, so that the result is causally closed and no entry is sent twice.
 
 use std::collections::BTreeMap;
 
@@ -12,13 +11,12 @@ use crate::log::entry::{Bundle, Run};
 use crate::log::graph::Line;
 use crate::replica::{Refused, Replica, StateMachine};
 
-/// A fetch that brings nothing for so long has failed.
+/// A fetch fails after this time without new entries.
 const FETCH_PATIENCE: u64 = 10 * SECOND;
-/// A fetch goes on for so long; what is still missing then is asked of whoever else offers something. A liar could
-/// bring one entry at a time for ever, and nobody else is asked meanwhile.
+/// The longest fetch. Other peers are then asked for the rest. Otherwise a malicious peer could block them forever by
+/// sending one entry at a time.
 const FETCH_LASTS: u64 = 30 * SECOND;
-/// A peer whose fetch failed is left alone for so long, and for twice as long each time it fails again,
-/// up to some 30 seconds.
+/// The base of the backoff after a failed fetch. It doubles with each failure, from 1 to 32 seconds.
 const FETCH_PAUSE: u64 = SECOND / 2;
 
 impl Gossip {
@@ -40,7 +38,7 @@ impl Gossip {
         }
     }
 
-    /// Starts a fetch from a peer that offers something we still lack, unless one is under way.
+    /// Starts a fetch from a peer that offers missing entries, unless one is running.
     pub(super) fn fetch_next(&mut self, replica: &Replica, now: Now) {
         if self.fetch.is_some() {
             return;
@@ -48,7 +46,7 @@ impl Gossip {
         for peer in self.peers.values_mut() {
             peer.offers.list.retain(|line| lacks(replica, line));
         }
-        // Of those that failed least the peer that offers most, so that one fetch brings most.
+        // Among the peers with the fewest failures, the largest offer gains the most from one fetch.
         let best = self
             .peers
             .iter()
@@ -73,7 +71,7 @@ impl Gossip {
             } else if let Some(fork) = replica.graph().first_fork(&line.log) {
                 fork
             } else if line.seq <= replica.graph().length(&line.log) {
-                // Another history: where it parts nobody knows before its entries are there.
+                // Another history, whose fork point is unknown until its entries arrive.
                 1
             } else {
                 replica.graph().length(&line.log) + 1
@@ -108,12 +106,12 @@ impl Gossip {
         let ours =
             self.fetch.as_ref().is_some_and(|fetch| fetch.from == from && fetch.number == number);
         if !ours {
-            // Of a fetch that we gave up, but perhaps still good.
+            // It belongs to an abandoned fetch, but may still be useful.
             self.take(replica, state, now, from, bundle);
             return;
         }
-        // All that was there before a newcomer is no flood, whoever brings it. A liar can make it take as much again, as
-        // others get their turn after each fetch; their next brings its admission.
+        // A newcomer needs the whole history, so no rate limit applies. A malicious peer can make it store as much
+        // again, but other peers get a turn after each fetch, and their next one delivers the admission.
         let is_newcomer = replica.is_newcomer();
         if !is_newcomer && !self.affords(replica, now, from) {
             self.fetch_failed(replica, now, from);
@@ -137,15 +135,15 @@ impl Gossip {
                 }
             }
             Err(Refused::Missing(_) | Refused::UnknownAuthor(_)) => {
-                // What should have followed what we hold doesn't: there is another history, which may have admitted
-                // somebody before the part that was asked for.
+                // The chunk does not follow the stored entries. There is another history, which may have admitted an
+                // office before the requested range.
                 if let Some(peer) = self.peers.get_mut(&from) {
                     let stray =
                         |run: &&Run| run.first > 1 && replica.graph().index(&run.prev).is_none();
                     let before = peer.strays.len();
                     peer.strays.extend(bundle.iter().filter(stray).map(|run| run.log));
                     if peer.strays.len() == before {
-                        // It is not in this chunk, whose entries build upon it.
+                        // The other history is not in this chunk, whose entries only descend from it.
                         peer.strays.extend(peer.offers.list.iter().map(|line| line.log));
                     }
                 }
@@ -158,8 +156,8 @@ impl Gossip {
         }
     }
 
-    /// Asks the peer whose turn it is for what came without its bodies: whoever sent that held them back, unless what erased
-    /// them is still to come.
+    /// Asks the current heartbeat peer for missing bodies. Their sender withheld them, unless their erasure has yet to
+    /// arrive.
     pub(super) fn ask_for_bodies(&mut self, replica: &mut Replica) {
         let Some(to) = self.heartbeat_last.filter(|_| self.fetch.is_none()) else { return };
         if !replica.erasures().awaits_bodies(replica.roster().members().len()) {
@@ -172,7 +170,7 @@ impl Gossip {
             let from = wanted.entry(replica.graph().log_of(&node)).or_insert(node.seq);
             *from = node.seq.min(*from);
         }
-        // What comes is taken as if it were of a fetch that we gave up.
+        // The reply is handled like a chunk of an abandoned fetch.
         self.fetches = self.fetches.wrapping_add(1);
         let (fetch, entries) = (self.fetches, u64::MAX);
         let wanted: Vec<_> = wanted.into_iter().collect();
@@ -181,8 +179,8 @@ impl Gossip {
         self.send_all(to, parts);
     }
 
-    /// The peer has sent all that was asked for. What it offered and didn't bring may be part of a history
-    /// that parts earlier than was thought; or it lied.
+    /// Handles a fetch's last chunk. An offer that was not delivered belongs to a history that forks earlier than
+    /// assumed, or was false.
     pub(super) fn fetch_done(&mut self, replica: &Replica, now: Now, from: OfficeId) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         peer.offers.list.retain(|line| lacks(replica, line));
@@ -196,7 +194,7 @@ impl Gossip {
         peer.strays.clear();
         peer.failures = 0;
         self.fetch = None;
-        // Those to whom its pushes are passed on may lack the same, and fetch it then.
+        // The peers to which its pushes are forwarded may lack the same entries, and can now fetch them.
         let mut to = self.onward(&from);
         to.push(from);
         self.hello(replica, to);
@@ -213,7 +211,7 @@ impl Gossip {
         self.fetch_next(replica, now);
     }
 
-    /// A fetch brings nothing, or goes on for too long.
+    /// Ends a fetch that has stalled or reached its time limit.
     pub(super) fn fetch_late(&mut self, replica: &Replica, now: Now) {
         let Some(Fetch { from, deadline, end, .. }) = self.fetch else { return };
         if deadline < end {
@@ -222,7 +220,7 @@ impl Gossip {
         self.fetch_later(replica, now, from);
     }
 
-    /// There is nothing to blame a peer for, but others come first, and then it again.
+    /// Ends a fetch without counting a failure. Other peers go first, and then this one again.
     fn fetch_later(&mut self, replica: &Replica, now: Now, from: OfficeId) {
         self.fetch = None;
         if let Some(peer) = self.peers.get_mut(&from) {
@@ -231,7 +229,7 @@ impl Gossip {
         self.fetch_next(replica, now);
     }
 
-    /// When a peer whose fetch failed may be asked again.
+    /// When a paused peer may be asked again.
     pub(super) fn fetch_pause(&self) -> Option<Due> {
         if self.fetch.is_some() {
             return None;
@@ -241,7 +239,7 @@ impl Gossip {
     }
 }
 
-/// Whether a peer's line says more than we hold: further entries, or another history.
+/// Whether a peer's line names an unknown entry: a later one, or one in another history.
 fn lacks(replica: &Replica, line: &Line) -> bool {
     replica.graph().index(&line.hash).is_none()
 }

@@ -1,6 +1,6 @@
-//! Forwarding: who passes on to whom what others say, so that offices that can't be linked hear each other through those
-//! that are linked with both. Each tells its peers with which neighbours it is not linked, and from that all of them find
-//! the same one to do it: nothing travels twice, and where all are linked nobody passes on anything.
+//! Forwarding: offices that cannot link directly exchange entries and notices through a common peer. Each office
+//! reports its unlinked neighbors to its peers, and all derive the same forwarder from those reports. Nothing is sent
+//! twice, and a complete mesh forwards nothing.
 
 use std::collections::BTreeSet;
 
@@ -10,14 +10,14 @@ use super::{Gossip, Peer};
 use crate::gossip::overlay::{Overlay, RINGS, distance};
 use crate::replica::Replica;
 
-/// In large networks an office that lacks so many of its neighbours may lack all who push to it.
+/// In a large network, an office with this many unlinked neighbors may lack all of its predecessors.
 const UNLINKED_MAX: usize = RINGS as usize;
 
-/// With fewer links than that, what is new might not get on: one of them may be about to go.
+/// With fewer links, new entries might not spread, because a link may be about to fail.
 const LINKS_MIN: usize = 2;
 
 impl Gossip {
-    /// The neighbours with whom we are not linked: they are down, or can't be reached from here.
+    /// The neighbors without a link. They are down or unreachable from here.
     pub(super) fn unlinked(&self) -> BTreeSet<OfficeId> {
         let neighbours = self.overlay.neighbours.iter();
         neighbours.filter(|it| !self.peers.contains_key(it)).copied().collect()
@@ -38,15 +38,15 @@ impl Gossip {
         std::iter::once((self.office, self.peers().collect())).chain(reported).collect()
     }
 
-    /// Whether a peer on the rings gets what is new from us: a successor does, and whoever lacks neighbours, or has not
-    /// said yet whether it does.
+    /// Whether this node pushes to a peer on the rings: a successor, or a peer that lacks many neighbors or has not
+    /// reported its links yet.
     fn supplies(&self, office: &OfficeId) -> bool {
         let lacks = |peer: &Peer| peer.unlinked.as_ref().is_none_or(|it| it.len() >= UNLINKED_MAX);
         self.overlay.successors.contains(office) || self.peers.get(office).is_some_and(lacks)
     }
 
-    /// To whom to push what is ours: everybody in a mesh; on rings whom we supply, or all peers if these are so few that it
-    /// would hardly get on.
+    /// The recipients of this office's own data. In a mesh, those are all peers. On rings, they are the supplied peers,
+    /// or all peers if too few are supplied.
     pub(super) fn audience(&self) -> Vec<OfficeId> {
         let all: Vec<OfficeId> = self.peers().collect();
         if self.overlay.mesh {
@@ -56,14 +56,16 @@ impl Gossip {
         if supplied.len() < LINKS_MIN { all } else { supplied }
     }
 
-    /// To whom to pass on what came from a peer.
+    /// The peers to which data from this peer is forwarded.
     pub(super) fn onward(&self, from: &OfficeId) -> Vec<OfficeId> {
         self.peers().filter(|to| from != to && self.forwards(from, to)).collect()
     }
 
-    /// Whether what came from the one is passed on to the other. On rings to all whom we supply. In a mesh only where these
-    /// two are not linked, and by the first who is linked with both, counted from the receiver on: whoever leaves it to
-    /// another one has one that comes earlier in that order and gets the same, so that somebody does it.
+    /// Whether this node forwards data from one peer to another. On rings, it forwards to every supplied peer.
+    ///
+    /// In a mesh, it forwards only if the two are not linked and it is the first office after the receiver that is
+    /// linked with both. A node defers only to an earlier office that gets the same data, so some office always
+    /// forwards it.
     pub(super) fn forwards(&self, from: &OfficeId, to: &OfficeId) -> bool {
         if !self.overlay.mesh {
             return self.supplies(to);
@@ -81,8 +83,8 @@ impl Gossip {
         !linked(from, to) && !self.peers.keys().any(does_it)
     }
 
-    /// In a large network, an office that can't be linked with its neighbours looks for others: those who let it in, as it
-    /// could reach them once, and while these are few, some by lot.
+    /// Chooses substitutes for unreachable neighbors in a large network: this office's sponsors, which were once
+    /// reachable, and random members while it has too few links.
     pub(super) fn seek_links(&mut self, replica: &Replica) {
         let mut found = BTreeSet::new();
         if !self.overlay.mesh && self.unlinked().len() >= UNLINKED_MAX {
@@ -102,7 +104,7 @@ impl Gossip {
     }
 }
 
-/// Who let this office in, who let that one in, and so on to the founder.
+/// This office's sponsor, that office's sponsor, and so on up to the founder.
 fn sponsors(replica: &Replica) -> BTreeSet<OfficeId> {
     let mut found = BTreeSet::new();
     let mut office = replica.office();

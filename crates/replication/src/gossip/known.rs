@@ -1,4 +1,4 @@
-//! Who is known to hold what: from the latest acknowledgements, and from what offices wrote.
+//! Which entries other offices are known to hold, based on their latest acknowledgments and their own entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,8 @@ use crate::notice::{ACK_HEADS_MAX, Acknowledgement};
 use crate::replica::Replica;
 use crate::statement::Role;
 
-/// A removed admin that was heard of no more for so long won't object: milliseconds. What it then brings back is asked for.
+/// How long erasures wait for a removed admin to contest its removal, in milliseconds. If it returns later and voids an
+/// erasure, the bodies are requested again.
 const OBJECTION: i64 = 30 * 86_400_000;
 
 /// In a network that is not a full mesh, how recently each admin must have been heard from, in milliseconds.
@@ -28,7 +29,7 @@ pub fn awaited_revoked_keys(
         .filter(move |(_, until)| *until > wall)
 }
 
-/// The other offices that write.
+/// The other members that can write, without the keys that await their node's restart.
 pub fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
     let own = replica.office();
     let members = replica.roster().members().iter();
@@ -39,14 +40,13 @@ pub fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
 }
 
 impl Gossip {
-    /// Which of the entries held here an office is known to hold too: all that is below what it acknowledged, and below
-    /// what it wrote last.
+    /// The stored entries that an office is known to hold: its acknowledged heads, its last entry, and their ancestors.
     fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
         let said = self.acknowledgment(office).filter(|it| is_whole(graph, office, it));
         let heads = said.into_iter().flat_map(|it| it.heads);
         let mut heads: Vec<Index> = heads.filter_map(|head| graph.index(&head)).collect();
-        // Whatever it writes next builds upon its last entry. Not if there are several, which lie side by side: two nodes
-        // write under its key, or it forgot one of them.
+        // Its next entry descends from its last one, unless it has several concurrent last entries. Then two nodes use
+        // its key, or it has lost one of those entries.
         let lasts: Vec<Index> = graph.last_of(*office).collect();
         if let Some(last) = lasts.iter().max()
             && lasts.iter().all(|it| graph.is_ancestor(*it, &[*last]))
@@ -56,7 +56,7 @@ impl Gossip {
         graph.clock(heads)
     }
 
-    /// The entries among these that every other office that writes has signed for.
+    /// Those of the entries that every other writing office has acknowledged or has a descendant of.
     pub fn held_by_all(&self, replica: &Replica, mut entries: BTreeSet<Index>) -> BTreeSet<Index> {
         for office in others(replica) {
             if entries.is_empty() {
@@ -68,10 +68,10 @@ impl Gossip {
         entries
     }
 
-    /// The offices that may still make these erasures void: each with those of which it is not known to have heard.
+    /// The offices that could still void these erasures, each with the erasures that it is not known to hold.
     ///
-    /// What a member writes from now on has to lie over them, and over all removals that are known here. And who was removed
-    /// may have removed others before it heard of that.
+    /// A member's future entries must descend from the erasures and from all known removals. A removed admin may also
+    /// have removed others before it learned of its own removal.
     pub fn objectors<'a>(
         &self,
         replica: &'a Replica,
@@ -120,7 +120,7 @@ impl Gossip {
             && offers.all(|line| replica.graph().index(&line.hash).is_some())
     }
 
-    /// The offices that have yet to hear of an erasure.
+    /// The offices for which an erasure still waits.
     pub fn unaware_of(&self, replica: &Replica, erasure: Index, wall: i64) -> Vec<OfficeId> {
         let all = self.objectors(replica, &BTreeSet::from([erasure]), wall);
         all.into_iter().filter(|it| !it.1.is_empty()).map(|it| *it.0).collect()
@@ -142,12 +142,13 @@ impl Gossip {
     }
 }
 
-/// Whether all is held here that the office had written when it acknowledged this: else something of that may still come.
+/// Whether this node holds every entry that the office wrote before this acknowledgment. Otherwise one may still
+/// arrive.
 fn is_whole(graph: &Graph, office: &OfficeId, it: &Acknowledgement) -> bool {
     let log = LogId { author: *office, incarnation: it.incarnation };
-    // What it doesn't understand it doesn't build upon.
+    // An office's next entry does not descend from its deferred entries.
     let is_held = it.seq > 0 && graph.length(&log) >= it.seq;
-    // One that has written nothing in this log may have written others, which lie under its heads.
+    // An office without entries in this log may have written other logs, which are ancestors of its heads.
     let is_known = || {
         let mut heads = it.heads.iter();
         it.heads.len() < ACK_HEADS_MAX && heads.all(|head| graph.index(head).is_some())

@@ -1,5 +1,5 @@
-//! The latest notices: of each office on each topic, ours among them, and from whom we have it.
-//! Leaves to `gossip` when to send, and to whom.
+//! Stores each office's latest notice on each topic, including this office's, and the peer that delivered it. The
+//! parent module decides when and where to send them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,43 +11,45 @@ use crate::notice::{SignedNotice, Topic};
 
 type Key = (OfficeId, Topic);
 
-/// A notice that is the latest of its kind.
+/// An office's latest notice on a topic.
 pub struct Posted {
+    /// The notice as signed.
     pub notice: SignedNotice,
-    /// Rises with every notice we learn.
+    /// The store's version when this notice was added.
     pub(crate) version: u64,
-    /// The peer that told us; the office itself if nobody is known to have.
+    /// The peer that delivered it, or the office itself if that is unknown.
     pub(crate) from: OfficeId,
-    /// When we heard it: wall clock, milliseconds since 1970; none if before the start.
+    /// When it arrived, in Unix milliseconds. `None` if that was before this start.
     heard: Option<i64>,
 }
 
+/// The latest notices, by office and topic.
 #[derive(Default)]
 pub struct LatestNotices {
     notices: BTreeMap<Key, Posted>,
     by_version: BTreeMap<u64, Key>,
     version: u64,
-    /// Rises with every presence we learn.
+    /// Increases with every presence.
     presences: u64,
     /// Increases with every list of users.
     user_lists: u64,
-    /// Until the next notice: half of a hash over all of them.
+    /// The cached result of [`Self::digest`].
     digest: Option<[u8; 16]>,
     /// Not yet stored.
     unsaved: BTreeSet<Key>,
-    /// One of them is ours: to be stored before anyone hears it.
+    /// An unsaved notice is this office's own, and must be stored before it is sent.
     own_unsaved: bool,
 }
 
 impl LatestNotices {
-    /// Takes a stored notice.
+    /// Adds a notice from the disk.
     pub fn reload(&mut self, notice: SignedNotice) {
         let from = notice.office;
         self.put(notice, from, None);
         self.unsaved.clear();
     }
 
-    /// Takes a peer's notice if it is newer than what is here and genuine.
+    /// Adds a peer's notice if it is newer than the held one and correctly signed. Returns whether it did.
     pub(crate) fn learn(
         &mut self,
         notice: SignedNotice,
@@ -63,9 +65,8 @@ impl LatestNotices {
         true
     }
 
-    /// Says something about ourselves. The counter follows the wall clock, so that it rises even if
-    /// the last one was lost with the disk. It rises over what was said before even if the clock was
-    /// set back, because what we say is stored before it is sent.
+    /// Signs a notice of this office. The counter follows the wall clock, so it increases even if the last one was lost
+    /// with the disk. It also increases if the clock was set back, because notices are stored before they are sent.
     pub(crate) fn say(
         &mut self,
         signer: &Signer,
@@ -94,7 +95,7 @@ impl LatestNotices {
         self.unsaved.insert(key);
     }
 
-    /// Forgets what an office said.
+    /// Drops an office's notices.
     pub(crate) fn forget(&mut self, office: &OfficeId) {
         for topic in Topic::STORED {
             if let Some(old) = self.notices.remove(&(*office, topic)) {
@@ -105,16 +106,17 @@ impl LatestNotices {
         }
     }
 
+    /// An office's latest notice on a topic.
     pub fn about(&self, office: &OfficeId, topic: Topic) -> Option<&SignedNotice> {
         self.notices.get(&(*office, topic)).map(|it| &it.notice)
     }
 
-    /// When an office last said something, to us or to others.
+    /// When an office's latest notice arrived, directly or through a peer.
     pub(crate) fn last_heard(&self, office: &OfficeId) -> Option<i64> {
         Topic::STORED.iter().filter_map(|topic| self.notices.get(&(*office, *topic))?.heard).max()
     }
 
-    /// The latest moment that others' clocks have had, as far as they said something (milliseconds since 1970).
+    /// The latest time in other offices' notices, in Unix milliseconds.
     pub fn clock_of_others(&self, own: &OfficeId) -> Option<i64> {
         let others = self.notices.values().filter(|it| it.notice.office != *own);
         others.filter_map(|it| i64::try_from(it.notice.counter).ok()).max()
@@ -124,24 +126,27 @@ impl LatestNotices {
         self.notices.len()
     }
 
+    /// A counter that increases with every new notice.
     pub fn version(&self) -> u64 {
         self.version
     }
 
+    /// A counter that increases with every new [`Topic::Presence`] notice.
     pub fn presences(&self) -> u64 {
         self.presences
     }
 
+    /// A counter that increases with every new [`Topic::Users`] notice.
     pub fn user_lists(&self) -> u64 {
         self.user_lists
     }
 
-    /// What was learnt after a version.
+    /// The notices added after a version, oldest first.
     pub fn since(&self, version: u64) -> impl Iterator<Item = &Posted> {
         self.by_version.range(version + 1..).filter_map(|(_, key)| self.notices.get(key))
     }
 
-    /// What was learnt as this version.
+    /// The notice added at this version, unless it was replaced.
     pub(crate) fn at(&self, version: u64) -> Option<&SignedNotice> {
         Some(&self.notices.get(self.by_version.get(&version)?)?.notice)
     }
@@ -165,12 +170,12 @@ impl LatestNotices {
         half
     }
 
-    /// Whether we said something that is not yet stored.
+    /// Whether one of this office's notices is not stored yet.
     pub(crate) fn has_own_unsaved(&self) -> bool {
         self.own_unsaved
     }
 
-    /// What is not yet stored.
+    /// The notices to store.
     pub(crate) fn take_unsaved(&mut self) -> Vec<SignedNotice> {
         self.own_unsaved = false;
         std::mem::take(&mut self.unsaved)

@@ -1,5 +1,5 @@
-//! What nodes say to each other. A frame is a version byte and one postcard-encoded message; what
-//! can't be read is the sender's fault and harms nobody else.
+//! The messages between nodes. A frame is a version byte and one postcard-encoded message. An undecodable frame is its
+//! sender's fault, and affects no other peer.
 
 use fasti_base::ids::{Digest, LogId, OfficeId};
 use serde::{Deserialize, Serialize};
@@ -12,30 +12,30 @@ use crate::notice::SignedNotice;
 /// The version of the wire format: the first byte of every frame.
 pub const WIRE: u8 = 1;
 
-/// The numbers of the messages that bring entries.
+/// The numbers of the messages that carry entries.
 const PUSH: u32 = 2;
 const CHUNK: u32 = 4;
 
-/// Most bytes of such a message: a bundle and what stands before it.
+/// The maximum size of such a message: a bundle and its header.
 const FRAME_OF_ENTRIES_MAX: usize = BUNDLE_BYTES_MAX + 1024;
 
-/// Lines and ranges in one message, at most: some 1.3 MB. More of them go in parts.
+/// The maximum number of lines or ranges in one message, about 1.3 MB. Longer lists are split into parts.
 pub const LINES_PER_FRAME: usize = 16_384;
 
-/// Which part of a list that is too long for one message.
+/// A message's position in a list that spans several messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Part {
-    /// From 0.
+    /// The part's number, from 0.
     pub at: u32,
-    /// None comes after it.
+    /// Whether it is the last part.
     pub last: bool,
 }
 
 impl Part {
-    /// The only one.
+    /// The only part of a short list.
     pub const WHOLE: Self = Self { at: 0, last: true };
 
-    /// Cuts a list into parts; one empty part if there is nothing in it.
+    /// Splits a list into parts. An empty list has one empty part.
     pub(crate) fn cut<T: Copy>(list: &[T]) -> impl Iterator<Item = (Self, Vec<T>)> {
         let last = list.len().div_ceil(LINES_PER_FRAME).max(1) - 1;
         (0..=last).map(move |at| {
@@ -46,13 +46,13 @@ impl Part {
     }
 }
 
-/// A message.
+/// A gossip message. The order of the variants is part of the wire format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// The in-sync check; 72 bytes or so. Sent on connecting, after gaps, and as a heartbeat. Whoever
-    /// receives one that differs from their own answers with [`Message::Frontier`].
+    /// The sync check, of about 72 bytes. It is sent on connecting, after gaps, and as a heartbeat. A receiver with
+    /// another frontier answers with [`Message::Frontier`].
     Hello {
-        /// Random at each start of the sender, who forgets nothing while it stays the same.
+        /// Random at each start. While it stays the same, the sender has lost no state.
         boot: u64,
         /// The sender's clock: milliseconds since 1970.
         time: i64,
@@ -61,16 +61,16 @@ pub enum Message {
         /// The first half of the digest of the sender's notices.
         notices: [u8; 16],
     },
-    /// What the sender holds: the logs that grew since the receiver was last known to hold the same,
-    /// and at first all.
+    /// The sender's frontier: the logs that grew since the receiver was last known to be in sync, or initially all
+    /// logs.
     Frontier {
         /// As in `Hello`.
         boot: u64,
         /// Whether the sender wants the receiver's frontier in return.
         ask: bool,
-        /// How many entries the sender held when it said so; `Want` repeats it.
+        /// The sender's entry count. `Want` repeats it.
         entries: u64,
-        /// Which of the lines these are.
+        /// The position of these lines in the whole list.
         part: Part,
         /// In the order of `LogId`.
         lines: Vec<Line>,
@@ -81,16 +81,16 @@ pub enum Message {
     Want {
         /// The sender's number for this fetch.
         fetch: u32,
-        /// The number in the `Frontier` that it answers: what came to the receiver later is not part of
-        /// it, as it may build upon what this request doesn't ask for.
+        /// The count from the `Frontier` that it answers. Entries that the receiver stored later are excluded, because
+        /// their ancestors may be outside this request.
         entries: u64,
-        /// Which of the ranges these are.
+        /// The position of these ranges in the whole list.
         part: Part,
-        /// From which number on.
+        /// Each log, with the first sequence number to send.
         from: Vec<(LogId, u64)>,
     },
-    /// Part of what was wanted: closed under causality together with what the receiver reported
-    /// and the chunks before.
+    /// Part of the answer to a `Want`. Together with the receiver's entries and the earlier chunks, it is causally
+    /// closed.
     Chunk {
         /// As in `Want`.
         fetch: u32,
@@ -99,24 +99,23 @@ pub enum Message {
         /// The entries.
         bundle: Bundle,
     },
-    /// What the sender says, or passes on, of what offices say about themselves.
+    /// The sender's own notices, and those that it forwards.
     Notices {
-        /// The neighbours with whom the sender is not linked: whoever is linked with both passes on to one what the
-        /// other says.
+        /// The sender's unlinked neighbors. A peer that is linked with both sides forwards between them.
         unlinked: Vec<OfficeId>,
-        /// Newer than what the receiver is known to hold.
+        /// Notices that are newer than those the receiver is known to hold.
         notices: Vec<SignedNotice>,
     },
-    /// Whoever is new wants to see what takes place from this second on (since 1970), before the log comes.
+    /// A new node's request for a preview of the events, to show until the log arrives.
     AskPresent {
-        /// That second.
+        /// The start of the preview, in Unix seconds.
         from: i64,
     },
-    /// The answer: events as the sender shows them. They prove nothing.
+    /// The preview: events as the sender shows them. They are unverified.
     Present {
-        /// Whether there are no more.
+        /// Whether this is the last message of the preview.
         last: bool,
-        /// Uids, and JSCalendar.
+        /// Each event's UID and JSCalendar text.
         events: Vec<(String, String)>,
     },
     /// An edit's author asks all offices for acknowledgments, or announces that it has them. Needs feature level 3.
@@ -140,33 +139,33 @@ pub enum FrameError {
     /// Another version of the wire format.
     #[error("the peer uses wire format {found} and this node uses {WIRE}; upgrade the older node")]
     Version {
-        /// Theirs.
+        /// The peer's version.
         found: u8,
     },
-    /// Not a message.
+    /// The bytes are not a message.
     #[error("not a message: {0}")]
     Malformed(#[from] postcard::Error),
-    /// Something after the message.
+    /// This many bytes follow the message.
     #[error("{0} trailing bytes after the message")]
     TooLong(usize),
-    /// More entries than a bundle may have.
+    /// A bundle exceeds the size limit.
     #[error("a bundle of {size} bytes exceeds the limit of {FRAME_OF_ENTRIES_MAX}")]
     TooLarge {
         /// Its size in bytes.
         size: usize,
     },
-    /// Nothing at all.
+    /// The frame has no bytes.
     #[error("an empty frame")]
     Empty,
 }
 
 impl Message {
-    /// As it goes over the wire.
+    /// Encodes the message as a frame.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_extend(self, vec![WIRE]).unwrap_or_default()
     }
 
-    /// From the wire.
+    /// Decodes a frame.
     ///
     /// # Errors
     /// [`FrameError`]
@@ -174,7 +173,7 @@ impl Message {
         match frame {
             [] => Err(FrameError::Empty),
             [WIRE, body @ ..] => {
-                // Entries are larger in memory than in a frame: looked at before they are there.
+                // Entries are larger in memory than in a frame, so the size is checked before decoding.
                 let (kind, _) = postcard::take_from_bytes::<u32>(body)?;
                 if matches!(kind, PUSH | CHUNK) && body.len() > FRAME_OF_ENTRIES_MAX {
                     return Err(FrameError::TooLarge { size: body.len() });

@@ -1,4 +1,4 @@
-//! Notices: when to say what we hold, where we are and with whom we are not linked; and passing on what others say.
+//! When to send this office's acknowledgment, presence and missing links, and to forward other offices' notices.
 
 use std::collections::BTreeMap;
 
@@ -12,23 +12,23 @@ use crate::gossip::outgoing::Outgoing;
 use crate::notice::{ACK_HEADS_MAX, Acknowledgement, Presence, SignedNotice, Topic, Users};
 use crate::replica::Replica;
 
-/// Notices are collected for so long in a small network, and for [`NOTICE_DELAY_PER_MEMBER`] for each
-/// member in a large one, where every office hears every other's: the load per office stays the same.
-/// Up to twice as much is added by chance: one change makes every office acknowledge, and if all did
-/// so at the same moment, the next change would have to wait behind that.
+/// The batching delay for notices in a mesh. A large network uses [`NOTICE_DELAY_PER_MEMBER`] per member: every office
+/// receives every other's notices, and this keeps the load per office constant.
+///
+/// Jitter adds up to twice the delay. One change makes every office acknowledge, and simultaneous acknowledgments would
+/// delay the next change.
 const NOTICE_DELAY: u64 = 100 * MILLISECOND;
 const NOTICE_DELAY_PER_MEMBER: u64 = 10 * MILLISECOND;
-/// After notices went out, the next ones wait for so long. Whoever waits for an acknowledgement gets it soon
-/// when little happens; when much happens, one speaks for many changes. Each costs its author a sync of
-/// the disk, and every other office a signature to check.
+/// The pause after sending notices. An idle node acknowledges promptly, and a busy one covers many changes with one
+/// notice. Each notice costs its author a disk sync, and every other office a signature check.
 const NOTICE_PAUSE: u64 = SECOND;
-/// Notices that are not ours are stored with the next entries, or after so long.
+/// Other offices' notices are stored with the next entries, or after this delay.
 const SAVE_DELAY: u64 = 5 * SECOND;
-/// Notices in one frame: some 50 kB.
+/// The maximum number of notices in a frame, about 50 kB.
 const NOTICES_PER_FRAME: usize = 200;
 
 impl Gossip {
-    /// Notices go out together, a little later.
+    /// Schedules the next batch of notices.
     pub(crate) fn notices_soon(&mut self, replica: &Replica, now: Now) {
         let delay = match self.overlay.mesh {
             true => NOTICE_DELAY,
@@ -51,7 +51,7 @@ impl Gossip {
         !self.overlay.mesh && self.rounds.is_status_due
     }
 
-    /// Says where we can be reached, if that is new.
+    /// Announces this node's addresses, if they have changed.
     pub fn listening(&mut self, replica: &Replica, now: Now, addresses: Vec<String>) {
         self.addresses = addresses;
         self.say_presence(replica, now);
@@ -123,7 +123,7 @@ impl Gossip {
         let caught_up = self.peers.get(&from).is_some_and(|peer| peer.notices_seen == before);
         let mut learnt = false;
         let mut own = false;
-        // Of many with the same subject the latest counts, and only that is looked at.
+        // Only the latest notice per office and topic is verified.
         let latest: BTreeMap<_, _> = {
             let mut notices: Vec<_> = notices.into_iter().take(NOTICES_PER_FRAME).collect();
             notices.sort_by_key(|notice| notice.counter);
@@ -144,8 +144,8 @@ impl Gossip {
             }
         }
         if own {
-            // We said it before our disk was restored, and may not hold any more what it says: we say what is so now,
-            // and over it.
+            // This office signed the notice before its disk was restored, and may no longer hold those entries. Current
+            // notices must supersede it.
             self.acknowledged = None;
             self.acknowledge(replica, now);
             self.say_presence(replica, now);
@@ -156,7 +156,7 @@ impl Gossip {
             return;
         }
         self.save_due.get_or_insert(now.monotonic.after(SAVE_DELAY));
-        // What it told us it need not be told.
+        // The peer's notices need not be sent back to it.
         if let Some(peer) = self.peers.get_mut(&from)
             && caught_up
         {
@@ -185,19 +185,20 @@ impl Gossip {
         let (times, at) = peer.notices_differ;
         let times = if at == version { times + 1 } else { 1 };
         peer.notices_differ = (times, version);
-        // On rings the same two compare so seldom that what was on its way has come by the second time.
+        // On rings, two peers compare so rarely that notices in transit have arrived by the second comparison.
         if times > if self.overlay.mesh { 2 } else { 1 } {
-            // That what a third office acknowledged is missing is seen only here.
+            // Only this case repairs a missing acknowledgment of a third office.
             peer.notices_differ = (0, version);
             let all = self.latest.since(0).map(|it| it.version).collect();
             self.send_notices(vec![from], all);
-            // If we are the one that lacks something, it has to find that out as well, and we may greet it seldom: among many.
+            // If this node lacks a notice, the peer must notice the difference too. With many peers, the next heartbeat
+            // to it is far off.
             self.hello(replica, vec![from]);
         } else if self.overlay.mesh {
-            // Each office tells what it acknowledged: if all told all, whoever comes back would get each of
-            // them many times. But where a third one is, it may know from nobody else; nor what those said with whom it is
-            // not linked; nor what it said itself, if it lost that with its disk: with a clock that was set back it isn't
-            // heard before it says more.
+            // Each office sends only its own acknowledgment, or a returning node would get each one many times. The
+            // peer also gets three kinds that it may have no other source for: all presences, the notices of offices
+            // that it is not linked with, and its own notices. It may have lost the last with its disk, and if its
+            // clock was set back, its new ones are ignored until their counters are higher.
             let told = [self.office, from];
             let lacks =
                 |office: &OfficeId| peer.unlinked.as_ref().is_some_and(|it| it.contains(office));
@@ -212,8 +213,8 @@ impl Gossip {
         }
     }
 
-    /// Sends the notices that were learnt as these versions, encoded once for all who get them, and with whom we are not
-    /// linked.
+    /// Sends the notices with these versions, and this node's missing links. Each frame is encoded once for all
+    /// recipients.
     fn send_notices(&mut self, to: Vec<OfficeId>, versions: Vec<u64>) {
         let unlinked = self.unlinked();
         for office in &to {
@@ -261,8 +262,8 @@ impl Gossip {
         self.save_due.get_or_insert(now.monotonic.after(SAVE_DELAY));
     }
 
-    /// Notices to be stored with this step: all of them if entries are stored anyway, or one of ours is
-    /// about to be sent, or it is time.
+    /// The notices to store in this step. All are due if the step writes anyway, if one of this office's is about to be
+    /// sent, or if the save delay has passed.
     pub fn take_unsaved(&mut self, now: Now, writing: bool) -> Vec<SignedNotice> {
         if writing
             || self.latest.has_own_unsaved()
@@ -275,7 +276,7 @@ impl Gossip {
         }
     }
 
-    /// What we hold may have changed since we last said what we hold.
+    /// Schedules an acknowledgment if entries were added since the last one.
     pub fn note_progress(&mut self, replica: &Replica, now: Now) {
         if self.acknowledged == Some(replica.graph().len()) {
             return;
@@ -302,7 +303,7 @@ pub(super) fn current_acknowledgment(replica: &Replica) -> Option<Acknowledgemen
     Some(Acknowledgement { incarnation, seq, understands, digest, heads })
 }
 
-/// An address without the office's own name at its end, which the notice says anyway.
+/// An address without the trailing peer ID, which the notice already implies.
 fn bare(address: &str) -> String {
     match address.rsplit_once("/p2p/") {
         Some((bare, name)) if !name.contains('/') => bare.to_owned(),

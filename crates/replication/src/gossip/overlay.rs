@@ -1,41 +1,38 @@
-//! Who is whose neighbour, and who pushes to whom. A pure function of the roster, so that both ends
-//! agree without talking.
+//! The overlay topology: which offices link with each other, and which way they push. It is a pure function of the
+//! roster, so both ends of a link agree without negotiation.
 //!
-//! Up to [`MESH_MAX`] members everyone is everyone's neighbour: one hop. Above, the members stand on
-//! [`RINGS`] rings, each in an order of its own (by a hash of ring and office), and each is a neighbour
-//! of those beside it on every ring. The union of a few random rings is a random regular graph: it
-//! is connected however large it is, stays so with many nodes gone, and its diameter grows with the
-//! logarithm (Law and Siu, "Distributed construction of random expander networks", 2003).
+//! Up to [`MESH_MAX`] members form a full mesh, with one hop. More members are placed on [`RINGS`] rings, each ordered
+//! by a hash of ring and office, and link with their two neighbors on each. The union of a few random rings is a random
+//! regular graph: it is connected at any size, stays connected when many nodes fail, and has a logarithmic diameter
+//! (Law and Siu, "Distributed construction of random expander networks", 2003).
 //!
-//! What is new is pushed one way round: to the next office on each ring, by everyone to whom it is new. So
-//! every office gets a change from each of its [`RINGS`] predecessors, never more often, and any of
-//! them will do. Along both directions of a link two offices would mostly send each other what the other
-//! has just got, too: three rings pushed both ways cost 5 copies for the speed that four rings
-//! have with 4. What all predecessors failed to bring, the comparison of frontiers does, which
-//! goes over all links. A tree with lazy repairs (Plumtree) would save copies of a few hundred bytes, and
-//! pay with timers, per-message state and slower delivery whenever the tree is broken.
+//! An office pushes each new change in one direction, to its successor on each ring. Every office therefore gets at
+//! most one copy from each of its [`RINGS`] predecessors, and any one suffices. Pushing in both directions would mostly
+//! send duplicates: three rings then cost five copies, for the speed that four one-way rings reach with four. If all
+//! predecessors fail, anti-entropy delivers the change, because it uses all links. A tree with lazy repair (Plumtree)
+//! would save copies of a few hundred bytes, at the cost of timers, per-message state, and slower delivery while the
+//! tree is broken.
 
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
 use sha2::{Digest as _, Sha256};
 
-/// Up to this many members everyone is linked with everyone: 29 idle links cost a node nothing that
-/// one would notice, and every change takes a single hop.
+/// The largest full mesh. The cost of 29 idle links is negligible, and every change takes one hop.
 pub const MESH_MAX: usize = 30;
 
-/// Rings in larger networks: as many pushed copies of each change, and twice as many neighbours. On
-/// links of 10 to 100 ms four bring a change to 99 of 100 of 1,000 offices in under 350 ms.
+/// The number of rings in larger networks. An office gets this many copies of each change, and has twice as many
+/// neighbors. With links of 10 to 100 ms, four rings deliver a change to 99% of 1,000 offices in under 350 ms.
 pub const RINGS: u8 = 4;
 
-/// An office's place among the members.
+/// An office's position in the topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Overlay {
-    /// Everyone is linked with everyone.
+    /// Whether the network is a full mesh.
     pub mesh: bool,
-    /// Whom to be linked with.
+    /// The offices to link with.
     pub neighbours: BTreeSet<OfficeId>,
-    /// To whom of them to push what is new.
+    /// The neighbors to which new data is pushed.
     pub successors: BTreeSet<OfficeId>,
 }
 
@@ -46,7 +43,7 @@ impl Default for Overlay {
 }
 
 impl Overlay {
-    /// Of this office among these members. Costs a hash for each member and ring.
+    /// Computes an office's position. Costs one hash per member and ring.
     pub fn new<'a>(
         members: impl ExactSizeIterator<Item = &'a OfficeId> + Clone,
         office: &OfficeId,
@@ -64,8 +61,7 @@ impl Overlay {
         }
         for ring in 0..RINGS {
             let own = place(ring, office);
-            // How far round the ring each is from here: the nearest is the next, the farthest the one
-            // before.
+            // By distance around the ring, the nearest member is the successor and the farthest is the predecessor.
             let mut ends = None;
             for member in members.clone().filter(|member| *member != office) {
                 let far = (distance(&own, &place(ring, member)), member);
@@ -88,7 +84,7 @@ fn place(ring: u8, office: &OfficeId) -> [u8; 32] {
     sha.finalize().into()
 }
 
-/// From one place on to another, the one way round: which of two is farther is all that counts.
+/// A key that orders positions by their one-way distance around the ring. Only comparisons are meaningful.
 pub(crate) fn distance(from: &[u8; 32], to: &[u8; 32]) -> (bool, [u8; 32]) {
     (to < from, *to)
 }

@@ -1,16 +1,16 @@
-//! Lists that come in parts.
+//! Reassembles lists that span several messages.
 
 use crate::gossip::message::Part;
 
-/// What is kept of a peer's list, which may claim any length: more histories than that a network never has, as
-/// members are kept from making many (see `push`).
+/// The maximum number of items kept from a peer's list, which can have any length. No network has more histories,
+/// because `push` limits the rate at which members start them.
 const LIST_MAX: usize = 250_000;
 
-/// A list as far as its parts are here.
+/// The parts of a list that have arrived.
 #[derive(Debug)]
 pub(super) struct Parts<T> {
     pub(super) list: Vec<T>,
-    /// All parts are here.
+    /// All parts have arrived.
     pub(super) whole: bool,
     next: u32,
 }
@@ -22,8 +22,8 @@ impl<T> Default for Parts<T> {
 }
 
 impl<T> Parts<T> {
-    /// Takes a part, and says whether the list is whole with it. The first part begins a new list; one
-    /// that doesn't follow the one before is of no use.
+    /// Adds a part, and returns whether it completes the list. Part 0 starts a new list, and a part out of sequence is
+    /// discarded.
     pub(super) fn add(&mut self, part: Part, items: impl Iterator<Item = T>) -> bool {
         if part.at == 0 {
             *self = Self::default();

@@ -1,5 +1,5 @@
-//! Bundles that came before what they build upon. Bounded, for each peer and in all: what doesn't fit is
-//! dropped and fetched again later.
+//! Buffers bundles that arrive before their ancestors. The buffer is bounded per peer and in total. Excess bundles are
+//! dropped and fetched later.
 
 use std::collections::BTreeMap;
 
@@ -7,26 +7,27 @@ use fasti_base::ids::{EntryHash, OfficeId};
 
 use crate::log::entry::{Bundle, Link};
 
-/// Most bundles that wait. A neighbour whose stream broke for a moment is some hundreds ahead.
+/// The maximum number of waiting bundles. After a brief stream failure, a neighbor is a few hundred ahead.
 pub(crate) const PENDING_MAX: usize = 4096;
-/// Most bytes of bundles that wait.
+/// The maximum total size of waiting bundles.
 pub(crate) const PENDING_BYTES_MAX: usize = 8 << 20;
-/// What one peer may have of both: so that who sends what never fits leaves room for the others.
+/// One peer may use this fraction of each limit, so that bundles whose ancestors never arrive leave room for other
+/// peers.
 const PEER_SHARE: usize = 4;
 
 #[derive(Default)]
 pub(crate) struct Pending {
     bundles: BTreeMap<u64, (OfficeId, Bundle, usize)>,
-    /// By one of the hashes that each waits for; when it comes, the bundle is tried again.
+    /// The bundles by one of their missing hashes. They are retried when that entry arrives.
     waiting: BTreeMap<EntryHash, Vec<u64>>,
     next: u64,
     bytes: usize,
-    /// Bundles and bytes by who sent them.
+    /// The number of bundles and bytes per sender.
     peers: BTreeMap<OfficeId, (usize, usize)>,
 }
 
 impl Pending {
-    /// Keeps a bundle until an entry comes; false if there is no room.
+    /// Keeps a bundle until an entry arrives. Returns false if there is no room.
     pub(crate) fn wait(&mut self, for_hash: EntryHash, from: OfficeId, bundle: Bundle) -> bool {
         let size = size(&bundle);
         let (held, bytes) = self.peers.get(&from).copied().unwrap_or_default();
@@ -76,7 +77,7 @@ impl Pending {
         self.bundles.is_empty()
     }
 
-    /// Forgets all: a comparison of frontiers will bring what is missing, in order.
+    /// Drops all bundles. Anti-entropy delivers their entries again, in order.
     pub(crate) fn clear(&mut self) {
         *self = Self { next: self.next, ..Self::default() };
     }

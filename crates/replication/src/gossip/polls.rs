@@ -139,8 +139,8 @@ impl Gossip {
         (*after >= self.counter(office, Topic::Systems)).then_some(status.as_slice())
     }
 
-    /// For each author, the entry that it announced as held by all offices. This is the author's word, so it may only settle
-    /// deliveries of that author's entries. Erasures and reports must not use it.
+    /// For each author, the entry that it announced as held by all offices. Only the author vouches for this, so it may
+    /// only settle deliveries of that author's entries. Erasures and reports must not use it.
     pub fn settlements(&self, replica: &Replica) -> BTreeMap<OfficeId, Index> {
         let (graph, writers) = (replica.graph(), LazyCell::new(|| writers_digest(replica)));
         let valid = self.polls.received.iter().filter_map(|(author, poll)| {

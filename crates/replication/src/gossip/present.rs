@@ -1,5 +1,5 @@
-//! The present first: whoever is new asks one peer what takes place from now on, and shows that as the peer has it while the
-//! log comes that proves it. See `derive::preview`.
+//! The preview: a new node asks one peer for the current and future events, and shows them unverified until the log
+//! arrives. `fasti-core` builds and stores previews.
 
 use fasti_base::ids::OfficeId;
 use fasti_base::time::{Instant, Now, SECOND};
@@ -9,24 +9,24 @@ use crate::gossip::message::Message;
 use crate::gossip::outgoing::Outgoing;
 use crate::replica::Replica;
 
-/// The log is asked for at the latest then.
+/// The longest wait for a preview before the log is requested.
 const PATIENCE: u64 = 5 * SECOND;
 
-/// How far back the present begins: a month, as people look at one.
+/// The preview starts this many seconds ago, to fill a month view.
 const BACK: i64 = 31 * 86_400;
 
-/// How far a newcomer is with it.
+/// The progress of a newcomer's preview.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Present {
     #[default]
     Unknown,
-    /// Asked of this peer, until then.
+    /// Requested from this peer, with this deadline.
     Asked(OfficeId, Instant),
     Known,
 }
 
 impl Gossip {
-    /// Whether the log has to wait for the present, which is asked for first.
+    /// Whether the fetch must wait for the preview. An empty node requests the preview first.
     pub(super) fn looks_first(&mut self, replica: &Replica, now: Now, at: OfficeId) -> bool {
         match self.present {
             Present::Unknown if replica.graph().len() == 0 => {
@@ -47,7 +47,7 @@ impl Gossip {
         }
     }
 
-    /// Each peer is told once for each of its starts.
+    /// Each peer gets one preview per link and boot number.
     pub(super) fn asked_for_present(&mut self, from: OfficeId, since: i64) {
         if let Some(peer) = self.peers.get_mut(&from)
             && !std::mem::replace(&mut peer.knows_present, true)

@@ -1,5 +1,5 @@
-//! Pushing: entries go to neighbours as soon as they are durable here. What comes out of its order waits in
-//! `pending`; what is lost is found by comparing.
+//! Pushes entries to neighbors as soon as they are durable, and receives pushes under a rate limit. Out-of-order
+//! bundles wait in `pending`, and anti-entropy repairs losses.
 
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::time::{Instant, MILLISECOND, Now, SECOND};
@@ -10,23 +10,22 @@ use crate::gossip::outgoing::Outgoing;
 use crate::log::entry::{Bundle, Run};
 use crate::replica::{Refused, Replica, RunCost, StateMachine};
 
-/// How long what arrives out of order may wait for what is missing, before the sender is asked.
-/// Longer than the pushes of one burst take to sort themselves out.
+/// How long an out-of-order bundle waits for its ancestors before the sender is asked. It exceeds the reordering within
+/// a burst of pushes.
 const GAP_PATIENCE: u64 = 100 * MILLISECOND;
 
-/// What is taken from a peer: so much at once (sixty thousand events that an office imports, at 2 KB each), and then so
-/// much a second, which is more than people and programs write in the long run. Who writes more fills its own disk, and
-/// those of others no faster than that. Newcomers take all that there is: see `fetch`.
+/// The rate limit per peer, a token bucket. The burst fits an import of 60,000 events of 2 KB, and the rate exceeds
+/// sustained use by people and programs. A member that writes more fills other nodes' disks no faster than this.
+/// Newcomers are exempt: see `fetch`.
 const BYTES_AT_ONCE: u64 = 128 << 20;
 const BYTES_PER_SECOND: u64 = 256 << 10;
-/// What others wrote counts for less, as whoever was away gets all that they wrote from one peer.
+/// The cost of relayed entries is divided by this, because a returning node gets all offices' entries from one peer.
 const OTHERS_SHARE: u64 = 16;
-/// A history that it begins counts for as much as so many bytes: each costs every node a line in each comparison for
-/// ever. Who is started again begins one at most.
+/// The cost of starting a history, which permanently adds a line to every node's frontier. A restart starts at most
+/// one.
 const BYTES_PER_HISTORY: u64 = 2 << 20;
 
-/// How much of that a peer has used up: in bytes for each of the units of time in a second, so that nothing is lost
-/// in rounding.
+/// A peer's use of its rate limit. `used` is in bytes times [`SECOND`], to avoid rounding.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Allowance {
     used: u64,
@@ -34,7 +33,7 @@ pub(crate) struct Allowance {
 }
 
 impl Allowance {
-    /// Whether some of it is left; if not, since when there is again.
+    /// Refills the bucket. If it is still exhausted, returns the time at which that ends.
     fn check(&mut self, now: Instant) -> Result<(), Instant> {
         let passed = now.0.saturating_sub(self.at.0);
         self.used = self.used.saturating_sub(passed.saturating_mul(BYTES_PER_SECOND));
@@ -51,7 +50,7 @@ impl Allowance {
 }
 
 impl Gossip {
-    /// Whether more is taken from a peer now. If not, what it sends is not looked at, and asked for again later.
+    /// Whether a peer is within its rate limit. Otherwise its bundles are dropped unread, and fetched later.
     pub(super) fn affords(&mut self, replica: &Replica, now: Now, from: OfficeId) -> bool {
         let checked = self.taken.get_mut(&from).map(|it| it.check(now.monotonic));
         let Some(Err(until)) = checked else { return true };
@@ -67,19 +66,19 @@ impl Gossip {
         false
     }
 
-    /// What was taken from a peer is paid for afterwards: only then is it known what was new.
+    /// Charges a peer after its bundle is stored, because only then are the new entries known.
     pub(super) fn charge(&mut self, now: Now, from: OfficeId, taken: &[RunCost]) {
         let cost = |it: &RunCost| match it.author == from {
             true => it.bytes + it.histories * BYTES_PER_HISTORY,
             false => it.bytes / OTHERS_SHARE,
         };
         let allowance = self.taken.entry(from).or_default();
-        // Time that passed before counts for nothing that comes now.
+        // Refills first, so that earlier idle time does not offset this charge.
         let _ = allowance.check(now.monotonic);
         allowance.charge(taken.iter().map(cost).sum());
     }
 
-    /// Pushes entries of our own.
+    /// Pushes this office's new entries.
     pub fn publish(&mut self, runs: Vec<Run>) {
         let to = if runs.is_empty() { Vec::new() } else { self.audience() };
         for run in runs {
@@ -88,7 +87,7 @@ impl Gossip {
         }
     }
 
-    /// Takes a pushed bundle, and those that waited for it, and passes on what was new.
+    /// Accepts a pushed bundle and those that waited for it, and forwards the new entries.
     pub(super) fn take(
         &mut self,
         replica: &mut Replica,
@@ -104,7 +103,7 @@ impl Gossip {
         let mut ready = vec![(from, bundle)];
         while let Some((from, bundle)) = ready.pop() {
             let to = self.onward(&from);
-            // What is held has been passed on before.
+            // Stored entries were already forwarded.
             let held: Vec<u64> = match to.is_empty() {
                 true => Vec::new(),
                 false => bundle.iter().map(|run| replica.stored_prefix(run)).collect(),
@@ -151,11 +150,11 @@ impl Gossip {
         match why {
             Refused::Missing(hashes) => {
                 let Some(hash) = hashes.first() else { return };
-                // Without room it is dropped; the comparison that is due anyway brings it again.
+                // A full buffer drops it, and the scheduled comparison delivers it again.
                 self.pending.wait(*hash, from, bundle);
                 self.gap_soon(now, from);
             }
-            // Either way the next comparison brings it again.
+            // The next comparison delivers it again.
             Refused::UnknownAuthor(_) => self.gap_soon(now, from),
             Refused::Bad(what) => {
                 let what =
@@ -165,7 +164,7 @@ impl Gossip {
         }
     }
 
-    /// Tells operators of something that a peer sent, ever more rarely: the first, second, fourth time.
+    /// Raises an alarm about a peer's message, with exponential backoff: the first, second, fourth time, and so on.
     pub fn complain(&mut self, from: OfficeId, what: &str) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         peer.refusals += 1;
@@ -199,7 +198,7 @@ mod tests {
         allowance.check(until).unwrap();
         allowance.charge(1);
         assert!(allowance.check(until).is_err());
-        // After minutes of silence all of it is there again, and no more.
+        // A long idle period refills the bucket, but not beyond its capacity.
         let later = until.after(3_000 * SECOND);
         allowance.check(later).unwrap();
         allowance.charge(BYTES_AT_ONCE + 1);

@@ -1,6 +1,5 @@
-//! Blocks: how entries lie on the disk and in memory, 64 together in the order in which they came. A block says all about
-//! their places and nothing of what they say; and knows of each what lies below it, so that old ones can be asked about
-//! without those before them.
+//! Blocks: the unit in which entry headers are stored and cached, 64 in order of arrival. A block has no bodies. It
+//! records the ancestry of each entry, so that a query about an old entry needs no earlier block.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -12,16 +11,16 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::row::{Rejection, Verdict};
 
-/// A local index: an entry's place in the order in which they came.
+/// A local index: an entry's position in this node's order of arrival.
 pub type Index = u32;
 
-/// Entries in a block. Fewer where this is tested, so that small histories have many.
+/// The number of entries in a block. Tests use fewer, so that short histories span many blocks.
 pub const BLOCK: u32 = if cfg!(test) { 8 } else { 64 };
 
-/// How many entries of each branch are below something, or are it.
+/// A vector clock: for each branch, the number of its entries that are included.
 pub type Clock = BTreeMap<u32, u32>;
 
-/// Raises a clock to what another one says.
+/// Merges `other` into `clock` by the pointwise maximum.
 pub(crate) fn raise(clock: &mut Clock, other: &Clock) {
     for (branch, count) in other {
         let known = clock.entry(*branch).or_default();
@@ -29,17 +28,18 @@ pub(crate) fn raise(clock: &mut Clock, other: &Clock) {
     }
 }
 
-/// An entry without what it says.
+/// A vertex of the causal graph: an entry without its body.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
+    /// The entry's hash.
     pub hash: EntryHash,
-    /// Which branch: see `graph`.
+    /// The number of its [branch](crate::log::graph::Branch).
     pub branch: u32,
-    /// Its place there.
+    /// Its position in the branch, from 0.
     pub nth: u32,
-    /// Its place in its log.
+    /// Its sequence number in its log, from 1.
     pub seq: u64,
-    /// 1 more than the deepest parent's: an order that respects causality.
+    /// One more than the deepest parent's depth. Ordering by depth respects causality.
     pub depth: u32,
     /// The author's previous entry and the parents.
     pub parents: Box<[Index]>,
@@ -51,10 +51,11 @@ pub struct Node {
     pub kind: u16,
     /// See [`crate::log::entry::Link::counter`].
     pub counter: u32,
+    /// The current result of validation.
     pub verdict: Verdict,
 }
 
-/// A node, wherever it lies.
+/// A reference to a [`Node`], which keeps its block in memory.
 #[derive(Clone, Debug)]
 pub struct At {
     block: Arc<Block>,
@@ -72,14 +73,15 @@ impl Deref for At {
 /// Up to [`BLOCK`] entries.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Block {
-    /// The index of the first one.
+    /// The index of the first entry.
     first: Index,
     nodes: Vec<Node>,
-    /// Which entries of the block are below each, or are it: a bit for each.
+    /// For each entry, a bit set of itself and its ancestors in this block.
     under: Vec<u64>,
-    /// Those of each branch.
+    /// For each branch, a bit set of its entries in this block.
     of: BTreeMap<u32, u64>,
-    /// What lies below entries because of parents in earlier blocks, as far as nothing else in this one says so.
+    /// By position, the ancestry that an entry gets from parents in earlier blocks, unless its ancestors in this block
+    /// imply it.
     before: BTreeMap<u8, Clock>,
 }
 
@@ -88,7 +90,7 @@ impl Block {
         Self { first, ..Self::default() }
     }
 
-    /// One of which nothing is known.
+    /// A placeholder for a block that cannot be read.
     pub(crate) fn unreadable(first: Index) -> Self {
         let mut block = Self::new(first);
         for _ in 0..BLOCK {
@@ -134,8 +136,9 @@ impl Block {
         }
     }
 
-    /// What lies below an entry with these parents that would be the next: in this block, and as far as that doesn't say it,
-    /// before. Of a parent there `place` gives branch and place, and `clock` what is below it.
+    /// The ancestry of a next entry with these parents: a bit set for this block, and a clock for the earlier entries
+    /// that the bit set does not imply. For a parent in an earlier block, `place` returns its branch and position, and
+    /// `clock` its vector clock.
     pub(crate) fn below(
         &self,
         parents: &[Index],
@@ -146,7 +149,7 @@ impl Block {
         let mut before = Clock::new();
         let mut outside: Vec<Index> =
             parents.iter().copied().filter(|it| *it < self.first).collect();
-        // The latest knows of most others.
+        // The newest parent usually covers most of the others.
         outside.sort_unstable();
         for parent in outside.into_iter().rev() {
             let (branch, nth) = place(parent);
@@ -159,7 +162,7 @@ impl Block {
         (under, before)
     }
 
-    /// Adds the next entry, with what [`Block::below`] says of it.
+    /// Adds the next entry, with its ancestry from [`Block::below`].
     pub(crate) fn push(&mut self, node: Node, under: u64, before: Clock) {
         let place = self.nodes.len();
         if !before.is_empty() {
@@ -176,24 +179,24 @@ impl Block {
         inside.fold(0, |under, it| under | self.under.get(it as usize).copied().unwrap_or(0))
     }
 
-    /// How many entries of a branch are below these of the block, or are one of them.
+    /// The number of a branch's entries among the entries in `under` and their ancestors.
     fn count(&self, under: u64, branch: u32) -> u32 {
         let inside = self.of.get(&branch).map_or(0, |of| of & under);
         if let Some(last) = inside.checked_ilog2() {
-            // Of a branch each knows those before it.
+            // An entry descends from all earlier ones in its branch.
             return self.nodes[last as usize].nth + 1;
         }
         let before = self.before.iter().filter(|it| under >> *it.0 & 1 == 1);
         before.filter_map(|(_, clock)| clock.get(&branch)).max().copied().unwrap_or(0)
     }
 
-    /// How many entries of a branch are below this one, or are it.
+    /// One component of an entry's vector clock.
     pub(crate) fn knows(&self, index: Index, branch: u32) -> u32 {
         let under = self.under.get(index.wrapping_sub(self.first) as usize);
         under.map_or(0, |under| self.count(*under, branch))
     }
 
-    /// What is below this entry, itself among it.
+    /// An entry's vector clock, which includes the entry.
     pub(crate) fn clock(&self, index: Index) -> Clock {
         let mut clock = Clock::new();
         let under = self.under.get(index.wrapping_sub(self.first) as usize).copied().unwrap_or(0);
@@ -215,7 +218,7 @@ impl Block {
         postcard::to_stdvec(&Columns::of(self)).unwrap_or_default()
     }
 
-    /// None if nobody wrote this. `first` is the index of its first entry.
+    /// `None` if the bytes are not a valid block. `first` is the index of its first entry.
     pub(crate) fn decode(first: Index, bytes: &[u8]) -> Option<Self> {
         let Columns { hashes, branches, of, parents, depths, times, counters, rest, before } =
             exactly(bytes).ok()?;
@@ -256,20 +259,20 @@ impl Block {
     }
 }
 
-/// A block on the disk: like by like, and as differences, which is what compresses well.
+/// A stored block. Columns and delta encoding make it compress well.
 #[derive(Serialize, Deserialize)]
 struct Columns {
     hashes: Vec<EntryHash>,
-    /// The branches that are in it, each with place and sequence number of its first entry here.
+    /// The block's branches, each with the position and sequence number of its first entry here.
     branches: Vec<(u32, u32, u64)>,
-    /// Of which of these each entry is.
+    /// Each entry's branch, as an index into `branches`.
     of: Vec<u8>,
-    /// How far back.
+    /// Each parent as a distance back from its child.
     parents: Vec<Vec<u32>>,
     depths: Vec<i64>,
     times: Vec<i64>,
     counters: Vec<u32>,
-    /// Rules, kind, and what became of it.
+    /// The rules, kind and verdict.
     rest: Vec<(u8, u16, Verdict)>,
     before: BTreeMap<u8, Clock>,
 }
@@ -300,7 +303,7 @@ impl Columns {
     }
 }
 
-/// Each number as what it is more than the one before.
+/// Delta-encodes a sequence. [`sums`] reverses it.
 fn differences(numbers: impl Iterator<Item = i64>) -> Vec<i64> {
     let mut last = 0_i64;
     numbers.map(|it| it.wrapping_sub(std::mem::replace(&mut last, it))).collect()

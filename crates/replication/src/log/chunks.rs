@@ -1,10 +1,9 @@
-//! Chunks: cutting what a peer wants out of the stored log. Pure, so that the production shell (which
-//! reads redb on a thread of its own) and the simulator ship exactly the same.
+//! Splits the entries that a peer requests into chunks. The code is pure, so that the production node (which reads redb
+//! on its own thread) and the simulator send identical chunks.
 //!
-//! Inside a bundle only each run's last entry is signed. Entries of one bundle lie side by side in a
-//! receiver's log, so at the places where bundles met every run ends signed, and only there may a later
-//! chunk end. A bundle never outgrows [`CHUNK_BYTES_MAX`] on its way through many nodes, as
-//! a chunk that would is cut at the place before.
+//! Only the last entry of each run in a bundle is signed. A receiver stores a bundle's entries consecutively, so every
+//! run ends with a signature at the boundaries between bundles, and a later chunk may end only there. A bundle does not
+//! outgrow [`CHUNK_BYTES_MAX`] as nodes relay it, because a chunk that would is cut at the previous boundary.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +15,13 @@ use crate::log::graph::Wanted;
 use crate::log::read::Entries;
 use crate::log::row::Row;
 
-/// Bytes of entries in a chunk. Large enough that a round trip is worth it and that zstd and
-/// Automerge's batches gain (some 500 changes), small enough to start applying at once; a larger
-/// entry gets a chunk of its own, with the rest of its run.
+/// The target size of a chunk's entries, in bytes. It is large enough to justify a round trip and to benefit zstd and
+/// batched merging (about 500 changes), and small enough to apply at once. A larger entry gets its own chunk, with the
+/// rest of its run.
 pub const CHUNK_BYTES_MAX: usize = 256 * 1024;
 const _: () = assert!(CHUNK_BYTES_MAX > BODY_BYTES_MAX + 1024);
 
-/// What an entry counts for besides its body and its parents.
+/// The size counted for an entry in addition to its body and parents.
 const ENTRY_BYTES: usize = 48;
 const _: () = assert!(CHUNK_BYTES_MAX / ENTRY_BYTES <= ENTRIES_MAX);
 
@@ -32,10 +31,10 @@ pub struct Chunks {
     rows: Vec<Row>,
     /// Bytes of `rows`.
     bytes: usize,
-    /// The same up to the last place where it may be cut.
+    /// The number of rows, and their bytes, up to the last possible cut.
     cut: usize,
     cut_bytes: usize,
-    /// Entries that are not signed, and on which none of their log has followed.
+    /// The unsigned entries that have no successor in their log yet.
     open: BTreeSet<EntryHash>,
 }
 
@@ -45,7 +44,7 @@ impl Chunks {
         Self::default()
     }
 
-    /// Takes the next row, and gives a bundle if one is full.
+    /// Adds the next row, and returns a bundle if one is full.
     pub fn add(&mut self, row: Row) -> Option<Bundle> {
         let bytes = row_bytes(&row);
         let full = self.cut > 0 && self.bytes + bytes > CHUNK_BYTES_MAX;
@@ -63,7 +62,8 @@ impl Chunks {
         chunk
     }
 
-    /// Gives the rest. Rows after the last signed place stay out: nobody could check them.
+    /// Returns the last bundle. It omits the rows after the last possible cut, because a receiver could not verify
+    /// them.
     pub fn finish(mut self) -> Bundle {
         self.take_cut()
     }
@@ -82,8 +82,8 @@ fn row_bytes(row: &Row) -> usize {
     row.entry.link.bytes() + ENTRY_BYTES
 }
 
-/// Cuts what a peer wants out of the log (see [`crate::Effect::Serve`]). `send` gets each bundle, and whether it is the last
-/// one; it says whether to go on.
+/// Reads the entries that a peer requests, for [`Outgoing::Serve`](crate::gossip::outgoing::Outgoing::Serve). `send`
+/// gets each bundle and whether it is the last, and returns whether to continue.
 ///
 /// # Errors
 /// [`DiskError`]
@@ -105,7 +105,7 @@ pub fn serve(
     Ok(())
 }
 
-/// Makes runs of rows: one for each chain of entries. Each chain's last row must be signed.
+/// Groups rows into runs, one for each chain of entries. Each chain's last row must be signed.
 pub fn bundle(rows: impl IntoIterator<Item = Row>) -> Bundle {
     struct Chain {
         log: LogId,
@@ -115,7 +115,7 @@ pub fn bundle(rows: impl IntoIterator<Item = Row>) -> Bundle {
         signature: Option<Signature>,
     }
     let mut chains: Vec<Chain> = Vec::new();
-    // By their last entry: which chain.
+    // The index of each chain, by its last entry.
     let mut ends: BTreeMap<EntryHash, usize> = BTreeMap::new();
     for Row { hash, signature, entry, .. } in rows {
         let Entry { log, seq, prev, link } = entry;

@@ -1,6 +1,5 @@
-//! Entries: the signed, hash-chained records that travel between offices, and the runs of them that
-//! go over the wire under one signature. Leaves to `graph` how entries lie together and to
-//! `statement` what is in them.
+//! Entries, the signed and hash-chained records that offices exchange, and runs, which carry several under one
+//! signature. [`super::graph`] tracks their causal order, and [`crate::statement`] defines their content.
 
 pub use ed25519_dalek::Signature;
 use ed25519_dalek::{Signer as _, SigningKey, VerifyingKey};
@@ -13,36 +12,36 @@ pub use fasti_base::person::{PERSON_BYTES_MAX, is_person};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-/// The merge rules that this program writes and understands. An entry says under which rules it was
-/// made; one made under later rules is held and passed on but not applied, so that a network of mixed
-/// versions never disagrees about what it shows: the older node shows less and says that it must
-/// be upgraded.
+/// The version of the merge rules that this release writes and understands. Each entry records its own. An entry with
+/// later rules is stored and relayed but not applied, so mixed releases never show contradictory results: the older
+/// node shows less, and reports that it needs an upgrade.
 pub const RULES: u8 = 1;
 
-/// Most parents of an entry: one for each log that may be concurrent, far above any network's size.
+/// The maximum number of parents: one per possibly concurrent log, far above any network's size.
 pub const PARENTS_MAX: usize = 4096;
 
-/// Most entries of a bundle: an honest one has no more, as chunks count 48 bytes for each and a salt ([`crate::log`]). Without
-/// a bound 800,000 without a body fit into 4 MB, and taking them cost 0.7 GB and 20 s.
+/// The maximum number of entries in a bundle. An honest bundle has no more, because [chunks](crate::log::Chunks) count
+/// 48 bytes and a salt for each. Without this limit, 800,000 entries without bodies fit into 4 MB, and accepting them
+/// took 0.7 GB and 20 s.
 pub const ENTRIES_MAX: usize = 8 * 1024;
 
-/// Most bytes of a bundle, by a count that is never below what they are when encoded (`check_bundle`). An honest
-/// one has less, if each of its entries is a run of its own; and it fits into a frame (4 MiB) whoever passes it on.
+/// The maximum size of a bundle, by an estimate that is never below its encoded size (`check_bundle`). An honest bundle
+/// is smaller even if each entry is its own run, and it fits into a 4 MiB frame on every hop.
 pub const BUNDLE_BYTES_MAX: usize = 4_000_000;
 const _: () = assert!(BUNDLE_BYTES_MAX > LARGE_BODY_BYTES_MAX + 32 * PARENTS_MAX + (512 << 10));
 
 const ENTRY_DOMAIN: &[u8] = b"fasti/entry/1\0";
 const SIGN_DOMAIN: &[u8] = b"fasti/sign/1\0";
 
-/// Names what an entry is about without saying it: see [`About::event`].
+/// An entry's *subject*: an opaque ID that does not reveal the event's UID. See [`About::event`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct About(pub [u8; 16]);
 
 impl About {
-    /// Nothing that could be asked for.
+    /// No subject.
     pub const NOTHING: Self = Self([0; 16]);
 
-    /// An event: half of SHA-256 over the network's id and the event's uid.
+    /// An event's subject: the first half of SHA-256 over the network ID and the event's UID.
     pub fn event(network: &NetworkId, uid: &str) -> Self {
         let hash = Sha256::new().chain_update(network.0).chain_update(uid).finalize();
         let mut half = [0; 16];
@@ -51,14 +50,13 @@ impl About {
     }
 }
 
-/// What an entry says, apart from its place among others. The entry's hash doesn't cover it but a commitment to it: so it
-/// can be left out, and the entry still be checked.
+/// An entry's content. The entry's hash covers only a commitment to it, so the entry stays verifiable without its body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Body {
-    /// Random, so that nobody finds out by trying what was left out.
+    /// Random, so that an omitted body cannot be guessed.
     pub salt: [u8; 16],
-    /// Who of the author's people asked for it; empty where it was a program, or whoever runs the node. The author's
-    /// word for it is all that there is.
+    /// The user who requested the entry. Empty for a program or the node's operator. Only the authoring office vouches
+    /// for it.
     pub person: Box<str>,
     /// The encoded [`crate::statement::Statement`].
     #[serde(with = "serde_bytes")]
@@ -66,7 +64,7 @@ pub struct Body {
 }
 
 impl Body {
-    /// SHA-256 over salt, person and statement, the person after its length in a byte.
+    /// SHA-256 over the salt, the length of `person` (one byte), `person` and the statement.
     pub fn commitment(&self) -> [u8; 32] {
         let mut sha = Sha256::new();
         sha.update(self.salt);
@@ -76,46 +74,46 @@ impl Body {
         sha.finalize().into()
     }
 
-    /// Its size in bytes, more or less.
+    /// Its approximate size in bytes.
     pub fn size(&self) -> usize {
         self.salt.len() + self.person.len() + self.statement.len()
     }
 }
 
-/// What is left of a body that was erased: the commitment to it, so that its entry can still be checked.
+/// The commitment that replaces an erased body, so that its entry stays verifiable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erased(pub [u8; 32]);
 
-/// What an author adds to their log, apart from its position in it.
+/// An entry without its position in its author's log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// The merge rules under which it was made: [`RULES`].
     pub rules: u8,
-    /// The heads of what the author held, without the author's own previous entry; sorted.
+    /// The author's heads, without its own previous entry; sorted.
     pub parents: Vec<EntryHash>,
-    /// The author's wall clock, milliseconds since 1970. Shown to people; decides nothing but whether
-    /// a ticket had expired.
+    /// The author's wall clock, in Unix milliseconds. In validation, it decides only whether a ticket had expired and
+    /// the seniority of admins.
     pub time: i64,
-    /// What the statement is: see [`crate::statement::Statement::encode`].
+    /// The statement's kind: see [`crate::statement::Statement::encode`].
     pub kind: u16,
-    /// The event that it is about, if it is.
+    /// The event that it concerns, or [`About::NOTHING`].
     pub about: About,
-    /// Of an edit: the highest number of its operations. From 1 to [`COUNTER_STEP_MAX`] above those of all edits of
-    /// the event below it. 0 for all else.
+    /// For an edit, its highest operation number, and otherwise 0. It exceeds the counters of all ancestor edits of the
+    /// event by 1 to [`COUNTER_STEP_MAX`], or to [`LARGE_COUNTER_STEP_MAX`] from feature level 2.
     pub counter: u32,
-    /// What it says, unless that was erased.
+    /// The body, or its commitment if it was erased.
     pub body: Result<Body, Erased>,
 }
 
 impl Link {
-    /// What it counts for where sizes are bounded.
+    /// The size that counts against limits.
     ///
     /// Internal: outside the compatibility promise.
     pub fn size(&self) -> usize {
         self.bytes() + 64
     }
 
-    /// The size of what has no fixed one.
+    /// The size of its variable parts: the body and the parents.
     ///
     /// Internal: outside the compatibility promise.
     pub fn bytes(&self) -> usize {
@@ -131,22 +129,22 @@ impl Link {
     }
 }
 
-/// A link in its place: one entry of one log.
+/// One entry of one log: a [`Link`] with its position.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// Whose log.
+    /// The author and its incarnation.
     pub log: LogId,
-    /// Its place in the log, from 1.
+    /// The sequence number in the log, from 1.
     pub seq: u64,
     /// The hash of the entry before it in the log; for the first, [`first_prev`].
     pub prev: EntryHash,
-    /// What was added.
+    /// The content and the parents.
     pub link: Link,
 }
 
 impl Entry {
-    /// What identifies the entry: SHA-256 over a domain and its header in postcard, which ends with the commitment to its
-    /// body.
+    /// The entry's ID: SHA-256 over a domain separator and the postcard-encoded header, which ends with the body's
+    /// commitment.
     pub fn hash(&self) -> EntryHash {
         hash(&self.log, self.seq, &self.prev, &self.link)
     }
@@ -161,8 +159,8 @@ fn hash(log: &LogId, seq: u64, prev: &EntryHash, link: &Link) -> EntryHash {
     EntryHash(sha.finalize().into())
 }
 
-/// The `prev` of a log's first entry: the network's id, so that no entry can be replayed into another
-/// network. The founding entry itself, whose hash is that id, has zeros.
+/// The `prev` of a log's first entry. It is the network ID, so that no entry can be replayed into another network. The
+/// founding entry, whose hash is that ID, has zeros.
 pub fn first_prev(network: Option<NetworkId>) -> EntryHash {
     EntryHash(network.map_or([0; 32], |network| network.0))
 }
@@ -171,9 +169,9 @@ pub fn first_prev(network: Option<NetworkId>) -> EntryHash {
 /// hashes, over all of them and everything before.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
-    /// Whose log.
+    /// The author and its incarnation.
     pub log: LogId,
-    /// The first link's place in the log.
+    /// The first link's sequence number.
     pub first: u64,
     /// The hash of the entry before the first link.
     pub prev: EntryHash,
@@ -184,7 +182,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// The place of its last entry. A run that is not in shape may claim any place.
+    /// The last entry's sequence number. A malformed run can claim any number.
     pub fn last(&self) -> u64 {
         self.first.saturating_add(self.links.len() as u64).saturating_sub(1)
     }
@@ -203,7 +201,7 @@ impl Run {
             .collect()
     }
 
-    /// The part of it after this place in the log, if there is one.
+    /// The part after this sequence number, if there is one.
     pub(crate) fn after(mut self, seq: u64) -> Option<Self> {
         if self.first > seq {
             return Some(self);
@@ -218,7 +216,7 @@ impl Run {
         Some(self)
     }
 
-    /// Whether its shape is within the limits; says what is not.
+    /// Checks the run's format and limits, and returns the first violation.
     pub fn check_shape(&self) -> Result<(), &'static str> {
         if self.links.is_empty() || self.first == 0 {
             return Err("a run without entries");
@@ -251,7 +249,7 @@ impl Run {
         hashes: Vec<EntryHash>,
     ) -> impl Iterator<Item = (EntryHash, Entry)> {
         let Self { log, first, mut prev, links, .. } = self;
-        // In this order, so that nobody asks for the number after the last one.
+        // With `links` first, the range never advances past the last number, which could overflow.
         links.into_iter().zip(first..).zip(hashes).map(move |((link, seq), hash)| {
             let entry = Entry { log, seq, prev, link };
             prev = hash;
@@ -260,12 +258,11 @@ impl Run {
     }
 }
 
-/// A set of runs that is taken whole or not at all: what an author wrote in one step, or one chunk of
-/// anti-entropy. Because every run in it ends with a signature, a holder can always pass on what it
-/// holds (see [`crate::log`]).
+/// A set of runs that is stored whole or not at all: an author's entries from one step, or one anti-entropy chunk.
+/// Every run ends with a signature, so a node can always relay the entries that it holds (see [`crate::log::Chunks`]).
 pub type Bundle = Vec<Run>;
 
-/// Whether a bundle is within the limits, apart from its runs; says what is not.
+/// Checks the limits on a whole bundle, but not those on its runs.
 pub(crate) fn check_bundle(bundle: &[Run]) -> Result<(), &'static str> {
     let links = || bundle.iter().flat_map(|run| &run.links);
     if links().count() > ENTRIES_MAX {
@@ -288,7 +285,7 @@ impl Signer {
         Self(SigningKey::from_bytes(seed))
     }
 
-    /// The public half.
+    /// The public key, which identifies the office.
     pub fn office(&self) -> OfficeId {
         OfficeId(self.0.verifying_key().to_bytes())
     }
@@ -312,8 +309,8 @@ impl std::fmt::Debug for Signer {
     }
 }
 
-/// Checks signatures. A trait because checking is a pure function that costs more than all the rest
-/// of accepting an entry: a simulator of a thousand offices remembers the answers.
+/// Checks signatures. Verification is pure and costs more than all other work on an entry, so a simulator of a thousand
+/// offices substitutes a caching implementation.
 pub trait Verifier: Send + Sync {
     /// Whether `office` signed `hash`.
     fn verify(&self, office: &OfficeId, hash: &[u8; 32], signature: &Signature) -> bool;

@@ -1,13 +1,12 @@
-//! The causal graph: which entries are held, how they lie on each other, and what follows from that: the
-//! frontier, the heads, which entries are ancestors of which. Entries have local indices in the order in which they
-//! came, parents always before children. Leaves what entries say to others.
+//! The causal graph: the stored entries and their parents, and the frontier, heads and ancestry that follow from them.
+//! Local indexes follow the order of arrival, with parents before children. The graph does not interpret bodies.
 //!
-//! Each log is a chain; where its author signed more than one history it goes on in several (*branches*). Each entry knows
-//! how much of every branch lies below it, so that one look says whether an entry is an ancestor of another: a vector
-//! clock (C. Fidge, 1988; F. Mattern, 1989), of which each block has as much as the blocks before don't say.
+//! Each log is a chain. If its author signed several histories, it forks into several *branches*. Each entry has a
+//! vector clock over the branches (C. Fidge, 1988; F. Mattern, 1989), so an ancestry test takes one lookup. A block
+//! stores these clocks compactly.
 //!
-//! In memory are the branches and the latest entries. All others are on the disk, and at hand as long as somebody asks for
-//! them: so it doesn't matter how many there are.
+//! Only the branches and the latest entries stay in memory. Other entries are read from disk through a cache, so memory
+//! use does not grow with their number.
 
 pub mod bodies;
 mod branch;
@@ -33,10 +32,10 @@ use crate::log::graph::branch::{CHAIN, Dates};
 use crate::log::hashes::Hashes;
 use crate::log::row::{Header, Verdict};
 
-/// A log up to its last entry.
+/// One line of a frontier: the last entry of a log, or of one history of a forked log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
-    /// Which log.
+    /// The log.
     pub log: LogId,
     /// Its last sequence number.
     pub seq: u64,
@@ -44,7 +43,7 @@ pub struct Line {
     pub hash: EntryHash,
 }
 
-/// What is known of a log as a whole.
+/// A summary of one log.
 #[derive(Clone, Debug, Default)]
 struct Log {
     branches: Vec<u32>,
@@ -52,7 +51,7 @@ struct Log {
     length: u64,
 }
 
-/// What else a start needs: in [`Table::Meta`].
+/// The graph's remaining state for startup, in [`Table::Meta`].
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Stored {
     pub(super) length: Index,
@@ -66,7 +65,7 @@ pub(super) struct Stored {
 
 pub(crate) const GRAPH: &str = "graph";
 
-/// Blocks that were read: those that are asked for again stay.
+/// A block cache with two generations. A hit moves a block to the recent one.
 #[derive(Clone, Debug, Default)]
 struct Cache {
     recent: BTreeMap<u32, Arc<Block>>,
@@ -106,34 +105,36 @@ impl RecentHashes {
     }
 }
 
+/// The directed acyclic graph of a node's entries, with their bodies and verdicts.
 #[derive(Clone)]
 pub struct Graph {
-    /// Its own tables.
+    /// The graph's tables.
     pages: Pages,
     length: Index,
     /// The block of the last entry.
     last: Arc<Block>,
     cache: RefCell<Cache>,
-    /// How many blocks are at hand, and up to as many again.
+    /// The number of blocks in each generation of the cache.
     room: usize,
     hashes: Hashes,
     branches: Vec<Branch>,
     logs: BTreeMap<LogId, Log>,
-    /// Where logs fork: by sequence number the entries that follow one and the same.
+    /// For each forked log, by sequence number, the entries that share a predecessor.
     forks: BTreeMap<LogId, BTreeMap<u64, BTreeSet<Index>>>,
     /// Entries without children.
     heads: BTreeSet<Index>,
-    /// Entries that are understood, without children that are: what our own entries build upon.
+    /// The heads when deferred entries are ignored. They are the parents of the next local entry.
     tips: BTreeSet<Index>,
-    /// Entries of each kind of verdict that needs attention.
+    /// The deferred entries.
     pub deferred: BTreeSet<Index>,
+    /// The number of rejected entries.
     pub rejected: u64,
     digest: Cell<Option<Digest>>,
     /// Branches that grew since the last step.
     grown: BTreeSet<u32>,
-    /// Branches whose last entry before the block of the last one has no signature: see `bodies`.
+    /// The branches whose last entry before the last block is unsigned: see `bodies`.
     open: BTreeSet<u32>,
-    /// Bodies that were read last.
+    /// The most recently read block of bodies, with its number.
     bodies: RefCell<(u32, Arc<[Said]>)>,
 }
 
@@ -148,7 +149,7 @@ fn block_key(number: u32) -> [u8; 4] {
 }
 
 impl Graph {
-    /// An empty one. `room` says how many entries may be at hand: more is quicker, and less needs less memory.
+    /// An empty graph. `room` is the number of entries to cache, which trades memory for speed.
     pub(crate) fn new(disk: Arc<dyn Disk>, room: usize) -> Self {
         Self {
             pages: Pages::new(disk),
@@ -171,10 +172,10 @@ impl Graph {
         }
     }
 
-    /// Reads what is on the disk, which is little: see above. Which entries are deferred has to be said afterwards.
+    /// Reads the branches and the latest entries. The caller must then fill [`Self::deferred`].
     ///
     /// # Errors
-    /// What doesn't fit together.
+    /// A description of the inconsistency.
     pub(crate) fn load(&mut self, room: usize) -> Result<(), String> {
         if let Some(stored) = self.load_branches()? {
             self.index_hashes(Hashes::new(room, stored, self.length), stored);
@@ -192,6 +193,7 @@ impl Graph {
         Ok(())
     }
 
+    /// A copy of the in-memory hash index, which shares its memory.
     pub fn recent_hashes(&self) -> RecentHashes {
         RecentHashes { hashes: self.hashes.clone(), length: self.length }
     }
@@ -247,6 +249,8 @@ impl Graph {
         Ok(Some(hashes))
     }
 
+    /// The number of entries, which is also the next index.
+    #[expect(clippy::len_without_is_empty, reason = "the result is an index")]
     pub fn len(&self) -> Index {
         self.length
     }
@@ -278,7 +282,7 @@ impl Graph {
             return block;
         }
         let block = self.read(number).unwrap_or_else(|_| {
-            // What follows from it is never seen by anybody.
+            // The noted error fails the step, so no result of the placeholder becomes visible.
             self.pages.noted::<()>(Err(DiskError::damaged(Table::Entries)));
             Arc::new(Block::unreadable(number * BLOCK))
         });
@@ -286,13 +290,14 @@ impl Graph {
         block
     }
 
+    /// An entry's vertex. Panics if the index is out of range.
     pub fn node(&self, index: Index) -> At {
         let block = self.block(index / BLOCK);
         let Some(node) = block.at(index) else { unreachable!("entry {index} is missing") };
         node
     }
 
-    /// The last entry's block is full: it goes to the disk, and a new one begins.
+    /// Stores the full last block, and starts a new one.
     fn turn(&mut self) {
         let number = self.last_block();
         let full = std::mem::replace(&mut self.last, Arc::new(Block::new(self.length)));
@@ -301,10 +306,10 @@ impl Graph {
         self.bind(number);
     }
 
-    /// What is to be stored since the last step.
+    /// The rows to commit since the last call.
     ///
     /// # Errors
-    /// Why nothing must be, as something could not be read.
+    /// A failed read, after which nothing may be committed.
     pub fn save(&mut self) -> Result<Vec<Write>, DiskError> {
         if !self.grown.is_empty() {
             let number = self.last_block();
@@ -341,35 +346,38 @@ impl Graph {
         found.filter(|at| *at < self.length).find(|at| self.node(*at).hash.0.starts_with(prefix))
     }
 
+    /// An entry's local index, if it is stored.
     pub fn index(&self, hash: &EntryHash) -> Option<Index> {
         self.find(&hash.0)
     }
 
-    /// The entry whose hash begins so.
+    /// The entry whose hash has this prefix.
     pub fn index_by_prefix(&self, prefix: &[u8; 16]) -> Option<Index> {
         self.find(prefix)
     }
 
-    /// The first entries of the histories of a log that part at this place.
+    /// The first entries of the histories that fork at this sequence number.
     pub fn histories_at(&self, log: &LogId, seq: u64) -> Vec<Index> {
         let at = self.forks.get(log).and_then(|forks| forks.get(&seq));
         at.into_iter().flatten().copied().collect()
     }
 
-    /// How many histories all logs have.
+    /// The number of branches in all logs.
     pub fn histories(&self) -> usize {
         self.branches.len()
     }
 
-    /// How long a log is, along its longest branch.
+    /// The length of a log's longest history.
     pub(crate) fn length(&self, log: &LogId) -> u64 {
         self.logs.get(log).map_or(0, |log| log.length)
     }
 
+    /// The log that contains an entry.
     pub fn log_of(&self, node: &Node) -> LogId {
         self.branches[node.branch as usize].log
     }
 
+    /// The key that wrote an entry.
     pub fn author(&self, at: Index) -> OfficeId {
         self.log_of(&self.node(at)).author
     }
@@ -382,12 +390,12 @@ impl Graph {
         }
     }
 
-    /// The lowest place at which a log forks.
+    /// The lowest sequence number at which a log forks.
     pub fn first_fork(&self, log: &LogId) -> Option<u64> {
         self.forks.get(log)?.first_key_value().map(|it| *it.0)
     }
 
-    /// The places at which logs fork.
+    /// Each fork's log and sequence number.
     pub fn forks(&self) -> impl Iterator<Item = (LogId, u64)> {
         self.forks.iter().flat_map(|(log, at)| at.keys().map(|seq| (*log, *seq)))
     }
@@ -396,7 +404,7 @@ impl Graph {
         self.forks.contains_key(log)
     }
 
-    /// Where what an entry builds upon is, if all of it is here: the one before it in its log comes first.
+    /// The indexes of an entry's parents, if all are stored. Its predecessor in its log comes first.
     pub(crate) fn parents_of(
         &self,
         seq: u64,
@@ -413,12 +421,12 @@ impl Graph {
         logs.flat_map(|(_, log)| &log.branches).copied()
     }
 
-    /// The last entries of an office's logs: all that it wrote is below them.
+    /// The last entry of each of a key's branches. With their ancestors, they include all of its entries.
     pub fn last_of(&self, office: OfficeId) -> impl Iterator<Item = Index> {
         self.branches_of(office).map(|branch| self.branches[branch as usize].last)
     }
 
-    /// All that an office wrote, history by history.
+    /// All entries of a key, branch by branch.
     pub fn entries_of(&self, office: OfficeId) -> impl Iterator<Item = Index> {
         self.branches_of(office).flat_map(move |branch| {
             let chains = 0..=self.branches[branch as usize].count / CHAIN;
@@ -426,7 +434,7 @@ impl Graph {
         })
     }
 
-    /// Whether another entry follows this one in its log already; if there is none before it, whether the log has begun.
+    /// Whether `prev` already has a successor in its log. Without `prev`, whether the log has an entry.
     pub(crate) fn is_followed(&self, log: &LogId, prev: Option<Index>) -> bool {
         match prev.map(|prev| self.node(prev)) {
             Some(prev) => self.branches[prev.branch as usize].count != prev.nth + 1,
@@ -441,14 +449,14 @@ impl Graph {
         heads
     }
 
-    /// What an entry of ours builds upon.
+    /// The parents of the next local entry: the heads when deferred entries are ignored.
     pub fn tips(&self) -> impl Iterator<Item = Index> {
         self.tips.iter().copied()
     }
 
     // ---- Adding entries ----
 
-    /// Adds an entry whose parents are here; the one before it in the log is the first of them.
+    /// Adds an entry whose parents are stored. Its predecessor in its log must be the first parent.
     pub fn append(&mut self, header: &Header, parents: Box<[Index]>) -> Index {
         if self.last.len() == BLOCK {
             self.turn();
@@ -506,9 +514,9 @@ impl Graph {
         index
     }
 
-    /// Remembers where several entries follow one.
+    /// Records a fork if several entries follow `prev`.
     fn note_fork(&mut self, log: LogId, seq: u64, prev: Option<Index>, new: Index) {
-        // They are the first of their branches, or come right after it in its own.
+        // Each either starts a branch, or follows `prev` in its branch.
         let branches = self.logs[&log].branches.iter().map(|it| &self.branches[*it as usize]);
         let firsts = branches.filter(|it| it.seq == seq && it.after == prev).map(|it| it.first);
         let next = prev.and_then(|prev| {
@@ -521,7 +529,7 @@ impl Graph {
         }
     }
 
-    /// An entry counts for something else than before.
+    /// Changes an entry's verdict.
     pub fn set_verdict(&mut self, index: Index, verdict: Verdict) {
         let before = self.node(index).verdict;
         let number = index / BLOCK;
@@ -540,7 +548,7 @@ impl Graph {
             Verdict::Accepted => {}
         }
         self.count(index, verdict);
-        // What builds upon it was not understood either, and is not yet.
+        // Its descendants are still deferred, so it becomes a tip.
         if before == Verdict::Deferred {
             self.build_upon(index);
         }
@@ -554,7 +562,7 @@ impl Graph {
         }
     }
 
-    /// An entry that is understood is built upon, and its parents only through it.
+    /// Makes an entry a tip in place of its parents, unless it is deferred.
     fn build_upon(&mut self, index: Index) {
         let node = self.node(index);
         if node.verdict != Verdict::Deferred {
@@ -565,14 +573,14 @@ impl Graph {
         }
     }
 
-    // ---- What lies below what ----
+    // ---- Ancestry ----
 
-    /// How many entries of a branch are below this one, or are it.
+    /// One component of an entry's vector clock.
     fn knows(&self, at: Index, branch: u32) -> u32 {
         self.block(at / BLOCK).knows(at, branch)
     }
 
-    /// Whether `old` is an ancestor of one of these, or is one.
+    /// Whether `old` is one of these entries or an ancestor of one.
     pub fn is_ancestor(&self, old: Index, tips: &[Index]) -> bool {
         if tips.iter().all(|tip| *tip < old) {
             return false;
@@ -581,7 +589,8 @@ impl Graph {
         tips.iter().any(|tip| self.knows(*tip, node.branch) > node.nth)
     }
 
-    /// Of what was said of one thing what stands: it counts, and nothing else that counts was said over it.
+    /// The current values of a multi-value register: those whose entries are accepted and have no accepted descendant
+    /// in `said`.
     pub fn standing<'a, T>(&self, said: &'a BTreeMap<Index, T>) -> Vec<&'a T> {
         let counts = |it: &(&Index, &T)| self.node(*it.0).verdict == Verdict::Accepted;
         let said: Vec<(&Index, &'a T)> = said.iter().filter(counts).collect();
@@ -590,7 +599,7 @@ impl Graph {
         said.iter().filter(|it| is_last(*it.0)).map(|it| it.1).collect()
     }
 
-    /// What is below these, or is one of them.
+    /// The vector clock of these entries and their ancestors.
     pub fn clock(&self, heads: impl IntoIterator<Item = Index>) -> Clock {
         let mut clock = Clock::new();
         for head in heads {
@@ -599,12 +608,12 @@ impl Graph {
         clock
     }
 
-    /// All that is held.
+    /// The vector clock of all stored entries.
     pub fn now(&self) -> Clock {
         (0..).zip(self.branches.iter().map(|branch| branch.count)).collect()
     }
 
-    /// Those that a clock counts, without children that it counts.
+    /// The heads among the entries in a clock.
     pub fn heads_of(&self, clock: &Clock) -> Vec<Index> {
         let last = |(branch, count): (&u32, &u32)| self.nth(*branch, count.checked_sub(1)?);
         let last: Vec<Index> = clock.iter().filter_map(last).collect();
@@ -618,13 +627,13 @@ impl Graph {
         last.into_iter().filter(|at| !covered.contains(&self.node(*at).branch)).collect()
     }
 
-    /// Whether an entry is among those that a clock counts.
+    /// Whether a clock includes an entry.
     pub fn is_in(&self, at: Index, clock: &Clock) -> bool {
         let node = self.node(at);
         clock.get(&node.branch).is_some_and(|count| *count > node.nth)
     }
 
-    /// The first entry of an office, in each of its histories, that has this one below it or is it.
+    /// In each of a key's histories, the first entry that is `at` or descends from it.
     pub fn first_descendant(&self, office: OfficeId, at: Index) -> impl Iterator<Item = Index> {
         let (branch, nth) = {
             let node = self.node(at);
@@ -642,7 +651,8 @@ impl Graph {
                 }
             }
             let first = self.nth(own, before)?;
-            // Which history goes on in a branch and which begins one is a matter of what came first.
+            // The order of arrival decides which history continues a branch and which starts one, and must not affect
+            // the result.
             let node = self.node(first);
             let before = node.parents.first().filter(|_| node.seq > 1);
             before.is_none_or(|it| !knows(*it)).then_some(first)
@@ -676,7 +686,7 @@ impl Graph {
         lines
     }
 
-    /// What was asked for of that which was held when there were `end` entries: each log from a sequence number on.
+    /// Resolves a request for logs, each from a sequence number on, within the first `end` entries.
     pub(crate) fn wanted(&self, from: &[(LogId, u64)], end: Index) -> Wanted {
         let mut wanted = Wanted { first: end, end: end.min(self.length), from: Clock::new() };
         for (log, seq) in from {
@@ -693,24 +703,24 @@ impl Graph {
     }
 }
 
-/// What a peer wants of the local log.
+/// The part of the local log that a peer requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
-    /// Nothing before this index.
+    /// The lowest index.
     pub(super) first: Index,
-    /// And nothing from this one on.
+    /// The exclusive upper bound on indexes.
     pub(super) end: Index,
-    /// Of each branch the entries from here on.
+    /// The first requested position in each branch.
     pub(super) from: Clock,
 }
 
 impl Wanted {
-    /// Whether nothing is.
+    /// Whether no entry is requested.
     pub fn is_empty(&self) -> bool {
         self.from.is_empty()
     }
 
-    /// Forgets one of the logs.
+    /// Drops one branch from the request. The simulator uses this to inject a fault.
     pub fn skip_one(&mut self) {
         self.from.pop_first();
     }

@@ -1,6 +1,5 @@
-//! Finding entries by their hashes. Those that came last are at hand; when there are too many, they go to the disk by the
-//! beginning of their hashes, so that neighbours go together: each costs a fraction of a page, and no step has to write
-//! many.
+//! The index from hashes to entries. Recent entries are in memory. The excess is flushed in hash order, so that
+//! adjacent hashes share a write: each costs a fraction of a page, and no step writes many pages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,25 +9,25 @@ use fasti_base::ids::EntryHash;
 
 use crate::log::block::Index;
 
-/// What a row in [`Table::Hashes`] has of each entry: four bytes of its hash after the two that are the key, and its index.
+/// The bytes per entry in a row of [`Table::Hashes`]: the four hash bytes after the two-byte key, and the index.
 const PLACE: usize = 8;
 
-/// See above.
+/// The in-memory part of the index, and the progress of flushing it.
 #[derive(Clone, Debug)]
 pub(crate) struct Hashes {
     /// By the hash's first byte. Clones share these maps, and a write copies only the one that it changes.
     young: BTreeMap<u8, Arc<BTreeMap<EntryHash, Index>>>,
     /// The number of entries in `young`.
     count: usize,
-    /// How many of them may be at hand.
+    /// The maximum for `count` after a save.
     room: usize,
-    /// Where in the order of hashes the next ones go.
+    /// The next two-byte prefix to flush.
     next: u32,
     /// All entries before this one are on the disk.
     stored: Index,
-    /// And all before this one, once the present round is over.
+    /// All entries before this one are on the disk once the current round of flushing ends.
     round: Index,
-    /// Whether any is.
+    /// Whether any entry is on the disk.
     is_used: bool,
     /// Whether the present round must end with the next save. Each start begins a new round, so on a node that is
     /// restarted often none would end, and each start would read more entries.
@@ -40,7 +39,7 @@ fn bucket(hash: &EntryHash) -> [u8; 2] {
 }
 
 impl Hashes {
-    /// After a start all entries from `stored` on have to be added again.
+    /// After a start, the caller must add all entries from `stored` on again.
     pub(crate) fn new(room: usize, stored: Index, length: Index) -> Self {
         let is_used = stored > 0;
         let is_overdue = length.saturating_sub(stored) as usize > room;
@@ -69,7 +68,7 @@ impl Hashes {
         self.young.range(first.0[0]..).flat_map(move |(_, shard)| shard.range(first..))
     }
 
-    /// The entries whose hashes may begin so, with 6 bytes at least.
+    /// The entries whose hashes may have this prefix, which must be at least 6 bytes long.
     pub(crate) fn find(&self, pages: &Pages, prefix: &[u8]) -> Vec<Index> {
         let mut first = EntryHash([0; 32]);
         first.0[..prefix.len()].copy_from_slice(prefix);
@@ -84,7 +83,7 @@ impl Hashes {
         found
     }
 
-    /// Puts some on the disk if there are too many; `length` is how many entries there are.
+    /// Flushes the excess entries. `length` is the graph's entry count.
     pub(crate) fn save(&mut self, pages: &mut Pages, length: Index) {
         while self.count > self.room || self.is_overdue {
             let mut first = EntryHash([0; 32]);
@@ -103,7 +102,7 @@ impl Hashes {
             for (hash, at) in shard.extract_if(first..=last, |_, _| true) {
                 self.count -= 1;
                 let place = [&hash.0[2..6], &at.to_be_bytes()].concat();
-                // It may have been there before a restart.
+                // It may have been flushed before a restart.
                 if !row.chunks_exact(PLACE).any(|it| it == place) {
                     row.extend(place);
                 }

@@ -1,4 +1,4 @@
-//! Reading entries beside the core: on any thread, and from any disk.
+//! Reads entries without a [`Replica`](crate::replica::Replica), on any thread and from any disk.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,10 +13,10 @@ use crate::log::graph::bodies::{self, Said};
 use crate::log::graph::{Branch, GRAPH, Stored, Wanted};
 use crate::log::row::{Row, Verdict};
 
-/// Blocks that are at hand: entries build upon those shortly before them.
+/// The number of cached blocks. An entry's parents are usually shortly before it.
 const BLOCKS: usize = 64;
 
-/// The entries of a disk, by their local indices. They stay where they are, so the disk may change meanwhile.
+/// Reads a disk's entries by local index. Indexes are stable, so the disk may change between reads.
 pub struct Entries<'a> {
     disk: &'a dyn Disk,
     blocks: BTreeMap<u32, Arc<Block>>,
@@ -24,10 +24,10 @@ pub struct Entries<'a> {
     logs: BTreeMap<u32, LogId>,
 }
 
-/// How many entries a disk holds.
+/// The number of entries on a disk.
 ///
 /// # Errors
-/// [`DiskError`]; likewise for all that follow.
+/// [`DiskError`]
 pub fn count(disk: &dyn Disk) -> Result<u32, DiskError> {
     let stored: Option<Stored> = read(disk, Table::Meta, GRAPH.as_bytes())?;
     Ok(stored.map_or(0, |it| it.length))
@@ -41,13 +41,13 @@ pub fn replaced_bodies(disk: &dyn Disk) -> Result<u64, DiskError> {
 /// An entry of the local log, by its index.
 ///
 /// # Errors
-/// [`DiskError`]; also where there is none.
+/// [`DiskError`], also if the entry does not exist.
 pub fn row(disk: &dyn Disk, index: u32) -> Result<Row, DiskError> {
     Entries::new(disk).row(index)
 }
 
 impl Wanted {
-    /// All of the local log that has one of these indices.
+    /// All entries in a range of local indexes.
     ///
     /// # Errors
     /// [`DiskError`]
@@ -67,10 +67,12 @@ impl<'a> Entries<'a> {
         Self { disk, blocks: BTreeMap::new(), bodies: None, logs: BTreeMap::new() }
     }
 
+    /// An entry's vertex in the causal graph.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn node(&mut self, at: Index) -> Result<At, DiskError> {
         let number = at / BLOCK;
-        // The last one may have grown.
+        // The last block may have grown since it was cached.
         if let Some(node) = self.blocks.get(&number).and_then(|it| Arc::clone(it).at(at)) {
             return Ok(node);
         }
@@ -84,7 +86,7 @@ impl<'a> Entries<'a> {
         block.at(at).ok_or_else(damaged)
     }
 
-    /// Whether a clock counts an entry.
+    /// Whether a clock includes an entry.
     ///
     /// Internal: outside the compatibility promise.
     pub fn is_in(&mut self, at: Index, clock: &Clock) -> Result<bool, DiskError> {
@@ -92,13 +94,13 @@ impl<'a> Entries<'a> {
         Ok(clock.get(&node.branch).is_some_and(|count| *count > node.nth))
     }
 
-    /// Whether an entry is of one of these branches, and not before this place in it.
+    /// Whether an entry is in one of these branches, at or after the given position.
     pub(crate) fn is_from(&mut self, at: Index, from: &Clock) -> Result<bool, DiskError> {
         let node = self.node(at)?;
         Ok(from.get(&node.branch).is_some_and(|first| *first <= node.nth))
     }
 
-    /// An entry's name and what became of it; none where there is no such entry.
+    /// An entry's hash and verdict. `None` if the entry does not exist.
     pub fn verdict(&mut self, index: u32) -> Result<Option<(EntryHash, Verdict)>, DiskError> {
         if index >= count(self.disk)? {
             return Ok(None);
@@ -133,17 +135,17 @@ impl<'a> Entries<'a> {
             if let Some(row) = self.disk.get(Table::Young, &at.to_be_bytes())? {
                 return decoded(Table::Young, &row);
             }
-            // Just now it may have gone to where it was looked for before.
+            // A concurrent commit may have just moved it into the block's row.
             if self.disk.get(Table::Bodies, &number.to_be_bytes())?.is_none() {
                 return Err(damaged());
             }
         }
     }
 
-    /// An entry with what became of it.
+    /// An entry with its signature and verdict.
     ///
     /// # Errors
-    /// Also where there is none.
+    /// [`DiskError`], also if the entry does not exist.
     pub fn row(&mut self, index: u32) -> Result<Row, DiskError> {
         let node = self.node(index)?;
         let Said { signature, about, body } = self.said(index)?;

@@ -1,48 +1,48 @@
-//! An entry as a node holds it: with what became of it.
+//! Stored entries and their verdicts.
 
 use fasti_base::ids::{EntryHash, LogId};
 use serde::{Deserialize, Serialize};
 
 use crate::log::entry::{Entry, Link, Signature};
 
-/// What became of an entry.
+/// The result of validating an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
-    /// It counts.
+    /// It takes effect.
     Accepted,
-    /// It was made under rules or of a kind that this version doesn't know, or after such an entry.
-    /// Held and passed on; read again by the next version.
+    /// This release does not know its rules or its kind, or an ancestor is deferred. It is stored and relayed, and
+    /// validated again after an upgrade.
     Deferred,
-    /// It is properly signed but counts for nothing, which every node finds alike. Held and passed on, so that nobody's
-    /// log has a hole.
+    /// It is correctly signed but has no effect, on every node alike. It is stored and relayed, so that no log has a
+    /// gap.
     Rejected(Rejection),
 }
 
 impl Verdict {
-    /// Whether an entry can't count, whatever else is held.
+    /// Whether the entry stays rejected regardless of other entries.
     pub(crate) fn is_void(self) -> bool {
         matches!(self, Self::Rejected(Rejection::Malformed | Rejection::Misnumbered))
     }
 }
 
-/// Why an entry counts for nothing.
+/// Why an entry was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Rejection {
-    /// The body can't be read, or is not as this program writes it.
+    /// The body is undecodable or not canonical.
     Malformed,
-    /// The author was not a member when writing it, or may not write.
+    /// The author was not a member, or lacked the required role.
     NotAllowed,
-    /// It removes nobody, or is about a resource that was not known.
+    /// It concerns an office or a resource that its ancestors do not know.
     NoEffect,
     /// Another founding entry.
     SecondFounding,
-    /// The ticket was unknown, expired, used, revoked or not proved; or the new key was.
+    /// The ticket was unknown, expired, used, revoked or unproved, or the new key was invalid.
     BadAdmission,
-    /// Its author was removed, and whoever did that had not seen it: see [`crate::statement::Remove`].
+    /// Its author was removed, and the entry is not an ancestor of the removal: see [`crate::statement::Remove`].
     Removed,
-    /// The number of its operations is none that it could have: so nothing follows from it, whatever it says.
+    /// Its operation counter is impossible, so it has no effect regardless of its body.
     Misnumbered,
-    /// What was said there of its event was erased: see [`crate::statement::Erase`].
+    /// Its event was erased: see [`crate::statement::Erase`].
     Erased,
 }
 
@@ -51,7 +51,7 @@ pub enum Rejection {
 pub struct Release(u16, u16, u16);
 
 impl Release {
-    /// The one that runs.
+    /// The running release.
     pub const THIS: Self = Self(
         number(env!("CARGO_PKG_VERSION_MAJOR")),
         number(env!("CARGO_PKG_VERSION_MINOR")),
@@ -71,36 +71,45 @@ const fn number(digits: &str) -> u16 {
 pub struct Row {
     /// The entry's hash.
     pub hash: EntryHash,
-    /// The author's signature over it. The entries inside a run have none: the next signed entry of
-    /// the same log speaks for them.
+    /// The author's signature. Entries inside a run have none, because the next signed entry of the same log covers
+    /// them.
     pub signature: Option<Signature>,
-    /// What became of it.
+    /// The current result of validation.
     pub verdict: Verdict,
     /// The entry.
     pub entry: Entry,
 }
 
-/// What the graph takes of an entry.
+/// The fields of an entry that the graph stores.
 #[derive(Clone, Copy, Debug)]
 pub struct Header {
+    /// See [`Entry::hash`].
     pub hash: EntryHash,
+    /// See [`Entry::log`].
     pub log: LogId,
+    /// See [`Entry::seq`].
     pub seq: u64,
+    /// See [`Link::time`].
     pub time: i64,
+    /// See [`Link::rules`].
     pub rules: u8,
+    /// See [`Link::kind`].
     pub kind: u16,
+    /// See [`Link::counter`].
     pub counter: u32,
+    /// The entry's first verdict.
     pub verdict: Verdict,
 }
 
 impl Header {
+    /// The header of an entry with this hash and verdict.
     pub fn of(hash: EntryHash, entry: &Entry, verdict: Verdict) -> Self {
         let Entry { log, seq, link, .. } = entry;
         let Link { rules, time, kind, counter, .. } = *link;
         Self { hash, log: *log, seq: *seq, time, rules, kind, counter, verdict }
     }
 
-    /// Of an entry that counts and says nothing, in this place.
+    /// An accepted placeholder at this position, for tests.
     #[cfg(any(test, feature = "testing"))]
     pub fn bare(hash: EntryHash, log: LogId, seq: u64) -> Self {
         let verdict = Verdict::Accepted;

@@ -1,5 +1,5 @@
-//! What this office writes: in which log, with which salts, and what of it waits for a signature. The entries of a step
-//! share one. Leaves to the replica what they say and where they stand.
+//! The state for writing local entries: the current log, the salts, and the entries that await a signature. The entries
+//! of one step share a signature. The replica chooses their statements and parents.
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};
@@ -8,32 +8,34 @@ use sha2::{Digest as _, Sha256};
 use crate::log::entry::{Entry, Run, Signature, Signer, first_prev};
 use crate::log::graph::{Graph, Index};
 
-/// Own entries that wait for a signature are signed at this many bytes, so that no run outgrows a
-/// chunk; a signature per 64 kB costs nothing.
+/// Pending entries are signed at this size, so that no run outgrows a chunk. One signature per 64 kB is negligible.
 const RUN_BYTES_MAX: usize = 64 * 1024;
 
 /// The name in [`Table::Meta`] of the incarnation under which this node writes.
 pub const INCARNATION: &str = "incarnation";
 
+/// This node's key, its current log and its unsigned entries.
 #[derive(Clone)]
 pub struct Writer {
+    /// The office's secret key.
     pub signer: Signer,
     /// The signer's office, except in a replica that only reads.
     pub(crate) office: OfficeId,
-    /// The log that we write.
+    /// This node's main log.
     pub own: Option<LogId>,
-    /// The log in which was written last what somebody wrote who did not know all of it.
+    /// The log of the last entry from [`append_to_branch`](crate::replica::Replica::append_to_branch).
     pub aside: Option<Incarnation>,
-    /// When this node was opened: wall clock, milliseconds since 1970.
+    /// When this node was opened, in Unix milliseconds.
     pub(crate) opened: i64,
-    /// Entries of ours that were written since then, and not here: another node has our key.
+    /// The number of this office's entries written elsewhere since then. Any such entry means that another node has the
+    /// key.
     pub elsewhere: u64,
-    /// What salts are made of: secret, and of this start alone.
+    /// The seed and counter for salts. The seed is secret, and unique to this start.
     salts: ([u8; 32], u64),
     /// Entries that have no signature yet.
     unsigned: Vec<(Index, Entry)>,
     unsigned_bytes: usize,
-    /// Signed since the last step: to be pushed.
+    /// The runs signed since the last step, to be pushed.
     fresh: Vec<Run>,
 }
 
@@ -57,13 +59,12 @@ impl Writer {
         self.office
     }
 
-    /// The log that we write; a new incarnation if there is none yet, or if the one we wrote has two
-    /// histories.
+    /// This node's main log. Starts a new incarnation if there is none yet, or if the current one has forked.
     pub(crate) fn own_log(&mut self, graph: &Graph, pages: &mut Pages) -> LogId {
         match self.own {
             Some(own) if !graph.is_forked(&own) => own,
             _ => {
-                // Never the same again: an office may come to sign two histories more than once.
+                // A new random value each time, because an office can fork more than once.
                 let [a, b, c, d, e, f, g, h, ..] = self.salt();
                 let incarnation = Incarnation(u64::from_be_bytes([a, b, c, d, e, f, g, h]));
                 let own = LogId { author: self.office(), incarnation };
@@ -83,7 +84,7 @@ impl Writer {
         salt
     }
 
-    /// An entry that was appended waits for its signature.
+    /// Queues an appended entry for signing.
     pub(crate) fn add(&mut self, at: Index, entry: Entry, graph: &mut Graph) {
         self.unsigned_bytes += entry.link.size();
         self.unsigned.push((at, entry));
@@ -92,7 +93,7 @@ impl Writer {
         }
     }
 
-    /// Signs what was written and not yet signed.
+    /// Signs the pending entries as one run.
     pub(crate) fn seal(&mut self, graph: &mut Graph) {
         let entries = std::mem::take(&mut self.unsigned);
         self.unsigned_bytes = 0;
@@ -104,13 +105,13 @@ impl Writer {
         self.fresh.push(Run { log, first: seq, prev, links, signature });
     }
 
-    /// What was signed since this was asked last.
+    /// The runs signed since the last call.
     pub(crate) fn take_fresh(&mut self) -> Vec<Run> {
         std::mem::take(&mut self.fresh)
     }
 
-    /// Others may hold entries of ours that we lack, after a restore; but none that is younger than this start. Whether this
-    /// is the first of those.
+    /// Counts a received entry of this office that is newer than this start, and returns whether it is the first. After
+    /// a restore, peers can hold entries that this node lacks, but only older ones.
     pub(crate) fn is_first_elsewhere(&mut self, entry: &Entry) -> bool {
         let elsewhere = entry.log.author == self.office() && entry.link.time > self.opened;
         self.elsewhere += u64::from(elsewhere);
@@ -118,7 +119,7 @@ impl Writer {
     }
 }
 
-/// Where the next entry of a log stands: its number, and the entry before it.
+/// The sequence number and `prev` of a log's next entry.
 pub(crate) fn next_place(graph: &Graph, network: NetworkId, log: &LogId) -> (u64, EntryHash) {
     match graph.last(log) {
         Some(last) => (last.seq + 1, last.hash),

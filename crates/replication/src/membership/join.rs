@@ -1,5 +1,5 @@
-//! What is said while an office joins: what the newcomer sends with its ticket, and what the sponsor answers.
-//! Leaves the stream to `net`, and whether to admit to `machine`.
+//! The join protocol's messages: a newcomer's request with its ticket, and the sponsor's response. `fasti-net` owns the
+//! stream, and `fasti-core` decides whether to admit.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::statement::{Admit, Role};
 
-/// What a newcomer sends.
+/// The request of `/fasti/join/1`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
     /// To be written by the sponsor.
@@ -49,7 +49,7 @@ impl From<JoinRequest> for JoinRequestV2 {
     }
 }
 
-/// The answer: all members and where each says it can be reached, or why not.
+/// The sponsor's response: all members with their announced addresses, or the reason for refusal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinAnswer(pub Result<BTreeMap<OfficeId, Vec<String>>, String>);
 
@@ -65,15 +65,15 @@ pub struct Admitted {
 }
 
 impl JoinRequest {
-    /// As it goes over the wire.
+    /// Encodes the request for the wire.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// From the wire.
+    /// Decodes a request.
     ///
     /// # Errors
-    /// Bytes that are no request.
+    /// If the bytes are not exactly one request.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         exactly(bytes)
     }
@@ -94,15 +94,15 @@ impl JoinAnswer {
         Ok((answer, (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?))
     }
 
-    /// As it goes over the wire.
+    /// Encodes the response without an [`Admitted`].
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// From the wire.
+    /// Decodes a response without an [`Admitted`].
     ///
     /// # Errors
-    /// Bytes that are no answer.
+    /// If the bytes are not exactly one response.
     pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
         exactly(bytes)
     }

@@ -1,15 +1,17 @@
-//! Which removals count, and what of a removed member's entries does. What else a statement about membership counts for
-//! follows from what is below it; this follows from all removals that are held, whatever came first:
+//! Decides which removals are effective, and which entries of a removed member stay accepted. Other membership
+//! statements depend on their ancestors. This decision depends on all stored removals, but not on their order of
+//! arrival:
 //!
-//! - Of what a removed member wrote, an entry counts if a removal that counts had it below itself: whoever removed knew
-//!   it. All else is *cut*, whether it was written before or after: nobody can tell.
-//! - Whom a removed member admitted on somebody else's invitation stays: the ticket proves that he was meant.
-//! - Removals are decided one after the other: the more senior admin's first, but each after those below it. One that is
-//!   cut by what was decided before doesn't count.
+//! - A removed member's entry stays accepted if it is an ancestor of an effective removal, so that the remover knew it.
+//!   All others are *cut*, because nodes cannot tell whether they were written before or after the removal.
+//! - An office that a removed member admitted with another admin's ticket stays, because the ticket proves the
+//!   invitation.
+//! - Removals are decided one at a time: the most senior admin's first, but each after its ancestors. A removal that an
+//!   earlier decision cuts is not effective.
 //!
-//! So one admin always remains, however they remove each other: the one whose removal was decided last. His own
-//! would have been decided before, and then his last removal would have to be below it, and would have
-//! been decided before that. (No admin removes himself.)
+//! One admin therefore always remains, however admins remove each other: the author of the last removal decided. A
+//! removal of that admin would have been decided earlier. Its own removal would then have to be an ancestor of that
+//! one, and would have been decided earlier still. (No admin can remove itself.)
 //!
 //! Demotions are decided in the same sequence, and `roles` applies them. So are key replacements: each removes the keys that
 //! its office has when its turn comes.
@@ -24,13 +26,13 @@ use crate::membership::roles::Rank;
 use crate::membership::roster::{Context, Proposal, Roster};
 use crate::statement::Statement;
 
-/// What is said of membership, in the order in which it came, whether it counts or not.
+/// Membership statements in order of arrival, accepted or not.
 pub(crate) type Statements = [(Index, Statement)];
 
 /// The effective removals, demotions and replacements, with the keys that each replacement revokes.
 type Effective = BTreeMap<Index, Vec<OfficeId>>;
 
-/// The roster that all of it comes to.
+/// The roster that results from these statements.
 pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
     let removals: Vec<&(Index, Statement)> =
         statements.iter().filter(|(_, statement)| statement.revokes()).collect();
@@ -62,7 +64,7 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
         while let Some(at) = first(&mut open.iter().filter(|it| is_below(it.1, next))) {
             next = at;
         }
-        // What is below it and was not decided before counts for nothing.
+        // Undecided removals among its ancestors never become effective.
         decided.extend(removals.iter().map(|it| it.0).filter(|at| is_below(*at, next)));
         decided.insert(next);
         let revoked = match removals.iter().find(|(at, _)| *at == next) {
@@ -83,7 +85,7 @@ pub(crate) fn decide(context: &Context<'_>, statements: &Statements) -> Roster {
     }
 }
 
-/// The roster, as far as it was found which removals count.
+/// The roster, given the removals decided so far.
 fn fold(context: &Context<'_>, statements: &Statements, counting: &Effective) -> Roster {
     let mut roster = Roster::default();
     for (at, statement) in statements.iter().filter(|(at, _)| counting.contains_key(at)) {
@@ -117,8 +119,7 @@ fn fold(context: &Context<'_>, statements: &Statements, counting: &Effective) ->
     roster
 }
 
-/// When a removal is decided: admins' come first, by how senior their authors are. None if its author may
-/// not remove.
+/// A removal's priority: admins come first, by seniority. `None` if its author may not write it.
 fn rank(
     context: &Context<'_>,
     roster: &Roster,
@@ -128,12 +129,12 @@ fn rank(
     let node = context.graph.node(at);
     let proposal = proposal(context, &node, statement);
     roster.judge_held(context, &proposal, at).ok()?;
-    // Who leaves has no say in which admin stays: not even by which removals it leaves on top of.
+    // A non-admin that leaves must not influence which admin stays, not even through its choice of ancestors.
     let is_admin = roster.is_admin(context.graph, &proposal);
     Some((!is_admin, roster.rank(context.graph, &proposal)?))
 }
 
-/// A statement that is held, with its place.
+/// The [`Proposal`] for a stored entry.
 pub(crate) fn proposal<'a>(
     context: &Context<'_>,
     node: &'a Node,

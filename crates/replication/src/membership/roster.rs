@@ -16,18 +16,20 @@ use crate::log::graph::{Clock, Graph, Index};
 use crate::membership::roles::{Rank, Roles, Viewpoint};
 use crate::statement::{Amend, Invite, Role, Statement, WRITERS};
 
-/// Who is or was a member.
+/// A current or former member's key.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Member {
+    /// The office's current name.
     pub name: String,
+    /// The current roles, sorted.
     pub roles: Vec<Role>,
-    /// The entries that admitted it, by hash, with what each gives: more than one if two sponsors did so
-    /// without knowing of each other.
+    /// The entries that admitted it, by hash. There are several if sponsors admitted it concurrently.
     admissions: BTreeMap<EntryHash, Admission>,
     /// New names, by their entries' depth and hash. The last one applies.
     renames: BTreeMap<(u32, EntryHash), (Index, String)>,
     /// The entries that removed it.
     pub removals: BTreeMap<EntryHash, Removal>,
+    /// Whether another office was admitted concurrently with the same ticket.
     pub shared_ticket: bool,
 }
 
@@ -36,15 +38,18 @@ struct Admission {
     at: Index,
     name: String,
     roles: Vec<Role>,
-    /// Whose key it succeeds.
+    /// The key that it succeeds.
     predecessor: Option<OfficeId>,
 }
 
-/// A removal that counts.
+/// An effective removal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Removal {
+    /// The removing entry.
     pub at: Index,
+    /// That entry's author.
     pub by: OfficeId,
+    /// That entry's time, in Unix milliseconds.
     pub time: i64,
 }
 
@@ -54,12 +59,12 @@ impl Member {
         self.admissions.values().next().map_or("", |first| &first.name)
     }
 
-    /// The first of the entries that removed it, as their authors' clocks have it.
+    /// Its earliest removal, by the authors' clocks.
     pub fn removal(&self) -> Option<&Removal> {
         self.removals.values().min_by_key(|it| (it.time, it.by))
     }
 
-    /// Where it was admitted.
+    /// The entries that admitted it.
     pub fn admissions(&self) -> impl Iterator<Item = Index> {
         self.admissions.values().map(|admission| admission.at)
     }
@@ -67,7 +72,7 @@ impl Member {
 
 #[derive(Clone, Debug, Default)]
 struct TicketState {
-    /// The entries that promised it, by hash.
+    /// The invitations for this ticket, by entry hash.
     invites: BTreeMap<EntryHash, Promise>,
     used_by: BTreeSet<OfficeId>,
     used_at: Vec<Index>,
@@ -77,21 +82,22 @@ struct TicketState {
 struct Promise {
     at: Index,
     by: OfficeId,
-    /// Of who is admitted by it.
+    /// The seniority of the office that it admits.
     rank: Rank,
     invite: Invite,
 }
 
+/// The members, former members and tickets of a network.
 #[derive(Clone, Debug, Default)]
 pub struct Roster {
     members: BTreeMap<OfficeId, Member>,
     removed: BTreeMap<OfficeId, Member>,
-    /// What of those who were removed counts: what those knew who removed them.
+    /// For each removed key, the entries that stay accepted: its removals' vector clock.
     cuts: BTreeMap<OfficeId, Clock>,
     roles: BTreeMap<OfficeId, Roles>,
     tickets: BTreeMap<TicketId, TicketState>,
-    /// Everyone whom an entry that is held would admit, rightly or not. Entries of others are not taken
-    /// from anybody, so that strangers can't fill our disk.
+    /// Every key that a stored entry would admit, valid or not. Entries by other keys are refused, so that strangers
+    /// cannot fill the disk.
     named: BTreeSet<OfficeId>,
     /// The effective key replacements, and the new key of each.
     replacements: BTreeMap<Index, OfficeId>,
@@ -100,29 +106,32 @@ pub struct Roster {
 }
 
 impl Roster {
+    /// The current members, by key.
     pub fn members(&self) -> &BTreeMap<OfficeId, Member> {
         &self.members
     }
 
+    /// A current member.
     pub fn member(&self, office: &OfficeId) -> Option<&Member> {
         self.members.get(office)
     }
 
-    /// Those who were members and are no more.
+    /// The former members, by key.
     pub fn removed(&self) -> &BTreeMap<OfficeId, Member> {
         &self.removed
     }
 
-    /// Who is a member, or was.
+    /// A current or former member.
     pub fn known(&self, office: &OfficeId) -> Option<&Member> {
         self.members.get(office).or_else(|| self.removed.get(office))
     }
 
+    /// Whether a stored entry, valid or not, would admit this key.
     pub fn is_named(&self, office: &OfficeId) -> bool {
         self.named.contains(office)
     }
 
-    /// An office is removed by somebody who knew this.
+    /// Records an effective removal of a key, with the removal's vector clock.
     pub(crate) fn cut(&mut self, office: OfficeId, known: &Clock) {
         let cut = self.cuts.entry(office).or_default();
         for (branch, count) in known {
@@ -131,7 +140,7 @@ impl Roster {
         }
     }
 
-    /// Whether an entry that is held counts for nothing, as its author was removed by some who didn't know it.
+    /// Whether a stored entry's author was removed, and the entry is an ancestor of none of those removals.
     pub fn is_cut(&self, graph: &Graph, author: &OfficeId, at: Index) -> bool {
         !is(Mutation::KeepRemoved)
             && self.cuts.get(author).is_some_and(|known| !graph.is_in(at, known))
@@ -167,11 +176,12 @@ impl Roster {
             && has_same_roles
     }
 
-    /// All who are or were members.
+    /// The keys of all current and former members.
     pub fn offices(&self) -> impl Iterator<Item = &OfficeId> {
         self.members.keys().chain(self.removed.keys())
     }
 
+    /// Whether a key has a valid admission, even if it was removed later.
     pub fn is_admitted(&self, key: &OfficeId) -> bool {
         self.known(key).is_some_and(|member| !member.admissions.is_empty())
     }
@@ -190,12 +200,12 @@ impl Roster {
         self.roles.get(office).map(|roles| roles.at(view)).unwrap_or_default()
     }
 
-    /// Whether the author is an admin where it says this.
+    /// Whether the author is an admin in this entry.
     pub(crate) fn is_admin(&self, graph: &Graph, proposal: &Proposal<'_>) -> bool {
         self.rank_as(graph, proposal, &[Role::Admin]).is_some()
     }
 
-    /// Whether the author of an entry that is held had this role there.
+    /// Whether a stored entry's author had this role in that entry.
     pub fn had_role(&self, graph: &Graph, at: Index, role: Role) -> bool {
         let node = graph.node(at);
         let view = Viewpoint { graph, parents: &node.parents, entry: Some(&node.hash) };
@@ -208,18 +218,18 @@ impl Roster {
             .or_else(|| self.rank_as(graph, proposal, &WRITERS))
     }
 
-    /// Whether the author is an approver where it says this.
+    /// Whether the author is an approver in this entry.
     pub fn is_approver(&self, graph: &Graph, proposal: &Proposal<'_>) -> bool {
         self.rank_as(graph, proposal, &[Role::Approver]).is_some()
     }
 
-    /// Notes whom statements would admit, even if they count for nothing.
+    /// Records the keys that statements would admit, even if those are rejected.
     pub(crate) fn name_all(&mut self, offices: impl IntoIterator<Item = OfficeId>) {
         self.named.extend(offices);
     }
 
-    /// Who was an admin and removed, and may object: of all who removed it none is as senior. Each with when that was, by the
-    /// clock of who did it last.
+    /// The removed admins that could overturn their removal, because each remover is junior to them. Each comes with
+    /// the time of its latest removal, by the remover's clock.
     pub(crate) fn contenders(&self) -> impl Iterator<Item = (&OfficeId, i64)> {
         let seniority = |office: &OfficeId| self.roles.get(office)?.best_admin_rank();
         self.removed.iter().filter_map(move |(office, member)| {
@@ -231,7 +241,7 @@ impl Roster {
         })
     }
 
-    /// Everyone who was so named.
+    /// Every key that a stored entry would admit.
     pub(crate) fn named(&self) -> impl Iterator<Item = OfficeId> {
         self.named.iter().copied()
     }
@@ -244,13 +254,13 @@ impl Roster {
             || self.roles.values().any(|roles| roles.has_demotion(at))
     }
 
-    /// Whether an office was admitted by something under these.
+    /// Whether these entries or their ancestors admit a key.
     fn is_known_under(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
         let mut admissions = self.known(office).into_iter().flat_map(Member::admissions);
         admissions.any(|at| graph.is_ancestor(at, parents))
     }
 
-    /// Whether an office was removed by something under these.
+    /// Whether these entries or their ancestors include an effective removal of a key.
     pub fn is_removed_under(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
         let removed = self.removed.get(office);
         let mut removals = removed.into_iter().flat_map(|it| it.removals.values());
@@ -264,12 +274,15 @@ impl TicketState {
     }
 }
 
-/// A statement and where it stands.
+/// A statement to validate, with its author and its position in the graph. It is unrelated to proposing a policy.
 pub struct Proposal<'a> {
+    /// The key that wrote the entry.
     pub author: OfficeId,
     pub(crate) hash: EntryHash,
+    /// The entry's parents, including its predecessor in its log.
     pub parents: &'a [Index],
     pub(crate) time: i64,
+    /// The decoded body.
     pub statement: &'a Statement,
 }
 
@@ -279,9 +292,12 @@ impl Proposal<'_> {
     }
 }
 
-/// What judging a statement needs besides the roster.
+/// The inputs to validation other than the roster.
 pub struct Context<'a> {
+    /// The causal graph.
     pub graph: &'a Graph,
+    /// The network's ID, which proofs are bound to.
     pub network: &'a NetworkId,
+    /// Checks the signatures in proofs.
     pub verifier: &'a dyn Verifier,
 }

@@ -1,4 +1,4 @@
-//! Tickets: the one line of text that makes a newcomer a member.
+//! Tickets: the single line of text with which an office joins a network.
 
 use data_encoding::BASE64URL_NOPAD;
 use fasti_base::codec::exactly;
@@ -11,7 +11,7 @@ use crate::log::entry::Signer;
 
 const PREFIX: &str = "fasti1-";
 
-/// What a newcomer needs: how to prove the invitation, which network to expect, and whom to ask.
+/// An invitation for a newcomer: the key that proves it, the network to expect, and the members to contact.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ticket {
     /// The network; the founding entry must have this hash.
@@ -20,27 +20,27 @@ pub struct Ticket {
     secret: Zeroizing<[u8; 32]>,
     /// The name that the admin gave to the new office.
     pub name: String,
-    /// When it expires, milliseconds since 1970.
+    /// When it expires, in Unix milliseconds.
     pub expires: i64,
-    /// Multiaddresses of members who can admit, each with the member's name at its end (`/p2p/…`).
+    /// The multiaddresses of members that can admit, each ending in its peer ID (`/p2p/…`).
     pub addresses: Vec<String>,
 }
 
-/// Why a text is no ticket.
+/// Why a text is not a ticket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TicketError {
-    /// It doesn't begin like one.
+    /// It lacks the ticket prefix.
     #[error(
         "not a ticket: tickets begin with {PREFIX:?}; copy the whole line that `fasti member invite` printed"
     )]
     Prefix,
-    /// Something is missing or changed.
+    /// It is truncated or altered.
     #[error("the ticket is damaged; copy the whole line that `fasti member invite` printed")]
     Damaged,
 }
 
 impl Ticket {
-    /// A new one; `secret` must be random.
+    /// Creates a ticket. `secret` must be random.
     pub fn new(
         network: NetworkId,
         secret: [u8; 32],
@@ -62,12 +62,12 @@ impl Ticket {
         &self.secret
     }
 
-    /// The public half.
+    /// The ticket's public key.
     pub fn id(&self) -> TicketId {
         TicketId(self.signer().office().0)
     }
 
-    /// As people hand it on; whoever has it can join once.
+    /// The text to give to the newcomer. It is a secret: any holder can join once.
     pub fn to_text(&self) -> String {
         let mut bytes = postcard::to_stdvec(self).unwrap_or_default();
         let check = Sha256::digest(&bytes);
@@ -77,7 +77,7 @@ impl Ticket {
         text
     }
 
-    /// From such a text.
+    /// Parses the result of [`Self::to_text`].
     ///
     /// # Errors
     /// [`TicketError`]

@@ -1,4 +1,4 @@
-//! What an office says of its external systems.
+//! The notice in which an office reports the delivery status of its external systems.
 
 use std::collections::BTreeSet;
 
@@ -12,36 +12,36 @@ use crate::notice::{SignedNotice, Topic};
 /// Fasti 0.1 cannot decode additional fields in a notice, but accepts any text as a system's kind.
 pub const ATTENDEES_TAG: &str = "+attendees.";
 
-/// "Of all that lies under these heads my systems have confirmed what they want, apart from what is named."
+/// An office's statement that its systems have confirmed all matching changes up to these heads, except those listed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Systems {
-    /// At most as many as an acknowledgement has.
+    /// The office's heads, at most as many as in an acknowledgment.
     pub heads: Vec<EntryHash>,
-    /// By their names.
+    /// The systems, sorted by name.
     pub systems: Vec<System>,
-    /// How many there are besides, which found no room.
+    /// The number of systems omitted for lack of space.
     pub more: u32,
 }
 
-/// An external system, as others hear of it.
+/// An external system, as reported to other offices.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct System {
     /// Its name.
     pub name: String,
     /// The scheme of its URL. A subscription that mails attendees appends `+attendees.` and its creation time.
     pub kind: String,
-    /// What it wants.
+    /// The changes that it receives.
     pub filter: Filter,
-    /// From when on (milliseconds since 1970, by the clocks of who made changes).
+    /// It receives changes from this time on, in Unix milliseconds by their authors' clocks.
     pub since: i64,
-    /// How it fares.
+    /// Its health.
     pub state: SystemState,
-    /// Deliveries that are owed and being tried; a backlog counts as one.
+    /// The number of deliveries still being attempted. A backlog counts as one.
     pub pending: u64,
-    /// Deliveries that were given up.
+    /// The number of abandoned deliveries.
     pub dead: u64,
-    /// Some of both, the oldest first: the first 8 bytes of SHA-256 over an event's uid, and since when it is owed
-    /// (milliseconds since 1970, the office's clock).
+    /// Some pending and abandoned deliveries, oldest first. Each has the event's [`name_of`], and the time since which
+    /// it is unconfirmed, in Unix milliseconds by the office's clock.
     pub unconfirmed: Vec<(u64, i64)>,
 }
 
@@ -63,6 +63,8 @@ pub struct Filter {
 }
 
 impl Filter {
+    /// Whether a change type matches.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn accepts(&self, kind: &str) -> bool {
         self.types.is_empty() || self.types.contains(kind)
@@ -83,7 +85,7 @@ pub enum SystemState {
     Gone,
 }
 
-/// An event's short name.
+/// An event's short ID: the first 8 bytes of the SHA-256 of its UID.
 pub fn name_of(uid: &str) -> u64 {
     let hash = Sha256::digest(uid.as_bytes());
     let mut first = [0; 8];
@@ -123,7 +125,8 @@ impl System {
         self.kind.split_once(ATTENDEES_TAG)?.1.parse().ok()
     }
 
-    /// Since when an event is not confirmed, if it isn't: none where nobody can say.
+    /// Since when an event is unconfirmed. `None` if it is confirmed, and `Some(None)` if the list is too incomplete to
+    /// tell.
     pub fn unconfirmed(&self, uid: &str) -> Option<Option<i64>> {
         let name = name_of(uid);
         let named = self.unconfirmed.iter().find(|it| it.0 == name);
@@ -137,7 +140,7 @@ impl System {
 }
 
 impl SignedNotice {
-    /// The body as what is said of external systems, if it is that.
+    /// The body as a report on external systems, if it is one.
     pub fn systems(&self) -> Option<Systems> {
         (self.topic == Topic::Systems).then(|| exactly(&self.body).ok()).flatten()
     }

@@ -15,6 +15,7 @@ use crate::log::row::Verdict;
 /// The key of the open erasures in [`Table::Meta`].
 const OPEN_KEY: &[u8] = b"erasing";
 
+/// The known erasures, and the entries whose bodies must be fetched.
 #[derive(Clone, Default)]
 pub struct Erasures {
     all: BTreeSet<Index>,

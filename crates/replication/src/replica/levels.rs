@@ -12,7 +12,7 @@ use crate::log::entry::Capacity;
 use crate::log::graph::{Graph, Index};
 use crate::statement::may_be_large;
 
-/// The valid activations, and what this release supports.
+/// The valid activations, and the levels and kinds that this release supports.
 #[derive(Clone)]
 pub struct Levels {
     activations: BTreeMap<Index, Level>,
@@ -30,10 +30,12 @@ impl Levels {
         self.activations.values().copied().max().unwrap_or_default()
     }
 
+    /// The entries of the valid activations.
     pub fn activations(&self) -> impl Iterator<Item = Index> {
         self.activations.keys().copied()
     }
 
+    /// The highest level that this node supports.
     pub fn supported(&self) -> Level {
         self.supported
     }

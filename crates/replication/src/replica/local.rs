@@ -13,6 +13,7 @@ use crate::statement::{EDIT, Statement};
 
 /// A local entry that is about to be appended.
 pub struct Draft<'a> {
+    /// The entry's content.
     pub statement: &'a Statement,
     /// The user or system that the entry names. Empty for the node itself.
     pub person: &'a str,
@@ -25,12 +26,14 @@ pub struct Draft<'a> {
 /// A position in the causal graph other than the top, for a change made without knowing later ones.
 #[derive(Clone, Debug)]
 pub struct Branch {
+    /// The entry's parents.
     pub parents: Vec<EntryHash>,
-    /// A log other than the main one, whose entries descend from everything written before them.
+    /// The log to append to. It cannot be the main log, whose entries descend from everything written before them.
     pub log: Incarnation,
 }
 
 impl Replica {
+    /// This node's key and local logs.
     pub fn writer(&self) -> &Writer {
         &self.writer
     }
@@ -45,6 +48,7 @@ impl Replica {
         self.writer.own = None;
     }
 
+    /// A new unpredictable salt.
     pub fn salt(&mut self) -> [u8; 16] {
         self.writer.salt()
     }

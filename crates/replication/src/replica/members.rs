@@ -12,10 +12,12 @@ use crate::statement::{KEY_REPLACEMENT, Role};
 pub const EARLIER_KEYS: &[u8] = b"earlier key ";
 
 impl Replica {
+    /// The roster with the statements that produced it.
     pub fn membership(&self) -> &Membership {
         &self.membership
     }
 
+    /// The members and tickets, by all stored entries.
     pub fn roster(&self) -> &Roster {
         &self.membership.roster
     }
@@ -66,6 +68,7 @@ impl Replica {
         self.roster().origin(&self.graph, self.graph.author(at), &[at])
     }
 
+    /// Whether this node's key is a current member.
     pub fn is_member(&self) -> bool {
         self.roster().member(&self.office()).is_some()
     }
@@ -77,16 +80,19 @@ impl Replica {
             && !self.roster().removed().contains_key(&self.office())
     }
 
+    /// Whether the node was recovered from its key, and is still fetching the log.
     pub fn is_rebuilding(&self) -> bool {
         self.is_rebuilding
     }
 
+    /// Sets [`Self::is_rebuilding`]. A change counts as a roster change.
     pub fn set_rebuilding(&mut self, is_rebuilding: bool) {
         if std::mem::replace(&mut self.is_rebuilding, is_rebuilding) != is_rebuilding {
             self.membership.mark_changed();
         }
     }
 
+    /// Whether this node's key currently has a role.
     pub fn has_role(&self, role: Role) -> bool {
         self.roster().member(&self.office()).is_some_and(|member| member.roles.contains(&role))
     }

@@ -34,6 +34,7 @@ impl Replica {
         Ok(log)
     }
 
+    /// The settings with which this replica was opened.
     pub fn limits(&self) -> Limits {
         self.limits
     }

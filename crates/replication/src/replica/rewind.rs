@@ -11,8 +11,8 @@ use crate::membership::Membership;
 use crate::statement::Statement;
 
 impl Replica {
-    /// Like [`Self::load`], but applies only those of the given statements that lie inside the clock. They must include all
-    /// membership statements, activations and erasures. Other entries need [`Self::refresh_verdict`].
+    /// Like [`Self::load`], but applies only those of the given statements that the clock includes. They must include
+    /// all membership statements, activations and erasures. Other entries need [`Self::refresh_verdict`].
     pub fn load_as_of(
         &mut self,
         state: &mut dyn StateMachine,

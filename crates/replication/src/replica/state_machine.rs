@@ -33,30 +33,86 @@ pub trait StateMachine {
         proposal: &Proposal<'_>,
     ) -> Result<(), Rejection>;
 
+    /// Applies a change that the log has already made to the graph and the roster.
     fn apply(&mut self, graph: &Graph, roster: &Roster, update: Update<'_>);
 }
 
 /// A change to the log. A `cause` is the entry whose arrival led to it.
 pub enum Update<'a> {
     /// An entry was stored. It has no statement if it is deferred or unreadable.
-    Appended { at: Index, statement: Option<&'a Statement>, has_body: bool },
+    Appended {
+        /// The entry.
+        at: Index,
+        /// Its statement.
+        statement: Option<&'a Statement>,
+        /// Whether its body was stored.
+        has_body: bool,
+    },
     /// A deferred entry became readable.
-    Undeferred { at: Index, statement: &'a Statement },
+    Undeferred {
+        /// The entry.
+        at: Index,
+        /// Its statement.
+        statement: &'a Statement,
+    },
     /// An entry belongs in a subject's index but does not edit the subject.
-    Mentioned { at: Index, subject: About, counter: u32 },
+    Mentioned {
+        /// The entry.
+        at: Index,
+        /// Its subject.
+        subject: About,
+        /// Its operation counter, or 0 if that is invalid.
+        counter: u32,
+    },
     /// An entry is accepted, or rejected for a reason that can go away. Statements about membership
     /// are not reported. With `bulk`, many more follow, and expensive work should be postponed.
-    Validated { at: Index, counter: u32, statement: Statement, bulk: bool },
+    Validated {
+        /// The entry.
+        at: Index,
+        /// Its operation counter, which is 0 except in an edit.
+        counter: u32,
+        /// Its statement.
+        statement: Statement,
+        /// Whether it is part of a large batch.
+        bulk: bool,
+    },
     /// The missing body of a stored entry arrived.
-    BodyArrived { at: Index, statement: Statement },
+    BodyArrived {
+        /// The entry.
+        at: Index,
+        /// Its statement.
+        statement: Statement,
+    },
     /// An accepted entry is now rejected, or the reverse.
-    VerdictChanged { at: Index, statement: Statement, cause: Index },
+    VerdictChanged {
+        /// The entry.
+        at: Index,
+        /// Its statement.
+        statement: Statement,
+        /// The entry whose arrival led to the change.
+        cause: Index,
+    },
     /// An erasure belongs in these subjects' indexes.
-    ErasureAppended { at: Index, subjects: &'a [About] },
+    ErasureAppended {
+        /// The entry.
+        at: Index,
+        /// The subjects that it erases.
+        subjects: &'a [About],
+    },
     /// An erasure of a subject took effect or became void.
-    ErasureChanged { subject: About, cause: Index },
+    ErasureChanged {
+        /// The subject.
+        subject: About,
+        /// The entry whose arrival led to the change.
+        cause: Index,
+    },
     /// A removal or a demotion changed the roles or the predecessors of these keys.
-    RolesChanged { offices: &'a BTreeSet<OfficeId>, cause: Index },
+    RolesChanged {
+        /// The affected keys.
+        offices: &'a BTreeSet<OfficeId>,
+        /// The entry whose arrival led to the change.
+        cause: Index,
+    },
     /// An older release wrote to the log. The stored results of reservations are void, and all are replayed next.
     Reindexing,
     /// The stored statements have been replayed at startup.

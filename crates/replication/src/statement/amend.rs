@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Role, WRITERS};
 
+/// The feature of [`Amend`].
 pub const MEMBER_EDITS: Feature =
     Feature { name: "changes to an office's role or name", level: Level(2) };
 
@@ -29,6 +30,8 @@ impl Amend {
         !self.revoke.is_empty()
     }
 
+    /// Whether it changes nothing.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_empty(&self) -> bool {
         self.name.is_none() && self.grant.is_empty() && self.revoke.is_empty()

@@ -17,13 +17,14 @@ use crate::log::graph::{Graph, Index};
 /// The feature of annotations. Its level also merges values by their parts.
 pub const ANNOTATIONS: Feature = Feature { name: "authors' times and reasons", level: Level(4) };
 
-/// The default is never encoded.
+/// The metadata that can follow a statement. The default is never encoded.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Annotation {
     /// Why the author made the change or the decision. Empty without a reason.
     pub reason: String,
     /// When the author made the edit, as a Unix time in microseconds. The default is the entry's time.
     pub time: Option<i64>,
+    /// Why the edit was written.
     pub cause: Cause,
     /// By the paths of the edit's fields.
     pub fields: FieldNotes,
@@ -41,6 +42,7 @@ pub enum Cause {
     Carried,
 }
 
+/// An edit's notes, by field path.
 pub type FieldNotes = BTreeMap<String, FieldNote>;
 
 /// The facts about one field of an edit.

@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::log::entry::{Ed25519, Signature, Signer, Verifier};
 
+/// The feature of [`Replace`].
 pub const KEY_REPLACEMENT: Feature = Feature { name: "replacing an office's key", level: Level(3) };
 
 const PREFIX: &str = "fasti-key1-";
@@ -52,6 +53,8 @@ impl KeyRequest {
         request.is_proved(&Ed25519).then_some(request)
     }
 
+    /// Whether the new key signed this request.
+    ///
     /// Internal: outside the compatibility promise.
     pub fn is_proved(&self, verifier: &dyn Verifier) -> bool {
         verifier.verify(&self.key, &claim(&self.previous), &self.proof)

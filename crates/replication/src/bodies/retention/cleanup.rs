@@ -27,6 +27,7 @@ pub struct Completion {
     pub remaining: u64,
 }
 
+/// The feature of [`Cleanup::Expire`].
 pub const PRIVATE_EXPIRY: Feature = Feature { name: "expiry of private events", level: Level(2) };
 /// The feature of [`Cleanup::ErasePerson`] and its results.
 pub const PERSON_ERASURE: Feature =

@@ -1,8 +1,8 @@
-//! What entries say, apart from their places: a row for each entry of the last block, and one for each block before that, so
-//! that like compresses with like.
+//! Stores bodies separately from headers. Each entry of the last block has its own row. Each earlier block has one
+//! columnar row, which compresses well.
 //!
-//! A signature speaks for all entries of its log before it. So of those in a block only the last of each log need to stay;
-//! as far as what is between two places where every log ends signed still fits into a chunk (see `chunks`).
+//! A signature covers all earlier entries of its log, so a block needs only the last one of each log. The others are
+//! dropped as long as the entries between two possible cuts still fit into a chunk (see `chunks`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,30 +14,33 @@ use crate::log::block::{BLOCK, Index};
 use crate::log::entry::{About, Body, Erased, Signature};
 use crate::log::graph::Graph;
 
-/// Bytes of bodies between two places where every log ends signed, as far as it is us who make them.
+/// The maximum bytes of bodies between two possible cuts, where this node drops signatures.
 const STRETCH_BYTES_MAX: usize = 64 * 1024;
 
-/// Longest row of bodies: what a backup has room for.
+/// The largest row of bodies that fits into a backup.
 const ROW_BYTES_MAX: usize = 1024 * 1024;
 
 /// A key in [`Table::Meta`]: how often a stored body was erased or filled in. Absent means zero.
 pub(in crate::log) const REPLACED: &[u8] = b"replaced bodies";
 
-/// What an entry says, who vouches for it and what it is about.
+/// The part of an entry that is stored outside its block.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Said {
+    /// The author's signature. Without one, a later entry of the same log covers it.
     pub signature: Option<Signature>,
+    /// The entry's subject.
     pub about: About,
+    /// The body, or its commitment if it is erased or missing.
     pub body: Result<Body, Erased>,
 }
 
-/// A row in [`Table::Bodies`], by the number of the block: like by like.
+/// A columnar row in [`Table::Bodies`], keyed by the block's number.
 #[derive(Default, Serialize, Deserialize)]
 struct Columns<'a> {
     signatures: BTreeMap<u8, Signature>,
     abouts: Vec<About>,
     erased: BTreeMap<u8, Erased>,
-    /// From here on of those that were not erased.
+    /// This and the following columns omit erased bodies.
     salts: Vec<[u8; 16]>,
     #[serde(borrow)]
     people: Vec<&'a str>,
@@ -88,12 +91,12 @@ pub(in crate::log) fn decode(row: &[u8]) -> Option<Arc<[Said]>> {
 }
 
 impl Graph {
-    /// Keeps what an entry says that was added just now.
+    /// Stores the body of the entry that was just appended.
     pub fn say(&mut self, at: Index, said: &Said) {
         self.pages.put_as(Table::Young, &at.to_be_bytes(), said);
     }
 
-    /// Signs the last entry, and so those of its log before it.
+    /// Adds a signature to the last entry. It covers the earlier entries of that log.
     pub(crate) fn sign(&mut self, at: Index, signature: Signature) {
         let key = at.to_be_bytes();
         if let Some(said) = self.pages.read_as::<Said>(Table::Young, &key) {
@@ -101,7 +104,7 @@ impl Graph {
         }
     }
 
-    /// What an entry says.
+    /// An entry's signature, subject and body.
     pub fn said(&self, at: Index) -> Option<Said> {
         if let Some(said) = self.pages.read_as(Table::Young, &at.to_be_bytes()) {
             return Some(said);
@@ -115,12 +118,12 @@ impl Graph {
         bodies.get(place).cloned()
     }
 
-    /// The same without what lies around it; none if it was erased.
+    /// An entry's body, unless it is erased or missing.
     pub fn body(&self, at: Index) -> Option<Body> {
         self.said(at)?.body.ok()
     }
 
-    /// Puts the body of an entry in place of the commitment to it, or the other way round.
+    /// Replaces a commitment with its body, or the reverse.
     pub(crate) fn replace_body(
         &mut self,
         at: Index,
@@ -143,7 +146,7 @@ impl Graph {
         *self.bodies.borrow_mut() = Default::default();
     }
 
-    /// Puts into one row what the entries of a full block say, unless that would be too long.
+    /// Combines a full block's bodies into one row, unless the row would be too large.
     pub(super) fn bind(&mut self, number: u32) {
         let entries = || number * BLOCK..(number + 1) * BLOCK;
         let all = entries().map(|at| self.pages.read_as(Table::Young, &at.to_be_bytes()));
@@ -158,8 +161,8 @@ impl Graph {
     }
 }
 
-/// Leaves out signatures that later ones speak for. `open` has the branches that go on from an entry without a signature:
-/// before these, and then after them. Says how long they are.
+/// Drops the signatures that later ones cover, and returns the size of the bodies. `open` has the branches whose last
+/// entry is unsigned, and advances from the start of the block to its end.
 fn thin_out(all: &mut [Said], branches: &[u32], open: &mut BTreeSet<u32>) -> usize {
     let bytes = all.iter().map(|it| it.body.as_ref().map_or(32, Body::size)).sum();
     let mut cuts = Vec::from_iter(open.is_empty().then_some(0));

@@ -1,5 +1,5 @@
-//! Branches: chains of entries of one log. An entry is found by its place there, and by its date. Most of it is on the disk,
-//! in rows of [`Table::Chains`].
+//! Branches: linear chains of entries within one log, searchable by position and by time. Most of a branch is on disk,
+//! in [`Table::Chains`].
 
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
@@ -11,31 +11,32 @@ use serde::{Deserialize, Serialize};
 use crate::log::block::{Clock, Index};
 use crate::log::graph::{Graph, Line};
 
-/// Entries of a branch in a row of [`Table::Chains`].
+/// The number of entries in a row of [`Table::Chains`].
 pub(super) const CHAIN: u32 = if cfg!(test) { 4 } else { 64 };
 
-/// A chain of entries of one log; also a row in [`Table::Branches`], by its number.
+/// A linear chain of entries within one log. It is also a row in [`Table::Branches`], keyed by its number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Branch {
+    /// The log that it belongs to.
     pub log: LogId,
-    /// Its first entry, and the one that this follows in the log.
+    /// Its first entry, and that entry's predecessor in the log.
     pub(super) first: Index,
     pub(super) after: Option<Index>,
-    /// The first one's place in the log.
+    /// The first entry's sequence number.
     pub(super) seq: u64,
     pub(super) count: u32,
     /// Its last entry.
     pub(super) last: Index,
     pub(super) hash: EntryHash,
-    /// Those that are in no row of [`Table::Chains`] yet, and between which dates they are.
+    /// The entries that are not in [`Table::Chains`] yet, and their time range.
     pub(super) latest: Vec<Index>,
     pub(super) dates: Dates,
-    /// Between which dates all are.
+    /// The time range of all its entries.
     pub(super) all_dates: Dates,
 }
 
-/// The earliest and the latest date of some entries, in milliseconds since 1970: so that finding one by its date reads few.
-/// Clocks are corrected, so dates may go back.
+/// The earliest and latest time of some entries, in Unix milliseconds, so that a search by time reads few rows. Times
+/// can decrease, because clocks get corrected.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(in crate::log) struct Dates(i64, i64);
 
@@ -59,7 +60,7 @@ impl Default for Dates {
 #[derive(Default, Serialize, Deserialize)]
 struct Chain {
     dates: Dates,
-    /// Its entries, each as the distance from the one before.
+    /// The delta-encoded indexes of its entries.
     steps: Vec<u32>,
 }
 
@@ -70,7 +71,7 @@ impl Branch {
 }
 
 impl Graph {
-    /// An entry by its place in a branch.
+    /// The entry at a position in a branch.
     pub fn nth(&self, branch: u32, nth: u32) -> Option<Index> {
         let Branch { count, latest, .. } = &self.branches[branch as usize];
         match nth.checked_sub(count - latest.len() as u32) {
@@ -79,7 +80,7 @@ impl Graph {
         }
     }
 
-    /// Some entries of a branch that follow each other.
+    /// The entries in one row of a branch.
     pub(super) fn chain(&self, branch: u32, number: u32) -> Vec<Index> {
         let Branch { count, latest, .. } = &self.branches[branch as usize];
         if number >= (count - latest.len() as u32) / CHAIN {
@@ -96,8 +97,8 @@ impl Graph {
         self.pages.read_as(Table::Chains, &chain_key(branch, number)).unwrap_or_default()
     }
 
-    /// Of what a clock counts the last entry of each history. Which one goes on in a branch that forks is a matter of what came
-    /// first, and makes no difference here.
+    /// The last entry of each history within a clock. The result does not depend on the order of arrival, which decides
+    /// the history that continues a forked branch.
     pub fn ends(&self, clock: &Clock) -> Vec<Index> {
         let there = clock.iter().filter(|it| *it.1 > 0);
         let followed: BTreeSet<Index> =
@@ -106,12 +107,12 @@ impl Graph {
         last.filter(|at| !followed.contains(at)).collect()
     }
 
-    /// The last entry of a branch that has one of these dates.
+    /// The position of a branch's last entry with a time in this range.
     pub fn last_dated(&self, branch: u32, dates: &RangeInclusive<i64>) -> Option<u32> {
         self.chains_dated(branch, dates).rev().find_map(|it| self.dated(branch, it, dates).pop())
     }
 
-    /// The first one.
+    /// The position of a branch's first entry with a time in this range.
     pub fn first_dated(&self, branch: u32, dates: &RangeInclusive<i64>) -> Option<u32> {
         let mut chains = self.chains_dated(branch, dates);
         chains.find_map(|it| self.dated(branch, it, dates).first().copied())
@@ -122,7 +123,7 @@ impl Graph {
         0..if all_dates.may_have(dates) { count / CHAIN + 1 } else { 0 }
     }
 
-    /// Those of a chain, by their places in the branch.
+    /// The positions of one row's entries with a time in this range.
     fn dated(&self, branch: u32, number: u32, dates: &RangeInclusive<i64>) -> Vec<u32> {
         let Branch { count, latest, dates: of_latest, .. } = &self.branches[branch as usize];
         let is_latest = number >= (count - latest.len() as u32) / CHAIN;

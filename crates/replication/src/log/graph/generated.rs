@@ -8,27 +8,30 @@ use super::{Graph, Index};
 use crate::log::row::Header;
 use crate::statement::EDIT;
 
-/// Entries that somebody could write, in the order in which they were written.
+/// A possible set of entries, in the order in which they were written.
 #[derive(Default)]
 pub struct History {
+    /// The entries. The other lists use the same positions.
     pub headers: Vec<Header>,
-    /// Which lies before each in its log, and on which others it builds.
+    /// Each entry's predecessor in its log, and its other parents.
     pub(super) prev: Vec<Option<usize>>,
     parents: Vec<Vec<usize>>,
-    /// Places of all that is below each, itself included: a bit for each.
+    /// For each entry, a bit set of itself and its ancestors.
     pub under: Vec<u128>,
 }
 
+/// A random number less than `below`.
 pub fn roll(rng: &mut Rng, below: usize) -> usize {
     (rng.next() % below as u64) as usize
 }
 
+/// The positions of the set bits.
 pub fn places(bits: u128) -> impl Iterator<Item = usize> {
     (0..128).filter(move |at| bits >> at & 1 == 1)
 }
 
 impl History {
-    /// Four authors with two logs each, who know of some of what others wrote. Now and then one signs another history.
+    /// Four authors with two logs each, who have seen some of each other's entries. Occasionally, a log forks.
     pub fn random(rng: &mut Rng, length: usize) -> Self {
         let mut history = Self::default();
         for _ in 0..length {
@@ -61,13 +64,13 @@ impl History {
         self.prev.push(prev);
         let seq = prev.map_or(0, |prev| self.headers[prev].seq) + 1;
         let header = Header::bare(EntryHash(hash), log, seq);
-        // Clocks are corrected now and then.
+        // Times sometimes decrease, as after a clock correction.
         let time = at as i64 + i64::from(hash[0] % 8);
         self.headers.push(Header { time, kind: EDIT, ..header });
         self.under.push(known | 1 << at);
     }
 
-    /// Some order in which they can come.
+    /// A random causal order of arrival.
     pub fn order(&self, rng: &mut Rng) -> Vec<usize> {
         let (mut order, mut held) = (Vec::new(), 0_u128);
         while order.len() < self.headers.len() {
@@ -81,13 +84,14 @@ impl History {
         order
     }
 
-    /// What an entry builds upon, where all of that is held.
+    /// An entry's parents as indexes in a graph, which must hold them all.
     pub fn parents(&self, graph: &Graph, at: usize) -> Box<[Index]> {
         let parents = self.prev[at].iter().chain(&self.parents[at]);
         parents.map(|it| graph.index(&self.headers[*it].hash).unwrap()).collect()
     }
 }
 
+#[cfg(test)]
 pub(crate) fn append(graph: &mut Graph, history: &History, at: usize) -> Index {
     let parents = history.parents(graph, at);
     graph.append(&history.headers[at], parents)

@@ -1,4 +1,4 @@
-//! Clocks against a walk over all that lies below, with authors who sign several histories.
+//! Compares vector clocks with explicit ancestor sets, in histories with forks.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +56,7 @@ fn a_clock_says_what_a_walk_finds() {
     assert!(forks > 300, "hardly anybody signed two histories");
 }
 
-/// Of each office the first entries that know of something.
+/// Checks each office's first descendants of an entry.
 fn assert_first_over(graph: &Graph, history: &History, seed: u64) {
     let headers = &history.headers;
     for at in (0..headers.len()).step_by(5) {
@@ -74,7 +74,7 @@ fn assert_first_over(graph: &Graph, history: &History, seed: u64) {
     }
 }
 
-/// Which entries of a branch are the first and the last between two dates.
+/// Checks each branch's first and last entry in a time range.
 fn assert_dates(graph: &Graph, seed: u64) {
     for (branch, count) in graph.now() {
         for (from, to) in (-1..50).step_by(5).flat_map(|from| [(from, from + 3), (from, 60)]) {

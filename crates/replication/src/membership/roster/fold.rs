@@ -10,7 +10,7 @@ use crate::membership::roles::{Grant, Rank};
 use crate::statement::{Admit, Amend, Found, Invite, Replace, Role, Statement, Succeed, WRITERS};
 
 impl Roster {
-    /// Lets a statement that was found good take effect.
+    /// Applies a valid statement.
     pub(crate) fn fold(&mut self, graph: &Graph, proposal: &Proposal<'_>, at: Index) {
         match proposal.statement {
             Statement::Found(found) => self.found(graph, proposal, found, at),
@@ -110,7 +110,7 @@ impl Roster {
 
     pub(crate) fn remove(&mut self, proposal: &Proposal<'_>, key: OfficeId, at: Index) {
         let removal = Removal { at, by: proposal.author, time: proposal.time };
-        // Even if what admitted it counts for nothing: something that comes later may admit it as well.
+        // The key is recorded even without a valid admission, because a later entry may admit it.
         let member = self.members.remove(&key).unwrap_or_default();
         let removed = self.removed.entry(key).or_insert(member);
         removed.removals.insert(proposal.hash, removal);

@@ -9,21 +9,20 @@ use crate::log::graph::{Graph, Index};
 use crate::statement::Replace;
 
 impl Roster {
-    /// Whether an office goes on under a new key that this is.
+    /// Whether `new` is a direct successor of `old`.
     pub fn succeeds(&self, new: &OfficeId, old: &OfficeId) -> bool {
         let admissions = self.known(new).into_iter().flat_map(|it| it.admissions.values());
         admissions.into_iter().any(|it| it.predecessor == Some(*old))
     }
 
-    /// The office as others knew it first, whatever key it writes under: the one that this key succeeds, by an
-    /// admission under these, and so on.
+    /// A key's office, identified by its first key. Only the admissions among these entries and their ancestors count.
     pub fn origin(&self, graph: &Graph, office: OfficeId, parents: &[Index]) -> OfficeIdentity {
         OfficeIdentity::from_first_key(self.first_key(office, |at| graph.is_ancestor(at, parents)))
     }
 
     fn first_key(&self, office: OfficeId, includes: impl Fn(Index) -> bool) -> OfficeId {
         let mut found = office;
-        // One that succeeds itself, over others, is nobody's.
+        // The bound ends a cycle of successions. A key that leads into one is its own office.
         for _ in 0..=self.members.len() + self.removed.len() {
             let admissions = self.known(&found).into_iter().flat_map(|it| it.admissions.values());
             let succeeds = |it: &Admission| it.predecessor.filter(|_| includes(it.at));
@@ -35,7 +34,7 @@ impl Roster {
         office
     }
 
-    /// The keys that an office has or had, by all that is known.
+    /// An office's current and former keys, by all known entries.
     pub fn keys(&self, office: &OfficeIdentity) -> BTreeSet<OfficeId> {
         self.with_successors(office.first_key())
     }
@@ -69,6 +68,7 @@ impl Roster {
         self.members().keys().map(|key| self.identity(key)).collect()
     }
 
+    /// Whether two keys belong to one office, by all known entries.
     pub fn is_same_office(&self, one: &OfficeId, other: &OfficeId) -> bool {
         one == other || self.identity(one) == self.identity(other)
     }
@@ -86,19 +86,21 @@ impl Roster {
         *newest.unwrap_or(key)
     }
 
+    /// The effective key replacements, each with its new key.
     pub fn replacements(&self) -> &BTreeMap<Index, OfficeId> {
         &self.replacements
     }
 
-    /// Whether an office is a member, under whatever key.
+    /// Whether this key or one of its successors is a member.
     pub fn has_member(&self, origin: &OfficeId) -> bool {
         self.with_successors(*origin).iter().any(|key| self.member(key).is_some())
     }
 
-    /// The members that have a place in the network, where others connect with them. All do, but for new keys
-    /// of one office: it could have any number, from histories that it writes side by side, or as each new
-    /// key may have one. Of keys that succeed the same one the first by hash has a place; and where a new key
-    /// has one beside the old key, which it has to remove, no third has.
+    /// The members that have a *place*, meaning connections and ring positions. All have one, except for surplus new
+    /// keys: an office could create any number, in concurrent histories or in a chain of rotations.
+    ///
+    /// Among the successors of one key, the one with the lowest admission hash has a place. While a new key coexists
+    /// with the old key that it has yet to remove, a third key has none.
     pub fn places(&self) -> BTreeSet<OfficeId> {
         let all = || self.members.iter().chain(&self.removed);
         let succeeded = |it: &Admission| it.predecessor;
@@ -138,7 +140,7 @@ impl Roster {
         self.members.iter().filter(|(key, _)| self.old_keys(key).is_empty())
     }
 
-    /// The keys that an office has left and that are members still.
+    /// A key's direct predecessors that are still members.
     pub fn old_keys(&self, office: &OfficeId) -> BTreeSet<OfficeId> {
         let admissions = self.known(office).into_iter().flat_map(|it| it.admissions.values());
         let old = admissions.filter_map(|it| it.predecessor);
@@ -173,7 +175,7 @@ impl Roster {
         Some(keys.difference(&kept).copied().filter(|key| self.member(key).is_some()).collect())
     }
 
-    /// Whether an office goes on under a new key by something under these.
+    /// Whether these entries or their ancestors admit a successor of a key, and do not remove that successor.
     pub fn has_successor(&self, graph: &Graph, office: &OfficeId, parents: &[Index]) -> bool {
         self.members.iter().chain(&self.removed).any(|(id, other)| {
             let mut admissions = other.admissions.values();

@@ -10,10 +10,11 @@ use crate::membership::roles::Viewpoint;
 use crate::statement::{Admit, Invite, Role};
 
 impl Roster {
-    /// Whether an entry on top of these, written at this time, may admit: its ticket must be known and
-    /// unused under it, and not expired, and whoever made it not removed. Uses of one ticket that don't know
-    /// of each other all count, as nobody could order them without taking a member away again; people
-    /// are shown.
+    /// Checks an admission with these parents and this time. Among its ancestors, the ticket must be known and unused,
+    /// and its issuer not removed. It must not have expired.
+    ///
+    /// Concurrent uses of one ticket are all valid, because ordering them would revoke a membership. They are reported
+    /// to users instead.
     pub fn check_admit(
         &self,
         context: &Context<'_>,
@@ -43,7 +44,7 @@ impl Roster {
         if self.is_removed_under(graph, &admit.office, parents) {
             return Err(TicketFault::Removed);
         }
-        // Another ticket gives a member nothing, and nobody may take a role away by handing one in.
+        // A second ticket gives a member nothing, and must not be able to take a role away.
         if self.is_known_under(graph, &admit.office, parents) {
             return Err(TicketFault::Member);
         }
@@ -74,8 +75,8 @@ impl Roster {
         self.tickets.get(ticket).is_some_and(|ticket| ticket.used_by.contains(office))
     }
 
-    /// Tickets that someone may still come with. Used ones stay for whoever used them, whose first
-    /// answer may have been lost.
+    /// The tickets that a newcomer may still present. Used ones stay open for their user, whose first response may have
+    /// been lost.
     pub fn open_tickets(&self, now: i64) -> BTreeSet<TicketId> {
         let open = |promise: &Promise| {
             promise.invite.expires >= now
@@ -96,20 +97,29 @@ pub fn is_sound(invite: &Invite) -> bool {
     is_name(&invite.name) && !invite.roles.is_empty() && invite.roles.is_sorted_by(|a, b| a < b)
 }
 
-/// What is wrong with a ticket.
+/// Why a ticket cannot admit an office.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TicketFault {
+    /// No valid invitation for it is an ancestor.
     Unknown,
+    /// The admission's time is after its expiration.
     Expired,
+    /// An ancestor has used it.
     Used,
+    /// Its issuer was removed.
     Revoked,
+    /// Its issuer is no longer an admin.
     InviterDemoted,
+    /// The proof is not its key's signature.
     NotProved,
+    /// The office was already admitted.
     Member,
+    /// The office was removed.
     Removed,
 }
 
 impl TicketFault {
+    /// The reason, for a message to the newcomer.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Unknown => "it was not issued by an admin of this network",

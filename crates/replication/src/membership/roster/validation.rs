@@ -13,7 +13,7 @@ use crate::membership::roles::Viewpoint;
 use crate::statement::{Remove, Replace, Role, Statement, WRITERS};
 
 impl Roster {
-    /// Whether a statement that is held counts.
+    /// Validates a stored statement, including whether its author's removal cuts it.
     pub(crate) fn judge_held(
         &self,
         context: &Context<'_>,
@@ -28,8 +28,7 @@ impl Roster {
         if is_cut { Err(Rejection::Removed) } else { Ok(()) }
     }
 
-    /// Whether a statement may be made where it stands, by what lies under it. Only that counts, so
-    /// that all nodes judge alike.
+    /// Validates a statement against its ancestors, so that all nodes agree.
     pub(crate) fn judge(
         &self,
         context: &Context<'_>,
@@ -39,7 +38,7 @@ impl Roster {
             self.rank_as(context.graph, proposal, roles).map(drop).ok_or(Rejection::NotAllowed)
         };
         match proposal.statement {
-            // Its hash is the network's id: nothing else can be it, wherever it comes in the log.
+            // Its hash is the network ID, which no other entry can have, regardless of its position in the log.
             Statement::Found(_) if proposal.hash.0 == context.network.0 => Ok(()),
             Statement::Found(_) => Err(Rejection::SecondFounding),
             Statement::Invite(invite) => {
@@ -56,7 +55,7 @@ impl Roster {
             Statement::Remove(remove) => self.check_remove(context.graph, proposal, remove),
             Statement::Succeed(succeed) => {
                 may(&WRITERS)?;
-                // One is enough: else one office could make itself as many as it likes.
+                // Only one successor is allowed, or an office could create any number of members.
                 let good = !self.has_successor(context.graph, &proposal.author, proposal.parents)
                     && !self.is_known_under(context.graph, &succeed.office, proposal.parents)
                     && succeed.is_proved(context.network, &proposal.author, context.verifier);
@@ -90,12 +89,12 @@ impl Roster {
     ) -> Result<(), Rejection> {
         let is_admin = self.is_admin(graph, proposal);
         if is_admin && remove.office == proposal.author {
-            // Two who left at once might leave nobody.
+            // Two admins that left concurrently might leave none.
             return Err(Rejection::NotAllowed);
         }
         let author = self.known(&proposal.author);
         let mut admissions = author.into_iter().flat_map(|it| it.admissions.values());
-        // A new key may remove the old one, if all that the old one may is left to it.
+        // A new key may remove the old one if it has all of the old key's remaining roles.
         let of_old = self.known(&remove.office).into_iter().flat_map(|it| it.admissions.values());
         let remaining = self.roles_of(&remove.office, proposal.viewpoint(graph));
         let roles: BTreeSet<Role> = of_old
@@ -110,7 +109,7 @@ impl Roster {
                     && roles.iter().all(|role| it.roles.contains(role))
             });
         let writes = || self.rank_as(graph, proposal, &WRITERS).is_some();
-        // Whether it is known isn't asked: what admitted it may count again, by a removal that is decided later.
+        // The target need not be known, because a removal that is decided later can make its admission valid again.
         (is_admin || own && writes()).then_some(()).ok_or(Rejection::NotAllowed)
     }
 
