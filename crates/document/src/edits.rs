@@ -214,7 +214,7 @@ impl Reader<'_> {
                     authors.last = changes.iter().copied().fold(authors.last, usize::max);
                     match keys.get(3) {
                         Some(name) => {
-                            drop(authors.by_field.insert((*name).to_owned(), changes.clone()))
+                            drop(authors.by_field.insert((*name).to_owned(), changes.clone()));
                         }
                         None => authors.of_all = changes.first().copied(),
                     }

@@ -176,7 +176,7 @@ impl Connection {
             Some(notice) => {
                 self.refusal = notice
                     .strip_prefix(&self.stop_prefix())
-                    .map(|reason| Refusal::Earlier(reason.into()))
+                    .map(|reason| Refusal::Earlier(reason.into()));
             }
             None => {}
         }

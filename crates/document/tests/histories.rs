@@ -139,7 +139,7 @@ impl History {
                 node.update();
             }
             _ if device.to_node.is_empty() && device.to_client.is_empty() => {
-                _ = device.client.sync(node)
+                _ = device.client.sync(node);
             }
             _ => {}
         }

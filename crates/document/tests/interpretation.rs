@@ -201,7 +201,7 @@ fn the_outcomes_of_a_run_grow_with_its_changes_and_not_with_their_square() {
     let (mut node, mut client) = start();
     let add = |number: usize| {
         client.edit(1, |tx, terms| {
-            tx.put(tx.get(terms, "limits").unwrap().unwrap().1, number.to_string(), 1).unwrap()
+            tx.put(tx.get(terms, "limits").unwrap().unwrap().1, number.to_string(), 1).unwrap();
         })
     };
     let hashes = Vec::from_iter((0..200).map(add));
@@ -230,7 +230,7 @@ fn a_refused_change_takes_along_only_the_changes_of_its_own_fields() {
     let (mut node, mut client) = start();
     let title = client.set(1, "title", "Trips");
     let both = client.edit(1, |tx, terms| {
-        ["note", "owner"].iter().for_each(|name| tx.put(terms, *name, "Kim").unwrap())
+        ["note", "owner"].iter().for_each(|name| tx.put(terms, *name, "Kim").unwrap());
     });
     client.set(1, "note", "refused");
     let date = client.edit(1, |tx, terms| tx.put(terms, "due", ScalarValue::Timestamp(1)).unwrap());

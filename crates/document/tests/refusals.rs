@@ -60,7 +60,7 @@ fn a_change_must_fit_its_ancestors() {
         (
             |change| {
                 change.operations[0].obj =
-                    ObjectId::Id(change.operations[0].pred.get(0).unwrap().clone())
+                    ObjectId::Id(change.operations[0].pred.get(0).unwrap().clone());
             },
             "unknown object",
         ),
@@ -126,7 +126,7 @@ fn the_changes_before_a_refused_one_are_written() {
     let nest: Edit = |tx, terms| {
         drop(
             (0..30).fold(terms.clone(), |map, _| tx.put_object(map, "deep", ObjType::Map).unwrap()),
-        )
+        );
     };
     for (edit, expected) in [
         (mark, "rich-text marks are not supported"),

@@ -260,22 +260,24 @@ fn alter_operations(
             10 => change.operations.rotate_left(at),
             11 => {
                 change.start_op =
-                    NonZeroU64::MIN.saturating_add(id.0 << input.choose(&[0, 0, 1, 12, 24])?)
+                    NonZeroU64::MIN.saturating_add(id.0 << input.choose(&[0, 0, 1, 12, 24])?);
             }
             12 => {
-                (change.actor_id, change.seq) =
-                    (input.choose(&[id.1, ActorId::from([7])])?.clone(), input.int_in_range(0..=3)?)
+                (change.actor_id, change.seq) = (
+                    input.choose(&[id.1, ActorId::from([7])])?.clone(),
+                    input.int_in_range(0..=3)?,
+                );
             }
             13 => {
                 change.deps =
                     [&change.deps[..input.int_in_range(0..=change.deps.len())?], &[old.hash]]
-                        .concat()
+                        .concat();
             }
             14 => {
                 (change.time, change.extra_bytes) = (
                     input.arbitrary::<i64>()? >> input.int_in_range(0..=32)?,
                     input.bytes(3)?.to_vec(),
-                )
+                );
             }
             _ => {
                 change.operations.truncate(at);

@@ -26,6 +26,9 @@ use crate::write::transaction::Transaction;
 /// The limit on the latest edits in which merges of seen values are found.
 const MERGES_MAX: usize = 32;
 
+/// An edit of a field: its entry, the value that it stored, and the value that its author sent before a merge.
+type FieldWrite = (Index, Option<Leaf>, Option<Leaf>);
+
 const TAKEN: &str = "another policy already has this ID. It may be a draft, await approval, or apply only to other offices";
 const RESPELLED: &str = "this is another spelling of the field's value, so it changes nothing";
 const ALONE: &str = "it applies to no changed field; set it in the same change as the fields";
@@ -135,7 +138,7 @@ fn merges_of_seen(
             writes.entry(path).or_default().push((at, leaf, sent));
         }
     }
-    let merge = |(path, writes): (&String, &Vec<(Index, Option<Leaf>, Option<Leaf>)>)| {
+    let merge = |(path, writes): (&String, &Vec<FieldWrite>)| {
         let name = amendments::locate(path)?.1;
         let target = |leaf: Option<&Leaf>| {
             let value = leaf?.to_json();
