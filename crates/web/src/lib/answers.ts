@@ -1735,6 +1735,8 @@ export interface components {
             added: number;
             /** @description For a personal feed: the user whose events it has. For an Automerge URL: its creator. */
             user?: string | null;
+            /** @description For an Automerge URL: whether its clients can edit. */
+            edit?: boolean;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         FeedList: {
