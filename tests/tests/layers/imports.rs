@@ -200,8 +200,12 @@ fn is_for_tests(path: &Path) -> bool {
     let folder = path.parent().unwrap();
     let above = [folder.with_extension("rs"), folder.join("lib.rs")];
     above.iter().filter_map(|it| std::fs::read_to_string(it).ok()).any(|text| {
-        let mods = ["mod", "pub(crate) mod"];
-        mods.iter().any(|it| text.contains(&format!("#[cfg(test)]\n{it} {name};")))
+        let declarations = [
+            "#[cfg(test)]\nmod",
+            "#[cfg(test)]\npub(crate) mod",
+            "#[cfg(any(test, feature = \"testing\"))]\npub mod",
+        ];
+        declarations.iter().any(|it| text.contains(&format!("{it} {name};")))
     })
 }
 
