@@ -627,8 +627,12 @@ pub enum FeedCall {
         /// The feed ID from `fasti feed list`
         id: String,
     },
+    /// The same as `AutomergeUrl` without `edit`. The parser does not return it.
+    #[command(skip)]
+    Automerge,
     /// Create a secret URL for Automerge clients, and print the addresses of the policy calendar's document
-    Automerge {
+    #[command(name = "automerge")]
+    AutomergeUrl {
         /// Let its clients edit policies, with the node token's permissions
         #[arg(long)]
         edit: bool,

@@ -15,7 +15,8 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
             answer["url"] = json!(url);
             Ok(if json { pretty(&answer) } else { fact("address", &url, false) })
         }
-        FeedCall::Automerge { edit } => automerge(client, edit, json),
+        FeedCall::Automerge => automerge(client, false, json),
+        FeedCall::AutomergeUrl { edit } => automerge(client, edit, json),
         FeedCall::List => list(client, json),
         FeedCall::Remove { id } => {
             let path = format!("/v1/feeds/{}", path_segment(&id));
