@@ -17,6 +17,7 @@ const ORIGINAL: &str = "original";
 /// The lengths of the hashes in the mark's two parts. The iCalendar line stays short enough that servers do not fold it.
 const DIGITS: usize = 16;
 const PARTIAL_DIGITS: usize = 6;
+const ROOM_DIGITS: usize = 5;
 const LETTERS: [(CopyField, char); 5] = [
     (CopyField::Title, 't'),
     (CopyField::Location, 'l'),
@@ -30,23 +31,42 @@ const LETTERS: [(CopyField, char); 5] = [
 pub(crate) struct CopyMark {
     /// `EVENT-OFFICE` on Fasti's copy: the start of the UID's hash, and of the writing office's ID.
     pub(crate) copy: Option<String>,
-    /// `EVENT-FIELDS-DIGEST`: a [`Partial`]. Once an item has it, it stays, even without fields.
+    /// `EVENT-FIELDS-DIGESTS`: a [`Partial`]. Once an item has it, it stays, even without fields.
     pub(crate) partial: Option<String>,
 }
 
-/// The fields that an item has only in part.
+/// The fields that an item has only in part, and the location that Fasti added.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Partial {
     pub(crate) fields: BTreeSet<CopyField>,
     /// Tells the values that Fasti wrote from a user's.
     digest: String,
+    /// The digest of the booked room, if that is the item's location.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    room: String,
 }
 
 impl Partial {
     /// `values` stands for the item's values of the fields.
     pub(crate) fn new(fields: BTreeSet<CopyField>, values: &str) -> Self {
         let digest = if fields.is_empty() { String::new() } else { hash(values, PARTIAL_DIGITS) };
-        Self { fields, digest }
+        Self { fields, digest, room: String::new() }
+    }
+
+    pub(crate) fn with_room(self, name: Option<&str>) -> Self {
+        Self { room: name.map(room_digest).unwrap_or_default(), ..self }
+    }
+
+    pub(crate) fn with_room_of(self, other: Option<&Self>) -> Self {
+        Self { room: other.map(|other| other.room.clone()).unwrap_or_default(), ..self }
+    }
+
+    pub(crate) fn has_room(&self) -> bool {
+        !self.room.is_empty()
+    }
+
+    pub(crate) fn is_room(&self, location: &str) -> bool {
+        self.room == room_digest(location)
     }
 }
 
@@ -57,10 +77,10 @@ impl CopyMark {
             let office: String = office.to_string().chars().take(DIGITS).collect();
             format!("{}-{office}", hash(uid, DIGITS))
         });
-        let partial = partial.map(|Partial { fields, digest }| {
+        let partial = partial.map(|Partial { fields, digest, room }| {
             let letters = LETTERS.iter().filter(|(field, _)| fields.contains(field));
             let letters: String = letters.map(|(_, letter)| letter).collect();
-            format!("{}-{letters}-{digest}", hash(uid, PARTIAL_DIGITS))
+            format!("{}-{letters}-{digest}{room}", hash(uid, PARTIAL_DIGITS))
         });
         Self { copy, partial }
     }
@@ -74,10 +94,13 @@ impl CopyMark {
     /// `None` for another UID, or if the mark does not say.
     pub(crate) fn partial(&self, uid: &str) -> Option<Partial> {
         let rest = self.partial.as_ref()?.strip_prefix(&hash(uid, PARTIAL_DIGITS))?;
-        let (letters, digest) = rest.strip_prefix('-')?.split_once('-')?;
+        let (letters, digests) = rest.strip_prefix('-')?.split_once('-')?;
         let fields = LETTERS.iter().filter(|(_, letter)| letters.contains(*letter));
         let fields = fields.map(|(field, _)| *field).collect();
-        Some(Partial { fields, digest: digest.chars().take(PARTIAL_DIGITS).collect() })
+        let mut digits = digests.chars();
+        let length = if letters.is_empty() { 0 } else { PARTIAL_DIGITS };
+        let digest = digits.by_ref().take(length).collect();
+        Some(Partial { fields, digest, room: digits.take(ROOM_DIGITS).collect() })
     }
 
     /// The mark for an item that keeps its old one through a write. `None` if that is still true.
@@ -133,6 +156,10 @@ impl CopyMark {
         }
         marked
     }
+}
+
+fn room_digest(name: &str) -> String {
+    hash(name.trim(), PARTIAL_DIGITS).chars().take(ROOM_DIGITS).collect()
 }
 
 fn hash(text: &str, digits: usize) -> String {

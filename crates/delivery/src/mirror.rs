@@ -286,6 +286,7 @@ impl Mirror {
         let remnant = |text: &str| Outgoing {
             text: restore_copy(cancelled(text), &before.text),
             lacking: BTreeSet::new(),
+            room: None,
         };
         let outgoing = match is_gone {
             true if delivery.is_erased => remnant(&blanked(&before.text)),

@@ -756,7 +756,7 @@ impl Dispatcher<'_> {
     ) -> Result<CopyOutcome, CommandError> {
         let (id, uid) = (edit.subscription, &edit.uid.clone());
         let subscription = self.outbox.subscription(&id.to_string())?;
-        booked_room::remove_from_copy(self.log, self.calendars, &mut edit);
+        booked_room::remove_from_copy(self.log, self.calendars, &mut edit, &observed);
         let actor = Actor::system(&subscription.name);
         let is_stand_in =
             rules::meetings::is_edit_of_stand_in(self.log, self.calendars, &subscription, &edit);

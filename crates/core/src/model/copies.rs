@@ -67,6 +67,8 @@ pub struct Observation {
     pub partial: BTreeSet<CopyField>,
     /// Whether a user has edited one of those fields.
     pub is_partial_edited: bool,
+    /// The locations that the item's mark identifies as the booked room, now or at its last version.
+    pub booked_rooms: Vec<String>,
 }
 
 /// A part of an event that a copy may lack. Receipts store the variants' names.

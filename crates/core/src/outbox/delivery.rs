@@ -37,7 +37,8 @@ pub(super) fn build(
             None => event.shift_remove("description"),
         };
     }
-    room_notes(current, interest).apply(&mut event);
+    let rooms = room_notes(current, interest);
+    rooms.apply(&mut event);
     // A room's own calendar responds itself.
     if subscription.target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
         invitations::show_responses(calendars, uid, current.event_for(interest), &mut event);
@@ -75,6 +76,7 @@ pub(super) fn build(
         room_taken: filter
             .room
             .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
+        booked_room: rooms.booked,
         made: owed.made,
         changed: current.author_time(interest),
         attempt: owed.attempts + 1,

@@ -13,8 +13,8 @@ impl Mirror {
     /// The text that replaces a copy. The write that ends a policy's hold adds a note, which stays until the copy next changes.
     pub(super) fn with_hold_note(&self, receipt: &Receipt, delivery: &Delivery) -> Outgoing {
         let text = |delivery| {
-            let Outgoing { text, lacking } = self.written_over(receipt, delivery);
-            Outgoing { text: restore_copy(text, &receipt.text), lacking }
+            let outgoing = self.written_over(receipt, delivery);
+            Outgoing { text: restore_copy(outgoing.text, &receipt.text), ..outgoing }
         };
         if delivery.policy.is_none() || delivery.state == DeliveryState::Cancelled {
             return text(delivery);

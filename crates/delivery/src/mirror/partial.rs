@@ -21,6 +21,8 @@ pub(super) struct Outgoing {
     pub(super) text: String,
     /// The fields that Fasti shortened or hid in it.
     pub(super) lacking: BTreeSet<CopyField>,
+    /// The booked room, if Fasti made it the location.
+    pub(super) room: Option<String>,
 }
 
 impl Mirror {
@@ -34,7 +36,7 @@ impl Mirror {
         if self.lacks_details(&delivery.uid, &delivery.event) {
             lacking.insert(CopyField::Details);
         }
-        Outgoing { text: ical::write(&[event]), lacking }
+        Outgoing { text: ical::write(&[event]), lacking, room: delivery.booked_room.clone() }
     }
 
     /// Whether a version that looks like "Busy" stands for details that it does not show.
@@ -99,10 +101,13 @@ impl Mirror {
                 _ => found,
             };
         }
+        observed.booked_rooms = booked_rooms(receipt, last);
         let Some(marked) = receipt.partial.as_ref().filter(|own| !own.fields.is_empty()) else {
             return;
         };
-        let read = |text: &str| Some(partial(marked.fields.clone(), &event_in(text).ok()?));
+        let read = |text: &str| {
+            Some(partial(marked.fields.clone(), &event_in(text).ok()?).with_room_of(Some(marked)))
+        };
         let current = read(&receipt.text);
         observed.partial.extend(&marked.fields);
         observed.is_partial_edited =
@@ -118,7 +123,8 @@ impl Mirror {
     ) -> (BTreeSet<CopyField>, Option<Partial>) {
         let mut certain = outgoing.lacking.clone();
         let earlier = last.and_then(|last| self.partial_of(uid, last));
-        if certain.is_empty() && earlier.is_none() && !outgoing.text.contains("CLASS") {
+        let is_marked = earlier.is_some() || outgoing.room.is_some();
+        if certain.is_empty() && !is_marked && !outgoing.text.contains("CLASS") {
             return (certain, None);
         }
         let sent = event_in(&outgoing.text).unwrap_or_default();
@@ -137,9 +143,9 @@ impl Mirror {
         // A private copy always says whether it is a placeholder.
         let is_private_copy = Privacy::of(&sent) != Privacy::Public
             && last.is_none_or(|last| last.origin == Some(Provenance::Copy));
-        let is_needed =
-            !certain.is_empty() || earlier.is_some() || is_private_copy || is_redacted(&sent);
-        let planned = is_needed.then(|| partial(&certain | &likely, &sent));
+        let is_needed = !certain.is_empty() || is_marked || is_private_copy || is_redacted(&sent);
+        let planned = is_needed
+            .then(|| partial(&certain | &likely, &sent).with_room(outgoing.room.as_deref()));
         (certain, planned)
     }
 
@@ -157,7 +163,8 @@ impl Mirror {
             return planned;
         };
         let fields = &certain | &cut_fields(&item, &sent);
-        let actual = (!fields.is_empty() || planned.is_some()).then(|| partial(fields, &item));
+        let actual = (!fields.is_empty() || planned.is_some())
+            .then(|| partial(fields, &item).with_room_of(planned.as_ref()));
         if actual != planned {
             let partial = CopyMark::new(write.uid, None, actual.as_ref()).partial;
             let again = Write {
@@ -182,6 +189,20 @@ impl Mirror {
         }
         actual
     }
+}
+
+/// The locations of an item's two versions that Fasti wrote as the booked room.
+fn booked_rooms(receipt: &Receipt, last: Option<&Receipt>) -> Vec<String> {
+    let room = |receipt: &Receipt| {
+        let marked = receipt.partial.as_ref().filter(|marked| marked.has_room())?;
+        let item = event_in(&receipt.text).ok()?;
+        let name = item.get("locations")?.as_object()?.values().next()?["name"].as_str()?;
+        marked.is_room(name).then(|| name.trim().to_owned())
+    };
+    let earlier = last.and_then(room);
+    // Under an unchanged mark, a user has typed the name over another location.
+    let is_written = last.is_none_or(|last| last.partial != receipt.partial);
+    earlier.into_iter().chain(room(receipt).filter(|_| is_written)).collect()
 }
 
 fn partial(fields: BTreeSet<CopyField>, item: &Object) -> Partial {

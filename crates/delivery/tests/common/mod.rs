@@ -250,6 +250,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         is_mailed: false,
         base: None,
         is_erased: false,
+        booked_room: None,
         room_taken: None,
         payload: None,
         conflict: false,

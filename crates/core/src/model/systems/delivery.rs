@@ -30,6 +30,8 @@ pub struct Delivery {
     pub is_mailed: bool,
     /// For the calendar of a room: that the event doesn't have it.
     pub room_taken: Option<RoomTaken>,
+    /// The booked room, if it stands in for the event's location.
+    pub booked_room: Option<String>,
     /// When it came about here (milliseconds since 1970).
     pub made: i64,
     /// The author's time of the change, as a Unix time in microseconds. `None` if the system gets none of its content.

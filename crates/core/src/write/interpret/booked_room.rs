@@ -6,12 +6,13 @@ use fasti_base::error::Object;
 use fasti_calendar::apply_patch;
 use fasti_calendar::ical::KEPT;
 use fasti_events::overrides::OVERRIDES;
+use fasti_events::parsed::Event;
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::ResourceKind;
 use fasti_replication::replica::Replica;
 use serde_json::{Value, json};
 
-use crate::model::ImportEdit;
+use crate::model::{ImportEdit, Observation};
 use crate::state::CalendarState;
 use crate::state::present::{BOOKED, ROOM_SEPARATOR, has_location};
 use crate::state::rules::effective;
@@ -55,12 +56,16 @@ pub(crate) fn remove(
     let names = if may_have_room { room_names(calendars, uid, since) } else { Vec::new() };
     let stored = (!names.is_empty()).then(|| effective::scheduled(log, calendars, uid)).flatten();
     let Some(stored) = stored.filter(|stored| !has_location(stored.object())) else { return false };
+    remove_named(event, stored.object(), &names)
+}
+
+/// Like [`remove`], for the locations that list only these names.
+fn remove_named(event: &mut Object, stored: &Object, names: &[String]) -> bool {
     let series = event.get(LOCATIONS).cloned().unwrap_or_default();
-    let is_shown = is_only_rooms(&series, &names);
+    let is_shown = is_only_rooms(&series, names);
     let mut cleared = Vec::from_iter(is_shown.then(String::new));
     for (id, patch) in patches(event) {
-        let is_stored =
-            stored.object().get(OVERRIDES).is_some_and(|all| !all[id][LOCATIONS].is_null());
+        let is_stored = stored.get(OVERRIDES).is_some_and(|all| !all[id][LOCATIONS].is_null());
         let own = patch.iter().filter(|(path, _)| is_of_locations(path));
         let own: Object = own.map(|(path, value)| (path.clone(), value.clone())).collect();
         let mut instance = Object::from_iter([(LOCATIONS.to_owned(), series.clone())]);
@@ -68,7 +73,7 @@ pub(crate) fn remove(
             continue;
         }
         let places = instance.shift_remove(LOCATIONS).unwrap_or_default();
-        if !is_stored && is_only_rooms(&places, &names) {
+        if !is_stored && is_only_rooms(&places, names) {
             patch.retain(|path, _| !is_of_locations(path));
             cleared.push(id.clone());
         } else if is_shown && patch.get("excluded") != Some(&Value::Bool(true)) {
@@ -89,8 +94,21 @@ pub(crate) fn remove(
 }
 
 /// Removes the room from both versions of a synced calendar's item.
-pub(crate) fn remove_from_copy(log: &Replica, calendars: &CalendarState, edit: &mut ImportEdit) {
+pub(crate) fn remove_from_copy(
+    log: &Replica,
+    calendars: &CalendarState,
+    edit: &mut ImportEdit,
+    observed: &Observation,
+) {
     let ImportEdit { uid, event, before, .. } = edit;
+    // Another office may have written the room of a booking that this one lacks.
+    if !observed.booked_rooms.is_empty() {
+        let stored = effective::scheduled(log, calendars, uid).map(Event::into_object);
+        let stored = stored.unwrap_or_default();
+        for version in event.iter_mut().chain(before.iter_mut().map(|(before, _)| before)) {
+            remove_named(version, &stored, &observed.booked_rooms);
+        }
+    }
     let may_repeat = (before.as_mut())
         .is_none_or(|(before, _)| remove(log, calendars, uid, before, Source::Archive));
     if let Some(event) = event {
