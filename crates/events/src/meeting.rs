@@ -8,6 +8,9 @@ use fasti_base::person::User;
 use super::address;
 use super::participant::{Participant, Response};
 
+/// Attendees' responses by recurrence ID, which is `None` for the series, and by address.
+pub type Responses = BTreeMap<(Option<String>, String), Response>;
+
 /// The participants of an event.
 pub struct Meeting {
     organizer: Option<String>,
@@ -83,6 +86,17 @@ impl Meeting {
     pub fn is_attendee(&self, participant: &Participant) -> bool {
         !participant.is_resource()
             && participant.address().is_none_or(|address| Some(address) != self.organizer())
+    }
+
+    /// The responses to the series, and to the occurrences that change participants.
+    pub fn responses(&self) -> Responses {
+        let ids = std::iter::once(None).chain(self.occurrences().map(Some));
+        let all = ids.flat_map(|id| self.at(id).iter().map(move |one| (id, one)));
+        all.filter(|(_, one)| self.is_attendee(one))
+            .filter_map(|(id, one)| {
+                Some(((id.map(str::to_owned), one.address()?.to_owned()), one.response()))
+            })
+            .collect()
     }
 
     /// The addresses of the attendees of any occurrence, with repetitions.

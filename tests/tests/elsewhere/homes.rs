@@ -1,7 +1,7 @@
 //! An edit of a copy reaches the event's home, and a deletion of one stays in its office.
 
 use fasti_tests::mocks::CalendarServer;
-use fasti_tests::{Cluster, Dav, fasti};
+use fasti_tests::{Cluster, Dav, Node, fasti};
 
 use super::originals::{connect, delete, has, is_live, replace, warns, with_event};
 use super::sides::Side;
@@ -96,4 +96,36 @@ fn slow_calendar_of_two_offices_can_cancel_either_ones_appointment() {
     phoenix.call(&["system", "pause", "Team"]).unwrap();
     delete(&shared);
     becomes(london, || phoenix.titles().len(), 0);
+}
+
+#[test]
+fn this_and_following_splits_another_offices_series_in_either_order() {
+    let cluster = Cluster::of(&fasti(), &["London", "Phoenix"]).unwrap();
+    let [london, phoenix] = &cluster.nodes[..] else { unreachable!() };
+    let server = CalendarServer::start().unwrap();
+    connect(london, "Team", &server, &[]);
+    let sam = Dav::of(phoenix, "sam@example.org").unwrap();
+    for (uid, at, is_ended_first) in [("a", 9, true), ("b", 13, false)] {
+        let (name, next) = (format!("{uid}.ics"), format!("{uid}-next"));
+        sam.write(&name, &text_of(uid, uid, hour(0, at), "RRULE:FREQ=DAILY;COUNT=6\n")).unwrap();
+        becomes(london, || has(&server, &format!("UID:{uid}\r")), true);
+        delivers_all(london);
+        let count = |node: &Node| event(node, uid)["recurrenceRules"][0]["count"].take();
+        let end = || {
+            server.edit(&name, |text| Some(text.replace("COUNT=6", "COUNT=2"))).unwrap();
+        };
+        if is_ended_first {
+            end();
+            becomes(london, || has(&server, "COUNT=6"), true);
+            assert_eq!(count(london), 6, "the end alone is undone");
+        }
+        let following = text_of(&next, uid, hour(2, at + 1), "RRULE:FREQ=DAILY;COUNT=4\n");
+        server.add(&format!("{next}.ics"), following);
+        becomes(london, || phoenix.api().get(&format!("/v1/events/{next}")).is_ok(), true);
+        if !is_ended_first {
+            end();
+        }
+        becomes(london, || count(phoenix), 2);
+        becomes(london, || has(&server, "COUNT=6") || has(&server, "undone"), false);
+    }
 }

@@ -13,6 +13,7 @@ for_both_services! {
     offices_that_share_a_calendar_keep_long_texts
     slow_copy_from_an_earlier_release_keeps_long_texts
     slow_original_is_shortened_only_while_its_text_is_long
+    slow_shared_calendar_keeps_the_booked_room_out_of_the_event
     slow_placeholder_of_another_office_does_not_replace_private_details
 }
 
@@ -338,4 +339,56 @@ fn a_private_original_can_be_renamed_busy_on_either_side() {
     delivers_all(node);
     replace(&ann, "Busy", "Lunch");
     becomes(node, || node.see("e").title, "Lunch");
+}
+
+fn an_office_that_lacks_the_booking_imports_no_room(add: &dyn Fn(&Node)) {
+    let cluster = Cluster::of(&fasti_with_faults(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    denver.call(&["resource", "add", "Hall"]).unwrap();
+    denver.add("e", hour(0, 9), false);
+    for node in [denver, boston] {
+        cluster.wait_until_equal().unwrap();
+        add(node);
+        delivers_all(node);
+    }
+    cluster.divide(&[&[0], &[1]]).unwrap();
+    denver.call(&["booking", "add", "Hall", "--event", "e"]).unwrap();
+    delivers_all(denver);
+    // Boston has read the room once it has the title, which is written after it.
+    denver.edit("e", &Edit::Title("Audit".into()));
+    becomes(boston, || boston.see("e").title, "Audit");
+    assert_eq!(event(boston, "e")["locations"], Value::Null);
+    cluster.divide(&[&[0, 1]]).unwrap();
+    cluster.wait_until_equal().unwrap();
+    assert_eq!(event(denver, "e")["locations"], Value::Null);
+}
+
+#[test]
+fn a_shared_calendar_does_not_turn_the_booked_room_into_a_location() {
+    let shared = CalendarServer::start().unwrap();
+    an_office_that_lacks_the_booking_imports_no_room(&|node| connect(node, "Team", &shared, &[]));
+    assert!(has(&shared, "LOCATION:Hall"), "{:?}", shared.resources());
+}
+
+fn slow_shared_calendar_keeps_the_booked_room_out_of_the_event(service: Service) {
+    let [team] = calendars(service, ["team"]);
+    an_office_that_lacks_the_booking_imports_no_room(&|node| {
+        team.add_to(node, &OFTEN).unwrap();
+        two_polls_pass(node, &team);
+    });
+    assert_eq!(team.see(&team.find("Audit").unwrap()).location, "Hall");
+}
+
+#[test]
+fn a_shared_calendar_does_not_turn_a_label_into_a_title() {
+    let cluster = Cluster::found(&fasti(), "Boston").unwrap();
+    let (boston, shared) = (&cluster.nodes[0], CalendarServer::start().unwrap());
+    connect(boston, "Team", &shared, &[]);
+    publish(boston, json!({ "policy_id": "p", "title": "Parking", "start_date": "2036-03-01" }));
+    becomes(boston, || has(&shared, ":Parking"), true);
+    delivers_all(boston);
+    // Another office writes this once it knows that the renamed policy needs approval.
+    let edit = |text: &str| Some(text.replace(":Parking", ":[Proposed] Parking rules"));
+    shared.edit("policy-p.ics", edit).unwrap();
+    becomes(boston, || event(boston, "policy-p")["title"].take(), "Parking rules");
 }

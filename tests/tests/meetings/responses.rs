@@ -355,3 +355,36 @@ fn no_user_sets_or_drops_another_users_response() {
     assert_warned("PUT", "/v1/events/party", &copy);
     assert_eq!(ann.responses("party", BOB), ["NEEDS-ACTION"]);
 }
+
+#[test]
+fn an_apps_new_meeting_keeps_only_the_responses_that_were_given_for_its_time() {
+    let network = Network::start();
+    let Network { ann, cy, .. } = &network;
+    let weekly = |uid: &str, day: &str, count: u32, response: &str| {
+        format!(
+            "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:{uid}\nSUMMARY:Review\nDTSTART:2036{day}0000Z\nDURATION:PT1H\n\
+             RRULE:FREQ=WEEKLY;COUNT={count}\nORGANIZER:mailto:{ANN}\nATTENDEE;PARTSTAT={response}:mailto:{CY}\nEND:VEVENT\nEND:VCALENDAR\n"
+        )
+    };
+    for (uid, hour, is_ended_first) in [("a", "09", true), ("b", "13", false)] {
+        ann.save(uid, &weekly(uid, &format!("0303T{hour}"), 6, "ACCEPTED"));
+        assert_eq!(ann.responses(uid, CY), ["NEEDS-ACTION"]);
+        cy.edit(uid, |text| answered(text, CY, "DECLINED"));
+
+        let (next, end) = (format!("{uid}-next"), |text: &str| text.replace("COUNT=6", "COUNT=2"));
+        if is_ended_first {
+            ann.edit(uid, end);
+        }
+        ann.save(&next, &weekly(&next, &format!("0317T{hour}"), 4, "DECLINED"));
+        if !is_ended_first {
+            ann.edit(uid, end);
+        }
+        assert_eq!(ann.responses(&next, CY), ["DECLINED"], "{uid}");
+    }
+    for (uid, day, response) in
+        [("later", "0304T09", "DECLINED"), ("changed", "0303T09", "ACCEPTED")]
+    {
+        ann.save(uid, &weekly(uid, day, 2, response));
+        assert_eq!(ann.responses(uid, CY), ["NEEDS-ACTION"], "{uid}");
+    }
+}

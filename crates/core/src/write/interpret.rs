@@ -50,6 +50,7 @@ pub(crate) use self::change::Change;
 use self::change::Remarks;
 pub(crate) use self::import::Responses;
 use self::layers::{Layers, Replicated};
+pub(crate) use self::others::remove_responses;
 pub(crate) use self::ownership::STAYS_PRIVATE;
 pub(crate) use self::personal::is_only_rewritten;
 pub(crate) use self::privacy::PrivateUpdate;

@@ -386,6 +386,12 @@ impl<'a> Transaction<'a> {
         recent.filter(|(_, other)| *other == half).take(limit).map(|(uid, _)| uid.clone()).collect()
     }
 
+    /// The actor's recent uploads of any kind with their UIDs, newest first.
+    pub(crate) fn recent_halves(&self, limit: usize) -> Vec<(String, Half)> {
+        let recent = self.calendars.recent().by(self.actor.name().unwrap_or_default(), self.time);
+        recent.take(limit).map(|(uid, half)| (uid.clone(), half.clone())).collect()
+    }
+
     /// Whether the actor wrote an entry at this office.
     pub(crate) fn is_author_of(&self, at: Index) -> bool {
         self.log.origin_of(at) == self.log.origin()

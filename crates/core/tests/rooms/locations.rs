@@ -205,3 +205,22 @@ fn an_upgrade_adds_the_room_and_delivers_nothing() {
     assert_eq!(offices.delivered_places(0), json!({}));
     assert_eq!(uids.map(|uid| offices.app_copy(0, uid).contains("LOCATION:Hall")), [true; 3]);
 }
+
+#[test]
+fn a_split_series_does_not_keep_the_room_as_its_location() {
+    for is_ended_first in [true, false] {
+        let mut offices = offices();
+        offices.plan(0, "series", "09T0900", 60, "RRULE:FREQ=WEEKLY;COUNT=4");
+        offices.book_for(0, "Hall", "series");
+        let copy = offices.app_copy(0, "series").replace("COUNT=4", "COUNT=2");
+        let next = copy.replace("UID:series", "UID:next").replace("20240109", "20240123");
+        assert!(next.contains("LOCATION:Hall"), "{next}");
+        let mut halves = [("series", copy), ("next", next)];
+        halves.rotate_left(usize::from(!is_ended_first));
+        halves.iter().for_each(|(uid, text)| offices.put_text(0, uid, text));
+        assert_eq!(place(&offices.stored("next")), Value::Null);
+        assert!(offices.app_copy(0, "next").contains("LOCATION:Hall"));
+        offices.release(0, "next");
+        assert!(!offices.app_copy(0, "next").contains("LOCATION"));
+    }
+}

@@ -1,13 +1,10 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, Rule, answers, quiet, read_back, times};
+use super::oracles::{Fault, answers, times};
 
 /// Frequent faults, which any seed may show.
-pub(crate) const KNOWN: &[(Fault, u64)] = &[
-    // The organizer's save stores the `ATTENDEE` lines again after a guest has responded in a synced calendar.
-    (Fault(Rule::TrafficStops, quiet::SAVE_WITH_GUESTS), 1_000_043),
-];
+pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
@@ -15,8 +12,6 @@ pub(crate) const RARE: &[(Fault, &[u64])] = &[
     (answers::NO_RIVAL, &[771_234]),
     // While a meeting's removal is pending, a retried delivery of the meeting has the removal's time as `changed`.
     (times::CHANGED, &[771_232]),
-    // In a calendar that two offices share, a deleted copy of another organizer's event returns without a note.
-    (read_back::fault(read_back::UNINVITED_COPY), &[1_000_092]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {

@@ -6,10 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::disk::{Pages, Table, key_text};
 use fasti_base::ids::OfficeId;
 use fasti_base::person::Tag;
+use fasti_calendar::Span;
 use fasti_events::parsed::Event;
 use fasti_events::place::{CALENDAR_UIDS, Place, is_calendar};
 use fasti_policy as policy;
 use fasti_replication::log::row::Release;
+use jiff::Timestamp;
 
 use super::dated::{self, draft_key};
 use super::rows::{
@@ -189,6 +191,28 @@ impl Projection {
         uids.retain(|uid| {
             let row = self.pages.read(Table::Views, uid.as_bytes()).unwrap_or_default();
             Stored::text_in(&row).is_some_and(|text| text.contains(&title))
+        });
+        uids
+    }
+
+    /// Among `limit` events that may take place at an event's start, the UIDs of those that have a response.
+    pub(crate) fn answered_near(&self, event: &Event, limit: usize) -> Vec<String> {
+        let (_, start) = rows::span(event);
+        let moment = |second| Timestamp::from_second(second).unwrap_or_default();
+        // A span can begin a day before its event.
+        let (range, mut uids) = (moment(start)..moment(start + 2 * 86_400), Vec::new());
+        for length in 0..=Span::ENDLESS {
+            let (first, last) = Span::reaching(length, &range);
+            let end = rows::time_key(length, last.saturating_add(1), "");
+            self.pages.each(Table::Times, &rows::time_key(length, first, ""), |key, _| {
+                let is_inside = *key < end[..] && uids.len() < limit;
+                uids.extend(rows::time_of(key).filter(|_| is_inside).map(|(_, uid)| uid));
+                is_inside
+            });
+        }
+        uids.retain(|uid| {
+            let row = self.pages.read(Table::Views, uid.as_bytes()).unwrap_or_default();
+            Stored::text_in(&row).is_some_and(|text| text.contains("participationStatus"))
         });
         uids
     }

@@ -2,6 +2,9 @@
 
 use std::collections::VecDeque;
 
+use fasti_events::meeting::Responses;
+use serde_json::Value;
+
 /// For how long the second half is expected, in milliseconds.
 pub(crate) const WINDOW: i64 = 5 * 60 * 1000;
 const UPLOADS_MAX: usize = 10_000;
@@ -18,6 +21,10 @@ pub(crate) enum Half {
     Shortened,
     /// It is a new series.
     Created,
+    /// The series had these responses before it was shortened.
+    Answered(Responses),
+    /// A copy gave the series these rules, which end it earlier. That counts only if a new series continues it.
+    Undone(Value),
 }
 
 #[derive(Clone)]

@@ -95,6 +95,11 @@ pub(crate) fn is_user(calendars: &CalendarState, address: &str) -> bool {
         || address::is_of_network(address) && !address::is_of_resource(address)
 }
 
+/// Whether an address belongs to a user other than this one.
+pub(crate) fn is_colleague(calendars: &CalendarState, user: &User, address: &str) -> bool {
+    !user.has_address(address) && is_user(calendars, address)
+}
+
 /// An event's people, if this office hides its details from those whom it does not concern.
 pub(crate) fn restricted(calendars: &CalendarState, uid: &str) -> Option<EventPeople> {
     let is_hidden = calendars.people().visibility() == PrivateVisibility::User

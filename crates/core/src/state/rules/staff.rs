@@ -70,8 +70,7 @@ pub(crate) fn check_result(
         return Err(editors_only(CHANGE_POLICIES));
     }
     let (old, new) = (before.map(|event| Meeting::of(event.object())), Meeting::of(after));
-    let is_colleague =
-        |address: &str| !user.has_address(address) && meetings::is_user(calendars, address);
+    let is_colleague = |address: &str| meetings::is_colleague(calendars, &user, address);
     let is_new = |address: &&str| old.as_ref().and_then(Meeting::organizer) != Some(*address);
     if new.organizer().filter(is_new).is_some_and(is_colleague) {
         return Err(editors_only("make another user a meeting's organizer"));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_events::event;
+use fasti_events::meeting::Meeting;
 use fasti_events::parsed::Event;
 use fasti_events::time_fields::RULES;
 use fasti_events::timing;
@@ -15,7 +16,7 @@ use crate::model::ImportEdit;
 use crate::state::calendars::recent::Half;
 use crate::state::rules::policies;
 use crate::write::handlers::{claims, events};
-use crate::write::interpret::{Change, Target};
+use crate::write::interpret::{Change, Target, booked_room};
 use crate::write::transaction::Transaction;
 
 /// How many recently imported series are tried as the other half. One poll can bring several splits.
@@ -24,6 +25,11 @@ const CANDIDATES_MAX: usize = 100;
 /// Call after an upload. `before` is the event that it replaced.
 pub(super) fn link_halves(tx: &mut Transaction<'_>, uid: &str, before: Option<&Object>) {
     let Some((half, other)) = halves(tx, uid, before) else { return };
+    let responses =
+        before.filter(|_| half == Half::Shortened).map(|old| Meeting::of(old).responses());
+    if let Some(responses) = responses.filter(|all| !all.is_empty()) {
+        tx.note_upload(uid, Half::Answered(responses));
+    }
     if let Some(other) = tx.recent_upload(&other) {
         let [first, next] = if half == Half::Created { [&*other, uid] } else { [uid, &*other] };
         // The uploads stand, even if the actor may not link them.
@@ -58,7 +64,43 @@ pub(crate) fn with_import<T>(
         }
         tx.note_upload(uid, half);
     }
+    if let Err(error) = end_continued(tx, uid) {
+        tx.alarm(format!("the split of series {uid:?} is incomplete: {error}"));
+    }
     Ok(imported)
+}
+
+/// Remembers that a copy tried to end another office's series, which is only valid as half of a split.
+pub(super) fn note_undone(tx: &mut Transaction<'_>, edit: &ImportEdit) {
+    if let (Some((before, _)), Some(after)) = (&edit.before, &edit.event)
+        && let Some(rules) = after.get(RULES).filter(|_| timing::is_shortened(before, after))
+    {
+        tx.note_upload(&edit.uid, Half::Undone(rules.clone()));
+    }
+}
+
+/// Ends such a series after all, if the imported event completes its split.
+fn end_continued(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+    let recent = tx.recent_halves(CANDIDATES_MAX);
+    for (first, half) in &recent {
+        let Half::Undone(rules) = half else { continue };
+        let Some(whole) = series(tx, first).map(Event::into_object) else { continue };
+        let mut ended = whole.clone();
+        ended.insert(RULES.into(), rules.clone());
+        let ended = Event::new(ended);
+        let mut created = recent.iter().filter(|(next, half)| {
+            *half == Half::Created && [first.as_str(), next.as_str()].contains(&uid)
+        });
+        let next =
+            created.find(|(next, _)| series(tx, next).is_some_and(|new| continues(&ended, &new)));
+        if let Some((next, _)) = next.filter(|_| timing::is_shortened(&whole, ended.object())) {
+            let patch = Object::from_iter([(RULES.to_owned(), rules.clone())]);
+            events::write(tx, first, Change::Patch(patch), &Condition::Always)?;
+            tx.set_note(first, None);
+            pass_bookings(tx, first, next)?;
+        }
+    }
+    Ok(())
 }
 
 fn pass_bookings(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
@@ -79,7 +121,26 @@ fn pass_bookings(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<()
             })
         });
     }
+    if !resources.is_empty() {
+        remove_booked_room(tx, first, next)?;
+    }
     claims::continue_series(tx, [first, next], &resources)
+}
+
+/// The app copied the room that the first series showed into the new one, where it would outlast the booking.
+fn remove_booked_room(
+    tx: &mut Transaction<'_>,
+    first: &str,
+    next: &str,
+) -> Result<(), CommandError> {
+    let saved = tx.event(next)?.event.into_object();
+    let (mut own, source) = (saved.clone(), booked_room::Source::App(tx.time()));
+    booked_room::remove(tx.log(), tx.calendars(), first, &mut own, source);
+    if own != saved {
+        let edits = event::replace(&event::flatten(&saved)?, &event::flatten(&own)?);
+        events::write(tx, next, Change::Fields(edits), &Condition::Always)?;
+    }
+    Ok(())
 }
 
 /// The half of a split that a write may be, and the half that would complete it.
@@ -99,20 +160,24 @@ fn series(tx: &Transaction<'_>, uid: &str) -> Option<Event> {
     (event.schedule().has_rules() && !event.is_canceled() && !is_special).then_some(event)
 }
 
-/// Whether a new series starts after another one ends, and resembles it.
+/// Whether a new series continues another one in its calendar, and is not yet linked to it.
 fn is_continuation(tx: &Transaction<'_>, first: &str, next: &str) -> bool {
-    let Some((first, next_event)) = series(tx, first).zip(series(tx, next)) else { return false };
-    let (old, new) = (first.object(), next_event.object());
-    let is_linked = old.get("relatedTo").is_some_and(|related| related.get(next).is_some());
-    !is_linked
-        && first.calendar() == next_event.calendar()
-        && timing::follows(old, new)
-        && (first.title() == next_event.title() || timing::resumes(old, new))
+    let Some((old, new)) = series(tx, first).zip(series(tx, next)) else { return false };
+    let is_linked =
+        old.object().get("relatedTo").is_some_and(|related| related.get(next).is_some());
+    !is_linked && old.calendar() == new.calendar() && continues(&old, &new)
+}
+
+/// Whether a series starts after another one ends, and resembles it.
+fn continues(first: &Event, next: &Event) -> bool {
+    let (old, new) = (first.object(), next.object());
+    timing::follows(old, new) && (first.title() == next.title() || timing::resumes(old, new))
 }
 
 fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), CommandError> {
     let mut resources = claims::followed(tx, first);
     resources.retain(|resource| claims::check_caught_up(tx, resource).is_ok());
+    remove_booked_room(tx, first, next)?;
     claims::continue_series(tx, [first, next], &resources)?;
     // Private details have no concurrent edits.
     if [first, next].iter().any(|uid| tx.calendars().private().contains(uid)) {

@@ -2,6 +2,7 @@
 //!
 //! Their preconditions (RFC 4791, section 5.3.2.1) are checked here, in the transaction of the write.
 
+mod inherited;
 mod scheduling;
 
 use fasti_base::actor::Actor;
@@ -63,7 +64,7 @@ fn store(
     let (existing, occupant) = (find(tx, &place), occupant(tx, &place));
     check_schedule_tag(tx, schedule_tag.as_deref(), existing.as_ref())?;
     let calendar = calendar(tx, &place.calendar)?;
-    let event = if object.has_attendees() {
+    let mut event = if object.has_attendees() {
         Upload {
             context: &scheduling,
             office: &tx.log().address_name_of(&tx.log().office()),
@@ -96,6 +97,9 @@ fn store(
         Some(view) => view.uid.clone(),
         None => unused_uid(tx, &client_uid, &place.calendar),
     };
+    if occupant.is_none() {
+        inherited::keep_given(tx, &client_uid, &mut event)?;
+    }
     if schedule_tag.is_some() && condition == Condition::Always {
         condition = Condition::Exists;
     }

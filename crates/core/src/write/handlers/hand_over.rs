@@ -31,7 +31,7 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
         !is_calendar(uid) && !event.is_canceled() && end.is_none_or(|end| end >= tx.time() / 1000);
     let is_others = meeting
         .organizer()
-        .is_some_and(|address| !user.has_address(address) && meetings::is_user(calendars, address));
+        .is_some_and(|address| meetings::is_colleague(calendars, &user, address));
     // An event that another user organizes, as after a hand-over, no longer depends on its creator.
     let is_own = is_live
         && !(is_private || is_others || staff::is_policy(calendars, uid))

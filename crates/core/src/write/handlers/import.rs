@@ -20,9 +20,9 @@ use fasti_events::place::says_when;
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_events::{overrides, timing};
-use fasti_policy::{parts, readable};
+use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use self::changes::Permitted;
 pub(crate) use self::home::is_forgotten_copy;
@@ -30,7 +30,7 @@ pub(crate) use self::partial::keep_whole;
 pub(crate) use self::redactions::keep_redactions;
 pub(crate) use self::table::Role;
 use self::table::{Home, Kind, Verdict, verdict};
-use super::{attachments, claims, events, meeting_edits};
+use super::{app_splits, attachments, claims, events, meeting_edits};
 use crate::model::{CopyOutcome, CopyOwner, ImportEdit, Observation, Provenance};
 use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::documents::edit_of;
@@ -74,13 +74,8 @@ pub(crate) fn import(
     if verdict(home, cx.role, Kind::Personal) == Verdict::KeepLocal {
         changes::keep_local(tx, &mut edit);
     }
-    // Without a common version, a policy's copy can have the label of an earlier state.
-    if matches!(home, Home::Policy | Home::ApprovedPolicy)
-        && edit.before.is_none()
-        && let Some(Value::String(title)) =
-            edit.event.as_mut().and_then(|copy| copy.get_mut("title"))
-    {
-        *title = readable::without_label(title, title).to_owned();
+    if matches!(home, Home::Policy | Home::ApprovedPolicy) {
+        changes::keep_label(&mut edit);
     }
     let (edit, uid) = (&edit, &edit.uid);
     if is_held(tx, edit, home, cx) {
@@ -103,10 +98,15 @@ pub(crate) fn import(
         Some(permitted) => write(tx, &permitted, home, cx)?,
         None => history::heads(tx.log(), tx.calendars(), uid),
     };
+    if dropped.is_some() && home == Home::OtherOffice {
+        app_splits::note_undone(tx, edit);
+    }
+    let before = edit.before.as_ref().map(|(before, _)| before);
     match dropped {
         Some(_) if may_be_original => return Ok(Imported { heads, outcome: CopyOutcome::Ignored }),
         Some(reason) => restore(tx, uid, reason, cx.role),
-        None if edit.before.as_ref().map(|(before, _)| before) != edit.event.as_ref() => {
+        // A deleted copy may have been restored, with the same note, by another office that shares the calendar.
+        None if before != edit.event.as_ref() && !before.is_some_and(Status::has_cancellation) => {
             tx.set_note(uid, None);
         }
         None => {}

@@ -205,7 +205,7 @@ impl Divider<'_> {
             personal::split(event, Some(&shown), &mut self.personal);
         self.personal.aspects.remove(&Aspect::Labels);
         let is_kept = |address: &str, was_invited: bool| {
-            others::is_colleague(calendars, user, address)
+            meetings::is_colleague(calendars, user, address)
                 || merges_responses && was_invited && !user.has_address(address)
         };
         // The responses to a moved series are reset, and its occurrences have new IDs.

@@ -21,9 +21,12 @@ const LISTED_MAX: usize = 10;
 /// Selects the attendees whose responses a save cannot set, by their address and whether they were invited before.
 pub(super) type IsKept<'a> = &'a dyn Fn(&str, bool) -> bool;
 
-/// Whether an address belongs to a user other than this one.
-pub(super) fn is_colleague(calendars: &CalendarState, user: &User, address: &str) -> bool {
-    !user.has_address(address) && meetings::is_user(calendars, address)
+/// Removes the responses of the attendees with the selected addresses.
+pub(crate) fn remove_responses(
+    event: &mut Object,
+    is_selected: &dyn Fn(&str) -> bool,
+) -> Result<(), CommandError> {
+    keep(&Object::new(), event, &|address, _| is_selected(address))
 }
 
 /// Gives the selected attendees their stored responses, which a copy may lack. One who is new has none.
@@ -86,7 +89,7 @@ pub(super) fn keep_in_edits(
     let requested = event::unflatten(&event::edited(fields.clone(), edits));
     let mut kept = requested.clone();
     keep(&event::unflatten(fields), &mut kept, &|address, _| {
-        is_colleague(calendars, user, address)
+        meetings::is_colleague(calendars, user, address)
     })?;
     if kept == requested {
         return Ok(None);

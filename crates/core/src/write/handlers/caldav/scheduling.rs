@@ -10,7 +10,7 @@ use fasti_calendar::ical::{self, Line};
 use fasti_events::address;
 use fasti_events::calendar_object::CalendarObject;
 use fasti_events::meeting::Meeting;
-use fasti_events::participant::Participant;
+use fasti_events::participant::{Participant, Response};
 use fasti_events::privacy::Privacy;
 use fasti_events::schedule::{Schedule, ZONE};
 use fasti_events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
@@ -51,6 +51,11 @@ impl Upload<'_> {
             self.context.users.iter().map(|name| self.address_of(name)).collect();
         let is_public = Privacy::of(&uploaded).max(Privacy::of(self.calendar)) == Privacy::Public;
         let resources = self.stored_resources();
+        let responses = self.existing.map(|event| Meeting::of(event).responses());
+        let has_responded = |address: &str| {
+            let mut all = responses.iter().flatten();
+            all.any(|((_, own), response)| own == address && *response != Response::NeedsAction)
+        };
         let (mut invites_resources, mut is_changed) = (false, false);
         let mut set = |line: &mut Line, name: &str, value: &str| {
             is_changed |= line.param(name).unwrap_or_default() != value;
@@ -74,6 +79,8 @@ impl Upload<'_> {
                         let value = resources.get(&address).and_then(|line| line.param(name));
                         set(line, name, value.unwrap_or_default());
                     }
+                } else if has_responded(&address) && line.param(STATUS).is_none() {
+                    // A response replaces the line, and the invitation needs no status after that.
                 } else if !user.has_address(&address) && is_organizer && is_left_to_server(line) {
                     set(line, STATUS, self.delivery_status(&address, &users, is_public));
                 } else if is_unassigned && self.is_outsider(&address) && is_left_to_server(line) {

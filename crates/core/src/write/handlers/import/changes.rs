@@ -9,6 +9,7 @@ use fasti_events::privacy::Privacy;
 use fasti_events::responses::is_response;
 use fasti_events::status::Status;
 use fasti_events::{event, overrides, time_fields, timing};
+use fasti_policy::readable;
 use serde_json::Value;
 
 use super::home;
@@ -41,6 +42,19 @@ pub(super) fn keep_local(tx: &Transaction<'_>, edit: &mut ImportEdit) {
     use_defaults(after, &defaults);
     if has_news && is_only_rewritten(before, after, has_news, is_official) {
         after.clone_from(before);
+    }
+}
+
+/// Gives a policy's copy the label of its last version. Another label is from an earlier state, or from another office that
+/// shares the calendar, and is no edit.
+pub(super) fn keep_label(edit: &mut ImportEdit) {
+    let last = edit.before.as_ref().and_then(|(before, _)| before.get("title")?.as_str());
+    let label = last.and_then(|last| last.strip_suffix(readable::without_label(last, last)));
+    if let Some(Value::String(title)) = edit.event.as_mut().and_then(|copy| copy.get_mut("title")) {
+        let own = readable::without_label(title, title);
+        if own != title.as_str() {
+            *title = format!("{}{own}", label.unwrap_or_default());
+        }
     }
 }
 

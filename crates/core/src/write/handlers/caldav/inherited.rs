@@ -1,0 +1,70 @@
+//! The responses in a meeting that an app saves as a new event.
+//!
+//! Apps copy responses when they move, split or duplicate a meeting. A colleague's response counts only if that colleague
+//! gave it to the same organizer for the same time.
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::{CommandError, Object};
+use fasti_events::meeting::{Meeting, Responses};
+use fasti_events::parsed::Event;
+use fasti_events::participant::Response;
+use fasti_events::timing;
+
+use crate::state::calendars::recent::Half;
+use crate::state::rules::meetings;
+use crate::write::interpret::remove_responses;
+use crate::write::transaction::Transaction;
+
+/// How many events are tried as the source of the responses.
+const CANDIDATES_MAX: usize = 2_000;
+
+/// Removes the responses of the colleagues who did not give them.
+pub(super) fn keep_given(
+    tx: &Transaction<'_>,
+    client_uid: &str,
+    event: &mut Object,
+) -> Result<(), CommandError> {
+    let (calendars, meeting) = (tx.calendars(), Meeting::of(event));
+    let Some(user) = meetings::user(tx.log(), tx.actor()) else { return Ok(()) };
+    let mut claimed = meeting.responses();
+    claimed.retain(|(_, address), response| {
+        *response != Response::NeedsAction && meetings::is_colleague(calendars, &user, address)
+    });
+    // An outside organizer's system collects the responses to their invitation.
+    let is_external = meeting.organizer().is_some_and(|own| !meetings::is_user(calendars, own));
+    if claimed.is_empty() || is_external {
+        return Ok(());
+    }
+    for given in sources(tx, client_uid, event, meeting.organizer()) {
+        claimed.retain(|slot @ (_, address), response| {
+            given.get(slot).or_else(|| given.get(&(None, address.clone()))) != Some(response)
+        });
+    }
+    let forged = BTreeSet::from_iter(claimed.into_keys().map(|(_, address)| address));
+    remove_responses(event, &|address| forged.contains(address))
+}
+
+/// The responses of each meeting that a new event may replace or continue.
+fn sources(
+    tx: &Transaction<'_>,
+    client_uid: &str,
+    event: &Object,
+    organizer: Option<&str>,
+) -> Vec<Responses> {
+    let (log, calendars) = (tx.log(), tx.calendars());
+    let source = |uid: &str| {
+        meetings::check_visible(log, calendars, tx.actor(), uid).ok()?;
+        let old = tx.event(uid).ok()?.event.into_object();
+        let meeting = Meeting::of(&old);
+        let has_same_time = timing::is_same_time(&old, event, None) || timing::resumes(&old, event);
+        (meeting.organizer() == organizer && has_same_time).then(|| meeting.responses())
+    };
+    let shortened = tx.recent_halves(CANDIDATES_MAX).into_iter().filter_map(|half| match half {
+        (uid, Half::Answered(before)) => source(&uid).map(|_| before),
+        _ => None,
+    });
+    let near = calendars.projection().answered_near(&Event::new(event.clone()), CANDIDATES_MAX);
+    let stored = near.iter().map(String::as_str).chain([client_uid]).filter_map(source);
+    shortened.chain(stored).collect()
+}
