@@ -1,14 +1,49 @@
-//! `fasti demo` runs to its end and shows a meeting policy's approvals and evidence. The browser tests use its controls.
+//! `fasti demo` tells its story to the end. The browser tests use its controls.
 
 use fasti_tests::{Cluster, fasti, fasti_with_faults};
 
-#[test]
-fn a_meeting_moves_only_after_approval_and_is_reported() {
+const STORY: [&str; 10] = [
+    "1. Publish \"Youth Sports Funding\"",
+    "confirmed by 4 of 4 systems",
+    "Boston 2024-04-15 Clubs and schools may apply. Grants cover equipment.",
+    "Austin 2024-05-01 Clubs may apply. Grants cover equipment and travel.",
+    "✔ every office shows 2024-05-01 and \"Clubs and schools may apply. Grants cover equipment and travel.\"",
+    "the node answers in the document: applied ✔ every office has a budget of 300000",
+    "Denver's workshop settled settled Boston's workshop displaced displaced",
+    "✔ 0 acknowledged writes were lost",
+    "8. Sign off at Denver",
+    "✔ every office signed a receipt for the current version",
+];
+const END: [&str; 2] = ["✔ all nodes have the same data", "✔ every system has every event"];
+
+/// Returns the output.
+fn assert_shows(args: &[&str], lines: &[&str]) -> String {
     let dir = tempfile::tempdir().unwrap();
-    let output = fasti().call(dir.path(), &["demo"]).unwrap();
+    let output = fasti().call(dir.path(), args).unwrap();
     let words = output.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut rest = words.as_str();
-    for expected in [
+    for expected in [&STORY[..], lines, &END].concat() {
+        rest =
+            rest.split_once(expected).unwrap_or_else(|| panic!("no {expected:?} in\n{output}")).1;
+    }
+    output
+}
+
+#[test]
+fn the_story_has_eight_steps_and_the_readme_quotes_it() {
+    let output = assert_shows(&["demo"], &[]);
+    assert!(!output.contains("\n9. "), "{output}");
+    let readme = include_str!("../../README.md");
+    let excerpt = readme.split("```text\n").find(|block| block.starts_with("3. ")).unwrap();
+    for line in excerpt.lines().take_while(|line| *line != "```") {
+        assert!(output.lines().any(|shown| shown == line), "no {line:?} in\n{output}");
+    }
+}
+
+#[test]
+fn a_meeting_moves_only_after_approval_and_is_reported() {
+    let lines = [
+        "✔ the system restarted, and a retry delivered the change",
         "Denver moves the first one to Wednesday",
         "Seattle Wednesday at 11:00 Monday at 09:00 ✔ every calendar follows",
         "✔ every calendar shows Mondays at 09:00",
@@ -17,16 +52,8 @@ fn a_meeting_moves_only_after_approval_and_is_reported() {
         "✔ every calendar now shows Thursdays at 14:00",
         "Mondays at 09:00 no 5 of 5 offices -",
         "Thursdays at 14:00 yes 5 of 5 offices Denver",
-        "Boston's is tentative until Denver responds",
-        "Denver's workshop settled settled Boston's workshop displaced displaced",
-        "policies[\"YSP-2024\"].terms.budget is 250000",
-        "✔ policies[\"YSP-2024\"].terms.budget is 300000",
-        "✔ all nodes have the same data",
-        "✔ every system has every event",
-    ] {
-        rest =
-            rest.split_once(expected).unwrap_or_else(|| panic!("no {expected:?} in\n{output}")).1;
-    }
+    ];
+    assert_shows(&["demo", "--all"], &lines);
 }
 
 #[test]

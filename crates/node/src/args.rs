@@ -509,6 +509,9 @@ pub struct DemoArgs {
     /// Leave the nodes running and print a link to each web UI; on a terminal, offer interactive scenarios
     #[arg(long)]
     pub keep: bool,
+    /// Also show a system's outage, weekly meetings and approvals, as --json always does
+    #[arg(long)]
+    pub all: bool,
 }
 
 /// `fasti man`

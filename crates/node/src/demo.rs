@@ -1,15 +1,15 @@
-//! `fasti demo`: a core platform and its offices as real nodes on this machine, processes with folders of their own, linked
-//! over loopback. Publishes a policy, cuts two offices off, lets both sides edit, heals, kills an office in the middle of a
-//! burst, and shows that all end with the same. Each office's node delivers to a scheduling system, of which one stops
-//! answering for a while. A policy with a weekly meeting is approved, changed during a partition, approved again and reported.
-//! Two offices ask for one room, and a copy of the Automerge document follows a change.
+//! `fasti demo`: a core platform and its offices, as real processes on this machine. It follows one policy from its publication,
+//! through a partition and a crash, to the compliance report. `--all` adds a system's outage, meetings and approvals.
 
 mod acts;
+mod client;
 pub(crate) mod controls;
 mod document;
 mod meeting;
 mod menu;
+mod partition;
 mod people;
+mod report;
 mod room;
 mod show;
 mod systems;
@@ -27,26 +27,31 @@ use systems::Systems;
 /// demo's [`controls`].
 pub(crate) const AS_FASTI: &str = "FASTI_IN_DEMO";
 
-/// Plays all acts. Fails if nodes end with different frontiers, or anything was lost.
+/// Plays the acts. Fails if nodes end with different frontiers, or anything was lost.
 pub(crate) fn play(args: &DemoArgs, json: bool) -> anyhow::Result<()> {
     let mut show = Show::new(json);
     let names = names(args.offices);
     let fasti = Fasti::myself(AS_FASTI)?.with_env("FASTI_FAULTS", "1");
 
     let mut cluster = acts::start(&mut show, &fasti, &names)?;
-    let mut systems = Systems::start(&mut show, &cluster)?;
+    let mut systems = Systems::start(&show, &cluster)?;
     acts::publish(&mut show, &cluster)?;
     systems.show(&mut show, &cluster)?;
-    acts::divide_and_edit(&mut show, &cluster)?;
-    acts::heal(&mut show, &cluster)?;
-    systems.stop_one(&mut show, &cluster)?;
-    acts::kill_in_a_burst(&mut show, &mut cluster)?;
-    meeting::move_one(&mut show, &cluster)?;
-    meeting::play(&mut show, &cluster)?;
-    room::play(&mut show, &cluster)?;
+    partition::play(&mut show, &cluster)?;
     document::play(&mut show, &cluster)?;
-    let equal = acts::compare(&mut show, &cluster)?;
-    let complete = systems.compare(&mut show, &cluster)?;
+    room::play(&mut show, &cluster)?;
+    acts::kill_in_a_burst(&mut show, &mut cluster)?;
+    report::play(&mut show, &cluster)?;
+    // Programs expect the fields of every act.
+    let is_whole = args.all || json;
+    if is_whole {
+        systems.stop_one(&mut show, &cluster)?;
+        meeting::move_one(&mut show, &cluster)?;
+        meeting::play(&mut show, &cluster)?;
+    }
+    show.section("Final check");
+    let equal = acts::compare(&mut show, &cluster, is_whole)?;
+    let complete = systems.compare(&mut show, &cluster, is_whole)?;
     if args.keep {
         systems.replace_with_folders(&cluster)?;
         week::fill(&cluster)?;

@@ -53,7 +53,7 @@ test('the demo’s week', async ({ browser }) => {
   await core.close();
 });
 
-test('a visitor publishes, disconnects an office, edits on both sides and reconnects', async ({ browser }) => {
+test('a visitor publishes, disconnects an office, moves a date on both sides, reconnects and breaks a system', async ({ browser }) => {
   const core = await Office.open(browser, nodeIn('core-platform'), { viewport: { width: 1280, height: 758 } });
   const seattle = await Office.open(browser, nodeIn('seattle'));
   const { page } = core;
@@ -69,18 +69,29 @@ test('a visitor publishes, disconnects an office, edits on both sides and reconn
 
   await core.button('Disconnect Seattle').click();
   await expect.poll(async () => (await seattle.get('/v1/status')).peers).toEqual([]);
-  await core.button('Edit on both sides').click();
-  const copies = page.getByRole('table', { name: 'The policy at two offices' }).locator('tbody td');
-  await expect(copies).toHaveText(['Youth Sports Grants', 'Young Athletes Fund', '325,000', '300,000', /^Funds go to clubs/, 'Schools may apply too.']);
-  expect([(await policyAt(core)).title, (await policyAt(seattle)).title]).toEqual(['Youth Sports Grants', 'Young Athletes Fund']);
+  await core.button('Move the date on both sides').click();
+  const texts = page.getByRole('table', { name: 'The policy at two offices' }).getByRole('row', { name: /^Text/ }).getByRole('cell');
+  await expect(texts).toHaveText(['Only clubs may apply. Grants cover equipment and travel.', 'Clubs and schools may apply. Grants cover equipment and coaching.']);
+  await expect(page.getByLabel('First day at Core platform')).toHaveValue('2024-06-08');
+  await expect(page.getByLabel('First day at Seattle')).toHaveValue('2024-06-15');
+  await page.getByLabel('First day at Seattle').fill('2024-07-01');
+  await expect.poll(async () => [(await policyAt(core)).start, (await policyAt(seattle)).start]).toEqual(['2024-06-08T00:00:00', '2024-07-01T00:00:00']);
   await expect(page.getByRole('definition')).toHaveText(['4 of 5 offices', '3 of 4 integrations']);
   if (folder) await page.screenshot({ path: `${folder}/network.png`, animations: 'disabled' });
   await look(page, 'network-demo', true);
 
   await core.button('Reconnect').click();
   await expect(page.getByRole('link', { name: 'Resolve it' })).toBeVisible();
-  expect(await policyAt(seattle)).toMatchObject({ description: 'Schools may apply too.', 'fasti:policy': { payload: { budget: 325_000 } } });
+  expect(await policyAt(seattle)).toMatchObject({ start: '2024-07-01T00:00:00', description: 'Only clubs may apply. Grants cover equipment and coaching.' });
   expect(await policyAt(core)).toEqual(await policyAt(seattle));
+  await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
+
+  await core.button('Break Seattle’s system').click();
+  await expect(page).toHaveURL(/network\/policy-DEMO/);
+  await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '3 of 4 integrations']);
+  await expect.poll(async () => (await seattle.get('/v1/deliveries?status=pending')).deliveries[0]?.attempts).toBeGreaterThan(1);
+  await look(page, 'network-broken', true);
+  await core.button('Repair Seattle’s system').click();
   await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
 
   const { name, password } = await core.post('/v1/users', { name: 'Dana', role: 'approver' });

@@ -6,25 +6,23 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
+use super::partition::TEXT;
 use super::show::{Show, millis, millis_fact};
 use crate::cluster::{Api, Cluster, Fasti, Node, Stream, wait_for};
 
+pub(crate) const POLICY: &str = "YSP-2024";
 pub(crate) const UID: &str = "policy-YSP-2024";
 pub(crate) const PATH: &str = "/v1/events/policy-YSP-2024";
 const BURST: usize = 300;
 
 pub(crate) fn start(show: &mut Show, fasti: &Fasti, names: &[String]) -> anyhow::Result<Cluster> {
-    show.act(&format!("Start the core platform and {} offices", names.len() - 1));
+    show.section(&format!("Start the core platform and {} offices", names.len() - 1));
     let began = Instant::now();
     let mut cluster = Cluster::found(fasti, &names[0])?;
-    show.aside(&format!("{} creates the network", names[0]));
     for name in &names[1..] {
-        let node = cluster.join(name)?;
-        show.aside(&format!(
-            "{name} joins with a single-use ticket (process {})",
-            node.pid().unwrap_or(0)
-        ));
+        cluster.join(name)?;
     }
+    show.aside("each office is a process of its own, and joins with a single-use ticket");
     cluster.wait_until_linked()?;
     cluster.wait_until_equal()?;
     let took = began.elapsed();
@@ -37,7 +35,7 @@ pub(crate) fn start(show: &mut Show, fasti: &Fasti, names: &[String]) -> anyhow:
 }
 
 pub(crate) fn publish(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    show.act("Publish policy YSP-2024 on the core platform (policy_start, 2024-04-01)");
+    show.act("Publish \"Youth Sports Funding\" at the core platform");
     let (core, offices) = cluster.nodes.split_first().context("no nodes")?;
     let streams: Vec<Stream> =
         offices.iter().map(|office| office.api().stream()).collect::<anyhow::Result<_>>()?;
@@ -45,7 +43,12 @@ pub(crate) fn publish(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> 
     let (answered, arrived) = std::thread::scope(|scope| -> anyhow::Result<_> {
         let waiting: Vec<_> =
             streams.into_iter().map(|stream| scope.spawn(move || arrival(stream, began))).collect();
-        core.api().publish("YSP-2024", "2024-04-01", "Youth Sports Funding")?;
+        let payload = json!({
+            "policy_id": POLICY, "title": "Youth Sports Funding", "start_date": "2024-04-01",
+            "description": TEXT, "budget": 250_000,
+        });
+        let body = json!({ "type": "policy_start", "payload": payload });
+        core.api().send("POST", "/v1/publish", &body)?;
         let answered = began.elapsed();
         let arrived: anyhow::Result<Vec<Duration>> = waiting
             .into_iter()
@@ -89,108 +92,9 @@ fn arrival(mut stream: Stream, began: Instant) -> anyhow::Result<Duration> {
     }
 }
 
-/// The last two offices are on the other side.
-fn sides(cluster: &Cluster) -> (Vec<usize>, Vec<usize>) {
-    let all: Vec<usize> = (0..cluster.nodes.len()).collect();
-    let (near, far) = all.split_at(all.len() - 2);
-    (near.to_vec(), far.to_vec())
-}
-
-pub(crate) fn divide_and_edit(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    let (near, far) = sides(cluster);
-    let (here, there) = (&cluster.nodes[near[near.len() - 1]], &cluster.nodes[far[0]]);
-    show.act(&format!(
-        "Partition the network: disconnect {} and {}, and edit the policy on both sides",
-        there.name, cluster.nodes[far[1]].name
-    ));
-    cluster.divide(&[&near, &far])?;
-    wait_for("the partition", || {
-        for at in &far {
-            if linked(&cluster.nodes[*at])? != 1 {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    })?;
-    edit(
-        show,
-        here,
-        &json!({"title": "Youth Sports Grants", "description": "Funds go to clubs with youth teams."}),
-    )?;
-    edit(
-        show,
-        there,
-        &json!({"title": "Funding for Young Athletes", "fasti:policy": {"payload": {"budget": 250_000}}}),
-    )?;
-    for (side, of) in [("on one side", &near), ("on the other side", &far)] {
-        let node = &cluster.nodes[of[of.len() - 1]];
-        wait_for("an edit to replicate within its partition", || {
-            Ok(node.api().event(UID)?.is_some_and(|event| event["title"] != "Youth Sports Funding"))
-        })?;
-        let event = node.api().event(UID)?.context("no policy")?;
-        show.say(&format!("{side}, {} now shows {:?}", node.name, text(&event, "title")));
-    }
-    Ok(())
-}
-
 pub(crate) fn edit(show: &Show, node: &Node, patch: &Value) -> anyhow::Result<()> {
     node.api().send("PATCH", PATH, patch)?;
     show.aside(&format!("{} edits {}", node.name, patch));
-    Ok(())
-}
-
-fn linked(node: &Node) -> anyhow::Result<usize> {
-    let status = node.api().get("/v1/status")?;
-    Ok(status["peers"].as_array().map_or(0, Vec::len))
-}
-
-pub(crate) fn heal(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    show.act("Reconnect the offices");
-    let all: Vec<usize> = (0..cluster.nodes.len()).collect();
-    let began = Instant::now();
-    cluster.divide(&[&all])?;
-    cluster.wait_until_linked()?;
-    let relinked = began.elapsed();
-    cluster.wait_until_equal()?;
-    let equal = began.elapsed();
-    show.aside(&format!(
-        "all nodes are connected after {} and in sync after {}",
-        millis(relinked),
-        millis(equal)
-    ));
-    show.fact("heal_ms", millis_fact(equal));
-    let node = cluster.nodes.last().context("no nodes")?;
-    let event = node.api().event(UID)?.context("no policy")?;
-    show.say("Edits to different fields are merged. Every office shows:");
-    show.say(&format!("  description  {:?}", text(&event, "description")));
-    show.say(&format!("  budget       {}", event["fasti:policy"]["payload"]["budget"]));
-    show.say(&format!("  title        {:?}", text(&event, "title")));
-    let conflicts = node.api().get("/v1/conflicts")?;
-    let list = conflicts["conflicts"].as_array().cloned().unwrap_or_default();
-    show.say("The title was edited on both sides. Every office shows the same one, and lists a conflict to resolve:");
-    let mut rows = vec![["conflict", "field", "value", "office", ""].map(String::from).to_vec()];
-    for conflict in &list {
-        for (at, value) in conflict["values"].as_array().into_iter().flatten().enumerate() {
-            let shown = if at == 0 { "shown" } else { "" };
-            rows.push(vec![
-                text(conflict, "id"),
-                text(conflict, "path"),
-                value["value"].to_string(),
-                text(value, "name"),
-                shown.into(),
-            ]);
-        }
-    }
-    show.table(&rows);
-    for other in &cluster.nodes {
-        anyhow::ensure!(
-            other.api().get("/v1/conflicts")? == conflicts,
-            "{} lists different conflicts",
-            other.name
-        );
-    }
-    show.verdict(true, "every node lists the same conflicts");
-    show.fact("conflicts", list.len());
     Ok(())
 }
 
@@ -246,8 +150,7 @@ fn add_event(api: &Api, uid: &str) -> anyhow::Result<Value> {
     api.send("POST", "/v1/events", &event)
 }
 
-pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool> {
-    show.act("Compare the final state of all nodes");
+pub(crate) fn compare(show: &mut Show, cluster: &Cluster, has_table: bool) -> anyhow::Result<bool> {
     // Acknowledgements follow the entries by a tenth of a second.
     // The table shows the statuses that passed this check, because a receipt can arrive at any time.
     let mut statuses: Vec<Value> = Vec::new();
@@ -282,7 +185,9 @@ pub(crate) fn compare(show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool
         ]);
         frontiers.push(frontier);
     }
-    show.table(&rows);
+    if has_table {
+        show.table(&rows);
+    }
     let equal = frontiers.windows(2).all(|pair| pair[0] == pair[1]);
     show.verdict(
         equal,

@@ -6,19 +6,24 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
 use fasti_api::services::{Demo, ServiceError};
-use jiff::Timestamp;
+use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::AS_FASTI;
-use super::acts::{PATH, UID, text};
+use super::acts::{PATH, POLICY, UID, text};
+use super::systems::{FOLDER, NAME};
 use crate::cluster::Api;
 use crate::folder::NodeFile;
 
 /// The policies that visitors publish, in turn.
 const TITLES: [&str; 4] =
     ["Field Lighting", "Heat Safety", "Referee Training", "Concussion Protocol"];
+
+/// Where a broken system's directory is.
+const MOVED_FOLDER: &str = "scheduling.broken";
 
 /// The controls for the node in `dir`, or `None` unless the demo started it.
 pub(crate) fn for_node(dir: &Path) -> Option<Arc<dyn Demo>> {
@@ -41,6 +46,12 @@ enum Action {
     Edit,
     /// Restores all links.
     Reconnect,
+    /// Gives the demo's policy another first day at one office.
+    Move { office: String, date: String },
+    /// Takes an office's system away, and publishes a policy that it then misses.
+    Break { office: String },
+    /// Restores all systems.
+    Repair,
 }
 
 /// A running node of the demo.
@@ -48,6 +59,7 @@ struct Office {
     id: String,
     name: String,
     is_disconnected: bool,
+    dir: PathBuf,
     api: Api,
 }
 
@@ -55,7 +67,14 @@ impl Demo for Controls {
     fn state(&self) -> Result<Value, ServiceError> {
         let offices = self.offices()?;
         let copies = sides(&offices).into_iter().flatten().map(Office::policy);
-        Ok(json!({ "sides": copies.collect::<anyhow::Result<Vec<_>>>()? }))
+        let broken = offices.iter().find(|office| office.is_broken()).map(|office| &office.name);
+        let systems = offices.iter().filter(|office| office.dir.join(FOLDER).exists());
+        let systems = Vec::from_iter(
+            systems.map(|office| json!({ "office": office.id, "name": office.name })),
+        );
+        Ok(
+            json!({ "sides": copies.collect::<anyhow::Result<Vec<_>>>()?, "broken": broken, "systems": systems }),
+        )
     }
 
     fn act(&self, action: Value) -> Result<Value, ServiceError> {
@@ -65,6 +84,20 @@ impl Demo for Controls {
             Action::Disconnect { office } => isolate(&offices, Some(&office)).map(|()| None)?,
             Action::Edit => edit(&offices).map(|()| Some(UID.to_owned()))?,
             Action::Reconnect => isolate(&offices, None).map(|()| None)?,
+            Action::Move { office, date } => {
+                find(&offices, &office)?.update(json!({ "start_date": date }))?;
+                Some(UID.to_owned())
+            }
+            Action::Break { office } => {
+                let dir = &find(&offices, &office)?.dir;
+                std::fs::rename(dir.join(FOLDER), dir.join(MOVED_FOLDER))
+                    .context("that office has no working system")?;
+                Some(publish(&offices)?)
+            }
+            Action::Repair => {
+                offices.iter().filter(|office| office.is_broken()).try_for_each(Office::repair)?;
+                None
+            }
         };
         Ok(json!({ "uid": policy }))
     }
@@ -85,7 +118,31 @@ impl Office {
         let api = Api::new(&NodeFile::read(dir)?)?;
         let status = api.get("/v1/status")?;
         let is_disconnected = status["peers"] == json!([]);
-        Ok(Self { id: text(&status, "office"), name: text(&status, "name"), is_disconnected, api })
+        let (id, name) = (text(&status, "office"), text(&status, "name"));
+        Ok(Self { id, name, is_disconnected, dir: dir.to_owned(), api })
+    }
+
+    fn is_broken(&self) -> bool {
+        self.dir.join(MOVED_FOLDER).exists()
+    }
+
+    /// Resuming the subscription ends its wait for the next retry.
+    fn repair(&self) -> anyhow::Result<()> {
+        std::fs::rename(self.dir.join(MOVED_FOLDER), self.dir.join(FOLDER))?;
+        for paused in [true, false] {
+            self.api.send(
+                "PATCH",
+                &format!("/v1/subscriptions/{NAME}"),
+                &json!({ "paused": paused }),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn update(&self, mut payload: Value) -> anyhow::Result<()> {
+        payload["policy_id"] = json!(POLICY);
+        let body = json!({ "type": "policy_update", "payload": payload });
+        self.api.send("POST", "/v1/publish", &body).map(drop)
     }
 
     /// The fields that [`edit`] changes, as this office has them.
@@ -93,7 +150,7 @@ impl Office {
         let event = self.api.get(PATH)?;
         Ok(json!({
             "office": self.id, "name": self.name, "disconnected": self.is_disconnected,
-            "title": event["title"], "description": event["description"],
+            "date": text(&event, "start").get(..10), "title": event["title"], "description": event["description"],
             "budget": event["fasti:policy"]["payload"]["budget"],
         }))
     }
@@ -103,6 +160,10 @@ impl Office {
 fn sides(offices: &[Office]) -> Option<[&Office; 2]> {
     let far = offices.iter().find(|office| office.is_disconnected).or(offices.last())?;
     Some([offices.iter().find(|office| office.id != far.id)?, far])
+}
+
+fn find<'a>(offices: &'a [Office], id: &str) -> anyhow::Result<&'a Office> {
+    offices.iter().find(|office| office.id == id).context("that office is not running")
 }
 
 /// Returns the new policy's UID.
@@ -128,23 +189,17 @@ fn isolate(offices: &[Office], isolated: Option<&str>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Each side changes one field of its own, which merges, and the title, which conflicts.
+/// Each side moves the date, where the newer one wins, and changes a sentence of its own, which merges.
 fn edit(offices: &[Office]) -> anyhow::Result<()> {
     let sides = sides(offices).filter(|[_, far]| far.is_disconnected);
     let [near, far] = sides.context("disconnect an office first")?;
-    let (here, there) = (near.policy()?, far.policy()?);
-    let budget = here["budget"].as_u64().unwrap_or(0).saturating_add(25_000);
-    let title = other_than(&here["title"], ["Youth Sports Grants", "Youth Sports Fund"]);
-    let patch = json!({ "title": title, "fasti:policy": { "payload": { "budget": budget } } });
-    near.api.send("PATCH", PATH, &patch)?;
-
-    let title = other_than(&there["title"], ["Young Athletes Fund", "Young Athletes Program"]);
-    let descriptions = ["Schools may apply too.", "Clubs and schools may apply."];
-    let description = other_than(&there["description"], descriptions);
-    far.api.send("PATCH", PATH, &json!({ "title": title, "description": description }))?;
+    let edits = [(near, 7, ["Clubs and schools", "Only clubs"]), (far, 14, ["travel", "coaching"])];
+    for (office, days, [one, other]) in edits {
+        let policy = office.policy()?;
+        let date = text(&policy, "date").parse::<Date>()?.checked_add(days.days())?;
+        let old = text(&policy, "description");
+        let new = if old.contains(one) { old.replace(one, other) } else { old.replace(other, one) };
+        office.update(json!({ "start_date": date.to_string(), "description": new }))?;
+    }
     Ok(())
-}
-
-fn other_than(current: &Value, [first, second]: [&'static str; 2]) -> &'static str {
-    if *current == first { second } else { first }
 }

@@ -1,45 +1,39 @@
-//! A stock Automerge document follows a change that another office publishes.
+//! An Automerge client edits the policy calendar at one office, and all others get the change.
 
 use anyhow::{Context as _, ensure};
-use automerge::{AutoSerde, Automerge};
-use serde_json::{Value, json};
+use automerge::transaction::Transactable as _;
+use automerge::{ROOT, ReadDoc as _};
 
+use super::acts::{PATH, POLICY, text};
+use super::client::Client;
 use super::show::Show;
-use crate::cluster::{Cluster, Node};
+use crate::cluster::Cluster;
 
-const BUDGET: u64 = 300_000;
+const BUDGET: i64 = 300_000;
 
 pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    let (core, office) = (&cluster.nodes[0], cluster.nodes.last().context("no nodes")?);
-    show.act(&format!("Follow {}'s policy calendar as an Automerge document", office.name));
-    let mut copy = download(office)?;
-    show.aside(&format!("a client loads GET /v1/automerge at {}", office.name));
-    show.say(&format!("policies[\"YSP-2024\"].terms.budget is {}", budget(&copy)));
+    let office = cluster.nodes.last().context("no nodes")?;
+    show.act(&format!("Edit {}'s calendar with an Automerge client", office.name));
+    let mut client = Client::connect(office.api())?;
+    let old = client.sync_until(&format!("/policies/{POLICY}/terms/budget"))?;
+    let before = client.document.get_heads();
 
-    let payload = json!({ "policy_id": "YSP-2024", "budget": BUDGET });
-    core.api().send(
-        "POST",
-        "/v1/publish",
-        &json!({ "type": "policy_update", "payload": payload }),
-    )?;
-    show.say(&format!("The core platform publishes a budget of {BUDGET}."));
+    let (mut change, mut terms) = (client.document.transaction(), ROOT);
+    for key in ["policies", POLICY, "terms"] {
+        terms = change.get(&terms, key)?.with_context(|| format!("the document lacks {key}"))?.1;
+    }
+    change.put(&terms, "budget", BUDGET)?;
+    let hash = change.commit().0.context("an empty change")?;
+    show.say(&format!("doc.policies[{POLICY:?}].terms.budget = {BUDGET}   // was {old}"));
+    let answer = client.sync_until(&format!("/edits/{hash}/outcomes/0"))?;
+    show.aside(&format!("the node answers in the document: {}", text(&answer, "outcome")));
+
     cluster.wait_until_equal()?;
-
-    let before = copy.get_heads();
-    copy.merge(&mut download(office)?)?;
-    let changes = copy.get_changes(&before).len();
-    show.aside(&format!("the client merges {}'s document; new changes: {changes}", office.name));
-    let merged = budget(&copy);
-    ensure!(merged == BUDGET, "the Automerge document has a budget of {merged}");
-    show.verdict(true, &format!("policies[\"YSP-2024\"].terms.budget is {merged}"));
-    show.fact("automerge_changes", changes);
+    for node in &cluster.nodes {
+        let budget = node.api().get(PATH)?["fasti:policy"]["payload"]["budget"].take();
+        ensure!(budget == BUDGET, "{} has a budget of {budget}", node.name);
+    }
+    show.verdict(true, &format!("every office has a budget of {BUDGET}"));
+    show.fact("automerge_changes", client.document.get_changes(&before).len());
     Ok(())
-}
-
-fn download(node: &Node) -> anyhow::Result<Automerge> {
-    Ok(Automerge::load(&node.api().bytes("/v1/automerge")?)?)
-}
-
-fn budget(document: &Automerge) -> Value {
-    json!(AutoSerde::from(document))["policies"]["YSP-2024"]["terms"]["budget"].clone()
 }

@@ -141,7 +141,7 @@ fn times(meetings: &[Value], format: &str) -> anyhow::Result<Vec<String>> {
 
 fn report(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let (core, signer) = (&cluster.nodes[0], &cluster.nodes[1]);
-    show.act(&format!("Sign off at {}, and show the compliance report", signer.name));
+    show.act(&format!("Sign off at {}, and report both approved versions", signer.name));
     act_on_policy(signer, "sign-off")?;
     let mut versions = Vec::new();
     wait_for("all receipts and the sign-off", || {

@@ -25,13 +25,13 @@ const KEYS: [(&str, &str); 6] = [
 
 /// Shows each office's page.
 pub(crate) fn show_pages(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
-    show.act("Open the web UIs of two offices side by side");
+    show.section("Open the web UIs of two offices side by side");
     let late = &cluster.nodes.last().context("no nodes")?.name;
     show.say(&format!(
         "All offices are in sync. {late} is overdue on Background Checks for Coaches."
     ));
     show.say("An amendment to Park Hours awaits approval at the core platform.");
-    show.say("Each link opens the Network view, where you can publish, disconnect an office and reconnect it.");
+    show.say("Each link opens the Network view, where you can move a date at a disconnected office, or break a system.");
     say_links(show, cluster)
 }
 
@@ -58,7 +58,7 @@ fn page(node: &Node) -> anyhow::Result<String> {
 /// Asks what is to happen, until that is nothing more. All are linked in the end.
 pub(crate) fn run(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let stage = &mut Stage { cluster, apart: false, round: 0, booked: Vec::new() };
-    show.act(&format!("Try a scenario with {} and {}", stage.one().name, stage.other().name));
+    show.section(&format!("Try a scenario with {} and {}", stage.one().name, stage.other().name));
     say_keys(show);
     let mut lines = std::io::stdin().lock().lines();
     loop {

@@ -36,6 +36,13 @@ impl Show {
         }
     }
 
+    /// A heading that is not one of the numbered acts.
+    pub(crate) fn section(&self, title: &str) {
+        if !self.json {
+            anstream::println!("\n{HEADING}{title}{HEADING:#}");
+        }
+    }
+
     pub(crate) fn say(&self, text: &str) {
         if !self.json {
             anstream::println!("   {text}");
@@ -69,7 +76,7 @@ impl Show {
 
     pub(crate) fn kept(&mut self, root: &Path, nodes: &[(String, PathBuf, Option<u32>)]) {
         self.fact("kept", root.display().to_string());
-        self.act("The nodes are still running");
+        self.section("The nodes are still running");
         self.say("Check their status:");
         // `fasti` may not be installed yet, and a program that is only the demo cannot stand in for it.
         let program = match std::env::current_exe() {

@@ -11,15 +11,17 @@ use crate::cluster::{Cluster, Node, System, wait_for};
 
 const UID: &str = "policy-YSP-2024";
 /// The name of the subscription at each office.
-const NAME: &str = "Scheduling";
+pub(crate) const NAME: &str = "Scheduling";
+/// The directory that replaces an office's system once the demo has ended.
+pub(crate) const FOLDER: &str = "scheduling";
 
 /// Each with the name of its office.
 pub(crate) struct Systems(Vec<(String, System)>);
 
 impl Systems {
     /// Starts one for each office but the core platform, and subscribes it.
-    pub(crate) fn start(show: &mut Show, cluster: &Cluster) -> anyhow::Result<Self> {
-        show.act("Subscribe each office's scheduling system to its node");
+    pub(crate) fn start(show: &Show, cluster: &Cluster) -> anyhow::Result<Self> {
+        show.aside("each office's scheduling system subscribes to its node with a webhook");
         let mut systems = Vec::new();
         for node in &cluster.nodes[1..] {
             let system = System::start(0)?;
@@ -27,7 +29,6 @@ impl Systems {
             let wanted =
                 json!({ "name": NAME, "callback_url": url, "kind": "webhook", "secret": secret });
             node.api().send("POST", "/v1/subscriptions", &wanted)?;
-            show.aside(&format!("{}: fasti subscription add {NAME} {url}", node.name));
             systems.push((node.name.clone(), system));
         }
         Ok(Self(systems))
@@ -86,9 +87,9 @@ impl Systems {
         let (core, node) = (&cluster.nodes[0], &cluster.nodes[1]);
         let (office, system) = self.0.first_mut().context("no systems")?;
         let office = office.clone();
-        show.act(&format!("Stop {office}'s scheduling system, and move the policy to May 1"));
+        show.act(&format!("Stop {office}'s scheduling system, and move the policy to June 1"));
         system.stop();
-        let payload = json!({ "policy_id": "YSP-2024", "start_date": "2024-05-01", "title": "Youth Sports Funding" });
+        let payload = json!({ "policy_id": "YSP-2024", "start_date": "2024-06-01" });
         core.api().send(
             "POST",
             "/v1/publish",
@@ -117,7 +118,7 @@ impl Systems {
         system.resume()?;
         let has_it = || {
             let taken = system.taken();
-            Ok(taken.events.get(UID).is_some_and(|it| it.2["start"] == "2024-05-01T00:00:00"))
+            Ok(taken.events.get(UID).is_some_and(|it| it.2["start"] == "2024-06-01T00:00:00"))
         };
         wait_for("the system to catch up", has_it)?;
         let took = began.elapsed();
@@ -135,7 +136,7 @@ impl Systems {
     /// The receivers end with this process, so nodes that keep running deliver to directories instead.
     pub(crate) fn replace_with_folders(self, cluster: &Cluster) -> anyhow::Result<()> {
         for node in &cluster.nodes[1..] {
-            let folder = std::path::absolute(node.dir().join("scheduling"))?;
+            let folder = std::path::absolute(node.dir().join(FOLDER))?;
             std::fs::create_dir(&folder)?;
             let segments = folder.iter().skip(1).map(|name| path_segment(&name.to_string_lossy()));
             let url = format!("file:///{}", segments.collect::<Vec<_>>().join("/"));
@@ -147,8 +148,12 @@ impl Systems {
     }
 
     /// Whether all have all.
-    pub(crate) fn compare(&self, show: &mut Show, cluster: &Cluster) -> anyhow::Result<bool> {
-        show.act("Compare the scheduling systems with their nodes");
+    pub(crate) fn compare(
+        &self,
+        show: &mut Show,
+        cluster: &Cluster,
+        has_table: bool,
+    ) -> anyhow::Result<bool> {
         let mut rows = vec![
             ["office", "pending", "dead", "events in its node", "events in its system"]
                 .map(String::from)
@@ -172,7 +177,9 @@ impl Systems {
             ]);
             good &= confirmed.is_ok() && status["events"] == json!(there);
         }
-        show.table(&rows);
+        if has_table {
+            show.table(&rows);
+        }
         let text =
             if good { "every system has every event" } else { "some systems are missing events" };
         show.verdict(good, text);

@@ -13,18 +13,27 @@
     office: string;
     name: string;
     disconnected: boolean;
-    title: string;
+    date: string;
     description: string | null;
-    budget: number | null;
+  }
+
+  interface State {
+    sides: Side[];
+    /** The name of the office whose system is broken. */
+    broken: string | null;
+    /** The offices whose systems work. */
+    systems: { office: string; name: string }[];
   }
 
   /** `target` is the office to disconnect. */
   let { target, watch }: { target: OfficeView; watch: (uid: string) => void } = $props();
   const EVERY_MS = 1000;
-  const FIELDS = ['title', 'budget', 'description'] as const;
+  const FIELDS = ['date', 'description'] as const;
 
-  const read = reading(() => '/demo', ({ sides }: { sides: Side[] }) => sides, () => true, EVERY_MS);
-  const sides = $derived(read.value ?? []);
+  const read = reading(() => '/demo', (state: State) => state, () => true, EVERY_MS);
+  const sides = $derived(read.value?.sides ?? []);
+  const broken = $derived(read.value?.broken);
+  const system = $derived(read.value?.systems.find(({ office }) => office === target.id) ?? read.value?.systems[0]);
   const away = $derived(sides.find((side) => side.disconnected));
   const differs = (field: (typeof FIELDS)[number]) => sides.some((side) => side[field] !== sides[0]![field]);
 
@@ -37,14 +46,15 @@
     { action: 'disconnect', label: words.demo.disconnect(away?.name ?? target.name), isPossible: !away },
     { action: 'edit', label: words.demo.edit, isPossible: Boolean(away) },
     { action: 'reconnect', label: words.demo.reconnect, isPossible: Boolean(away) },
+    { action: broken ? 'repair' : 'break', label: broken ? words.demo.repair(broken) : words.demo.break(system?.name ?? target.name), isPossible: Boolean(broken ?? system) },
   ] as const);
 
-  async function act(action: (typeof steps)[number]['action']) {
+  async function act(action: (typeof steps)[number]['action'] | 'move', details: object = {}) {
     isBusy = true;
     try {
-      const { uid } = await post<{ uid: string | null }>('/demo', { action, ...(action === 'disconnect' && { office: target.id }) });
+      const { uid } = await post<{ uid: string | null }>('/demo', { action, ...(action === 'disconnect' && { office: target.id }), ...(action === 'break' && { office: system?.office }), ...details });
       hasPublished ||= action === 'publish';
-      if (action === 'edit' || action === 'disconnect') hasEdited = action === 'edit';
+      if (action === 'edit' || action === 'disconnect' || (action === 'move' && away)) hasEdited = action !== 'disconnect';
       if (uid) watch(uid);
     } catch (error) {
       notices.fail(error);
@@ -52,20 +62,18 @@
       isBusy = false;
     }
   }
-
-  const format = (value: string | number | null) => (typeof value === 'number' ? value.toLocaleString(readersLocale) : value);
 </script>
 
 <section class="card demo" aria-labelledby="demo-title">
   <h2 id="demo-title">{words.demo.title}</h2>
   <ol>
-    {#each steps as { action, label, isPossible } (action)}
+    {#each steps as { action, label, isPossible }, at (at)}
       <!-- A disabled button would lose the keyboard's focus. -->
       <li><button type="button" class:primary={action === next} aria-disabled={!isPossible || isBusy} onclick={() => isPossible && !isBusy && act(action)}>{label}</button></li>
     {/each}
   </ol>
   <p class="quiet" role="status">
-    {#if hasEdited && !away && !FIELDS.some(differs)}{words.demo.merged} <a href={href('today')}>{words.demo.resolve}</a>{:else}{words.demo.hints[next]}{/if}
+    {#if broken}{words.demo.broken}{:else if hasEdited && !away && !FIELDS.some(differs)}{words.demo.merged} <a href={href('today')}>{words.demo.resolve}</a>{:else}{words.demo.hints[next]}{/if}
   </p>
 </section>
 {#if away || hasEdited}
@@ -74,7 +82,13 @@
       <thead><tr><td></td>{#each sides as side (side.office)}<th scope="col">{side.name}</th>{/each}</tr></thead>
       <tbody>
         {#each FIELDS as field (field)}
-          <tr class:differs={differs(field)}><th scope="row">{words.demo.fields[field]}</th>{#each sides as side (side.office)}<td>{format(side[field])}</td>{/each}</tr>
+          <tr class:differs={differs(field)}><th scope="row">{words.demo.fields[field]}</th>{#each sides as side (side.office)}<td>
+            {#if field === 'date'}
+              <!-- Typing a year passes through dates before `min`. -->
+              <input type="date" required min="2000-01-01" max="2099-12-31" value={side.date} aria-label={words.demo.moveAt(side.name)}
+                onchange={({ currentTarget: input }) => input.validity.valid && act('move', { office: side.office, date: input.value })} />
+            {:else}{side[field]}{/if}
+          </td>{/each}</tr>
         {/each}
       </tbody>
     </table>

@@ -1,0 +1,83 @@
+//! Two sides of a partition move the policy's date and edit its text. The newer date wins, and the sentences merge.
+
+use std::time::Instant;
+
+use anyhow::{Context as _, ensure};
+use serde_json::{Value, json};
+
+use super::acts::{POLICY, text};
+use super::room::reconnect;
+use super::show::{Show, millis, millis_fact};
+use crate::cluster::{Cluster, Node, wait_for};
+
+/// The policy's first text.
+pub(crate) const TEXT: &str = "Clubs may apply. Grants cover equipment.";
+const MERGED: &str = "Clubs and schools may apply. Grants cover equipment and travel.";
+const NEWER_DATE: &str = "2024-05-01";
+
+pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
+    let all = Vec::from_iter(0..cluster.nodes.len());
+    let (near, far) = all.split_at(all.len() - 2);
+    let [here, there, beyond] = [near[near.len() - 1], far[0], far[1]].map(|at| &cluster.nodes[at]);
+    show.act(&format!(
+        "Disconnect {} and {}, and change the policy on both sides",
+        there.name, beyond.name
+    ));
+    cluster.divide(&[near, far])?;
+    let peers = |node: &Node| anyhow::Ok(node.api().get("/v1/status")?["peers"].take());
+    wait_for("the partition", || {
+        Ok([peers(there)?, peers(beyond)?].iter().all(|all| all.get(1).is_none()))
+    })?;
+    let edits = [
+        (here, "2024-04-15", "Clubs and schools may apply. Grants cover equipment."),
+        (there, NEWER_DATE, "Clubs may apply. Grants cover equipment and travel."),
+    ];
+    let mut rows = vec![["office", "starts", "text"].map(String::from).to_vec()];
+    for (node, date, description) in edits {
+        let payload =
+            json!({ "policy_id": POLICY, "start_date": date, "description": description });
+        let body = json!({ "type": "policy_update", "payload": payload });
+        node.api().send("POST", "/v1/publish", &body)?;
+        rows.push([vec![node.name.clone()], shown(node)?.to_vec()].concat());
+    }
+    show.table(&rows);
+    show.aside(&format!("{} edited after {}, without knowing of its edit", there.name, here.name));
+
+    show.act("Reconnect: the newer date wins, and the sentences merge");
+    let began = Instant::now();
+    reconnect(cluster)?;
+    let took = began.elapsed();
+    show.aside(&format!("all nodes are connected and in sync after {}", millis(took)));
+    show.fact("heal_ms", millis_fact(took));
+    for node in &cluster.nodes {
+        let shown = shown(node)?;
+        ensure!(shown == [NEWER_DATE, MERGED], "{} shows {shown:?}", node.name);
+    }
+    show.verdict(true, &format!("every office shows {NEWER_DATE} and {MERGED:?}"));
+    resolve(show, cluster, &here.name)
+}
+
+/// The older date is not lost: it stays listed until a user decides.
+fn resolve(show: &mut Show, cluster: &Cluster, loser: &str) -> anyhow::Result<()> {
+    let core = &cluster.nodes[0];
+    let listed = core.api().get("/v1/conflicts")?;
+    for node in &cluster.nodes {
+        ensure!(node.api().get("/v1/conflicts")? == listed, "{} lists other conflicts", node.name);
+    }
+    let conflicts = listed["conflicts"].as_array().context("a list without conflicts")?;
+    ensure!(conflicts.len() == 1, "expected one conflict, and found {}", conflicts.len());
+    show.fact("conflicts", conflicts.len());
+    let path = format!("/v1/conflicts/{}/resolve", text(&conflicts[0], "id"));
+    core.api().send("POST", &path, &json!({ "keep": conflicts[0]["values"][0]["value"] }))?;
+    cluster.wait_until_equal()?;
+    show.say(&format!(
+        "Every office lists {loser}'s date as a conflict. The core platform keeps {NEWER_DATE}."
+    ));
+    Ok(())
+}
+
+/// The policy's first day and text at a node.
+fn shown(node: &Node) -> anyhow::Result<[String; 2]> {
+    let event: Value = node.api().get(super::acts::PATH)?;
+    Ok([text(&event, "start").chars().take(10).collect(), text(&event, "description")])
+}
