@@ -1,14 +1,14 @@
 //! Reads the adopted policies in this office's calendars, for a copy that follows the change feed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Object};
 use fasti_events::event::LeafExt as _;
 use fasti_events::status::Status;
 use fasti_policy::fields::AMENDMENTS;
-use fasti_policy::write_back::record_of;
+use fasti_policy::write_back::{record_of, value};
 use fasti_policy::{self as policy, parts, paths};
 use fasti_replication::statement::Statement;
 use serde_json::{Value, json};
@@ -79,12 +79,6 @@ fn entry(
     if !record.basis.is_adopted() || !record.timeline().ever_covers(&office) {
         return Ok(None);
     }
-    let mut meetings = Vec::new();
-    for part in calendars.projection().parts_of(&uid).iter().filter(|uid| parts::is_meeting(uid)) {
-        let Some(mut item) = reader.item_told(part)? else { continue };
-        item.event.retain(|name, _| !OMITTED.contains(&name.as_str()));
-        meetings.push(item.event);
-    }
     let deadlines = parts::deadlines(record.content()).into_iter().map(|(name, day)| {
         let applies = record.timeline().deadline_applies(&office, day);
         json!({ "name": name, "day": day.to_string(), "applies": applies })
@@ -93,11 +87,31 @@ fn entry(
         "standing": record.timeline().standing(&office, today),
         "terms": terms::payload(&record, today),
         "timeline": terms::timeline(&record, &[office]),
-        "meetings": meetings,
+        "meetings": meetings(&record, reader)?,
         "deadlines": Vec::from_iter(deadlines),
         "pending": pending_fields(&record),
         "conflicts": Vec::from_iter(conflicts.into_iter().flatten()),
     })))
+}
+
+/// The adopted version's series of meetings.
+fn meetings(record: &PolicyRecord<'_>, reader: Reader<'_>) -> Result<Vec<Object>, CommandError> {
+    let Scope { log, calendars, .. } = record.scope;
+    let mut series = BTreeMap::new();
+    if record.is_proposal() {
+        // Calendars show the meetings of a revoked policy's new proposal.
+        series.extend(parts::of(&record.uid, record.content(), record.timeline(), &log.origin()));
+        series.retain(|uid, _| parts::is_meeting(uid));
+    } else {
+        let all = calendars.projection().parts_of(&record.uid);
+        for uid in all.iter().filter(|uid| parts::is_meeting(uid)) {
+            series.extend(reader.item_told(uid)?.map(|item| (item.uid, item.event)));
+        }
+    }
+    for event in series.values_mut() {
+        event.retain(|name, _| !OMITTED.contains(&name.as_str()));
+    }
+    Ok(series.into_values().collect())
 }
 
 /// The names of the fields with a change that awaits approval, in any period.
@@ -106,7 +120,12 @@ fn pending_fields(record: &PolicyRecord<'_>) -> BTreeSet<String> {
         return BTreeSet::new();
     };
     let working = record.working().event.object();
-    let [old, new] = [adopted, working].map(|version| record_of(version, version));
+    let [old, new] = [adopted, working].map(|version| {
+        let mut fields = record_of(version, version);
+        // A payload can have null for a cleared field, which equals an absent one.
+        fields.retain(|path, leaf| value(path, leaf).is_some());
+        fields
+    });
     let is_change = |path: &&String| {
         !old.get(*path).zip(new.get(*path)).is_some_and(|(old, new)| old.means(new))
     };
