@@ -242,11 +242,13 @@ impl<'a> Current<'a> {
             return None;
         }
         let rules = documents.rules(graph);
+        // Every system gets the parts of the effective version.
+        let omits_pending = !interest.gets_working_copy() || *source != self.uid;
         let last = match &self.record {
             Some(record) if record.is_withdrawn() => Vec::from_iter(
                 record.statements.decisions.union(&record.statements.rejections).copied(),
             ),
-            Some(record) if !interest.gets_working_copy() && record.protected().is_some() => {
+            Some(record) if omits_pending && record.protected().is_some() => {
                 let edits = match record.basis {
                     Basis::Approved => {
                         let mut edits = history::edits(log, calendars, source);

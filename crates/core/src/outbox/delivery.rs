@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::current::Current;
 use super::interest::Interest;
+use super::plan::accepted_kind;
 use crate::model::PolicyView;
 use crate::model::systems::{Delivery, DeliveryState, Owed, Subscription, TargetKind};
 use crate::query::views;
@@ -52,8 +53,11 @@ pub(super) fn build(
     }
     // The queued type may predate the filter, and so may be unapproved.
     let is_outdated = filter.approved || current.is_ended(interest) || !filter.accepts(&owed.kind);
-    let queued = if is_outdated { current.kind_for(interest) } else { &owed.kind };
-    let kind = selected.unwrap_or(queued);
+    let kind = selected.unwrap_or_else(|| match is_outdated {
+        false => &owed.kind,
+        true if current.is_ended(interest) || !current.is_policy() => current.kind_for(interest),
+        true => accepted_kind(filter, interest.is_plain, current.kind_for(interest)),
+    });
     let id_only = || {
         let id = policy::candidate_id(uid).filter(|_| kind == PolicyKind::Cancel.as_str())?;
         Some(Object::from_iter([("policy_id".to_owned(), json!(id))]))

@@ -13,7 +13,7 @@ pub(super) use self::input::{Digests, Input, Known, Presence, Queue, Selection, 
 use super::origin::Origin;
 use super::row::Standing;
 use super::transitions::Transition;
-use crate::model::systems::DeliveryState;
+use crate::model::systems::{DeliveryState, Filter};
 
 const START: &str = PolicyKind::Start.as_str();
 const UPDATE: &str = PolicyKind::Update.as_str();
@@ -171,10 +171,16 @@ fn unfiltered(Input { system, known, version }: &Input<'_>) -> Option<&'static s
     let rulings = known.row.ruling().zip(version.ruling.as_ref());
     let is_outdated = rulings.is_some_and(|(held, ruling)| held != *ruling)
         || known.is_void && version.selection.is_in_scope;
-    let keeps_type = !version.is_policy || system.is_plain && version.kind == CANCEL;
-    let accepted =
-        [version.kind, UPDATE, START].into_iter().find(|kind| system.filter.accepts(kind));
-    is_outdated.then(|| accepted.filter(|_| !keeps_type).unwrap_or(version.kind))
+    is_outdated.then(|| match version.is_policy {
+        true => accepted_kind(system.filter, system.is_plain, version.kind),
+        false => version.kind,
+    })
+}
+
+/// The type for a policy that is delivered although the filter selects none of its changes.
+pub(super) fn accepted_kind(filter: &Filter, is_plain: bool, newest: &'static str) -> &'static str {
+    let accepted = [newest, UPDATE, START].into_iter().find(|kind| filter.accepts(kind));
+    accepted.filter(|_| !is_plain || newest != CANCEL).unwrap_or(newest)
 }
 
 /// The transitions that match the filter and were not delivered.
