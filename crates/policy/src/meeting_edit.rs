@@ -273,10 +273,14 @@ impl MeetingSeries {
         let wanted = self.slots(edited, earliest);
         let Some(next) = wanted.first() else { return MeetingEdit::dropped(Dropped::Deletion) };
         let periods = Meeting::by_period(&self.working, first_day);
+        let shown = Meeting::by_period(&self.shown, first_day);
         let last_day = self.event.get(RULES).and_then(|rules| rules[0]["until"].as_str());
         let last_day = last_day.and_then(|until| until.parse().ok());
         let attempt = |from: Date| {
-            let (meeting, anchor) = periods.range(..=from).next_back()?.1.as_ref()?;
+            // A pending change may have removed the meeting that calendars show.
+            let (meeting, anchor) = [&periods, &shown]
+                .into_iter()
+                .find_map(|version| version.range(..=from).next_back()?.1.as_ref())?;
             let previous = periods.range(..from).next_back().and_then(|(_, one)| one.as_ref());
             let retimed = meeting.at_time_of(&Schedule::of(edited))?;
             let reworded = pattern(edited).and_then(|rule| retimed.repeating(&rule, *anchor, from));
@@ -300,7 +304,6 @@ impl MeetingSeries {
         if slots != self.slots(&self.event, from) {
             let start = Schedule::of(edited).local_span();
             edit.reaches_back = start.is_some_and(|(start, _)| start.date() < from);
-            let shown = Meeting::by_period(&self.shown, first_day);
             let old = shown.range(..=from).next_back().map(|(_, period)| period);
             let later = periods.iter().filter(|(day, _)| **day > from);
             edit.repeats =
