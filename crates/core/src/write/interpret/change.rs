@@ -266,9 +266,18 @@ pub(super) fn resolve(
                 edits = target.complete(edits)?;
             }
             edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
+            // The adopted version can have a copy of the text that a pending change removed.
+            let has_copy = match fields.get(text::COPY_PATH) {
+                Some(copy) => matches!(copy, Leaf::Text(_)),
+                None => {
+                    fields.contains_key(Policy::KIND_PATH)
+                        && !fields.contains_key(text::FIELD)
+                        && !fields.keys().any(|other| other.starts_with(text::COPY_PATH))
+                }
+            };
             if let Some(chosen @ (None | Some(Leaf::Text(_)))) = edits.get(path).cloned()
                 && [text::FIELD, text::COPY_PATH].contains(&path)
-                && matches!(fields.get(text::COPY_PATH), Some(Leaf::Text(_)))
+                && has_copy
             {
                 edits.extend(
                     [text::FIELD, text::COPY_PATH].map(|path| (path.to_owned(), chosen.clone())),
