@@ -78,8 +78,13 @@ pub fn without(event: &Object, days: impl Iterator<Item = Date>) -> Object {
 /// The event as a correction sees it. An amendment that began before the old first day lies in the future again if the same
 /// write sets a `first` day before it.
 pub fn correctable(event: &Object, first: Option<Date>, today: Date) -> Object {
-    let last = first.map_or(Date::MAX, |first| first.max(today));
+    let last = last_correctable(first, today);
     without(event, all(event).into_keys().filter(|from| *from > last))
+}
+
+/// The latest day of an amendment that [`correctable`] keeps.
+pub(crate) fn last_correctable(first: Option<Date>, today: Date) -> Date {
+    first.map_or(Date::MAX, |first| first.max(today))
 }
 
 /// Turns edits of a day's terms into edits of the periods that supply each field on that day.

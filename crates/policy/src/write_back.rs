@@ -23,7 +23,7 @@ use super::fields::{END, ID, REQUEST, START, TITLE};
 use super::outcomes::FieldOutcome;
 use super::outcomes::OutcomeKind::{Applied, Conflict, NotApplied};
 use super::sender_time::{self, Sender};
-use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, paths};
+use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, parse_day, paths};
 
 /// The member of a delivered CloudEvent's data that has the whole payload.
 pub(super) const PAYLOAD: &str = "fasti:payload";
@@ -78,7 +78,7 @@ pub fn merge(
     salt: Salt,
     [delivered, held]: [&Base; 2],
     request: &PolicyEvent,
-    working_copy: &Object,
+    (working_copy, today): (&Object, Date),
     sender: &mut Sender,
     history: Option<&dyn History>,
 ) -> Result<Merged, CommandError> {
@@ -127,6 +127,9 @@ pub fn merge(
     after
         .amended
         .extend(from.filter(|_| !sender_time::is_empty(kind, &changes)).map(|day| day.to_string()));
+    let first = changes.get(START.name).filter(|_| !sender.is_outdated(&aliases(START.name)));
+    let correctable =
+        amendments::last_correctable(first.and_then(|day| parse_day(day.as_str()?)), today);
     for (path, leaf) in changes.iter().filter(|(path, _)| !paths::is_directive(path)) {
         let target = paths::target(path, from);
         after.set(salt, path, &target, leaf);
@@ -136,7 +139,7 @@ pub fn merge(
         let outcome = three_way::merge(current, value(&target, leaf).as_ref(), is_base);
         // The system changed the field, so its value is not stale.
         if matches!(outcome, Outcome::Stale | Outcome::Conflict)
-            && !is_own_doing(salt, held, &target, working_copy)
+            && !is_own_doing(salt, held, &target, working_copy, correctable)
         {
             collisions.insert(path.clone(), leaf.clone());
             seen.extend(held.has_seen(&target, current).then(|| path.clone()));
@@ -236,14 +239,21 @@ fn changes_in(salt: Salt, [delivered, held]: [&Base; 2], record: &Flat) -> Flat 
 }
 
 /// Whether a stored value differs from the base for a reason other than a change that the system missed: a successor
-/// set the delivered last day, or the system removed the amendment that supplied the field.
-fn is_own_doing(salt: Salt, held: &Base, path: &str, working_copy: &Object) -> bool {
+/// set the delivered last day, or the write corrects an earlier period than the amendment that supplied the field, which
+/// the system has removed or which now begins after the day `correctable`.
+fn is_own_doing(
+    salt: Salt,
+    held: &Base,
+    path: &str,
+    working_copy: &Object,
+    correctable: Date,
+) -> bool {
     match &held.own_end {
         Some(own) if path == END.name => own.has(salt, path, END.value(working_copy)),
         _ => held
             .periods_of(salt, &paths::name(path))
             .last()
-            .is_some_and(|day| held.has_removed(day)),
+            .is_some_and(|day| held.has_removed(day) || parse_day(day) > Some(correctable)),
     }
 }
 

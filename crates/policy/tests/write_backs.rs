@@ -55,8 +55,15 @@ impl System {
     fn write_back(&mut self, kind: &str, record: &Value) -> Merged {
         let request = parse(kind, &with(json!({ "fasti:base": "delivered" }), record)).unwrap();
         let (bases, sender) = ([&self.delivered, &self.held], &mut self.sender);
-        let merged =
-            write_back::merge(SALT, bases, &request, &self.policy, sender, Some(&Log)).unwrap();
+        let merged = write_back::merge(
+            SALT,
+            bases,
+            &request,
+            (&self.policy, day("2024-02-01")),
+            sender,
+            Some(&Log),
+        )
+        .unwrap();
         self.held = merged.after.clone();
         merged
     }

@@ -43,7 +43,7 @@ pub(super) struct Sides<'a> {
 
 impl NewAmendment<'_> {
     /// The system's value with the changes that its record lacks in the preceding period, and whether it clashes with
-    /// them. Its own passages win. `None` if the record lacks no change, or if the value has no parts.
+    /// unseen ones. Its own passages win. `None` if the record lacks no change, or if the value has no parts.
     pub(super) fn merge(&self, name: &str, own: &Leaf) -> Option<(Leaf, bool)> {
         let Self { salt, held, from, working_copy, history } = *self;
         let (shape, target) = (carry::shape(name)?, paths::target(name, Some(from)));
@@ -75,9 +75,10 @@ impl NewAmendment<'_> {
             return None;
         }
         let base = history.find(name, &|value| held.knows(salt, name, Some(value)));
+        let is_unseen = !held.has_seen(&target, Some(&preceding));
         match base.and_then(|base| carry::variants(shape, &base, &preceding, &sent)) {
-            Some([result, other]) => Some((Leaf::of(&result)?, result != other)),
-            None => Some((own.clone(), sent != preceding)),
+            Some([result, other]) => Some((Leaf::of(&result)?, is_unseen && result != other)),
+            None => Some((own.clone(), is_unseen && sent != preceding)),
         }
     }
 }

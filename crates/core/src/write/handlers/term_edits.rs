@@ -115,7 +115,7 @@ fn seen_values(
     let (history, mut all) = (Earlier::new(tx, publication, &edited.base), Vec::new());
     for path in &edited.paths {
         let seen = request.seen.iter().filter_map(|(name, value)| value_within(name, value, path));
-        for value in seen.chain(edited.base.get(path).map(Leaf::to_json)) {
+        for value in seen.chain([edited.base.get(path).map_or(Value::Null, Leaf::to_json)]) {
             let stored =
                 Leaf::of(&value).and_then(|leaf| history.stored_form(paths::split(path).1, &leaf));
             all.push((paths::target(path, from), stored.unwrap_or(value)));
