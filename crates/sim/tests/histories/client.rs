@@ -23,8 +23,8 @@ pub(crate) struct Client {
     changes: usize,
     /// The copy after the last sync.
     pub(crate) shown: Value,
-    /// The values that its user knows to be their own pending ones, by policy and path.
-    pub(crate) pending: BTreeMap<(String, String), Value>,
+    /// The values that its user knows to be their own pending ones, by policy, path and `fasti:from`.
+    pub(crate) pending: BTreeMap<[String; 3], Value>,
 }
 
 /// One Automerge change.

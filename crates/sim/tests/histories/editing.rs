@@ -1,13 +1,13 @@
 //! Handwritten histories of Automerge clients, with the outcomes that their users expect.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::oracles::answers::{FROM, INVALID_DAY, REVIEW};
-use super::passages::TEXT;
+use super::passages::{LIST, TEXT};
 use super::run::{ANSWERED, run};
-use super::sample::{bob, replace, start, update};
+use super::sample::{approve, bob, decide, replace, start, update};
 use super::step::Office::{Boston, Core, Denver};
-use super::step::{ClientEdit, Ending, Operation, Revision, Session, Step, Writer};
+use super::step::{Actor, ClientEdit, Ending, Operation, Revision, Session, Step, User, Writer};
 
 #[test]
 fn a_time_counts_only_where_both_sides_changed_a_field() {
@@ -59,6 +59,87 @@ fn correcting_an_own_pending_edit_of_a_merged_amendment_is_no_conflict() {
 }
 
 #[test]
+fn amending_after_an_own_pending_change_is_no_conflict() {
+    let propose = |operation, from: Option<&str>| {
+        in_old_copy(vec![operation, Operation::set(FROM, from), Operation::set(REVIEW, "proposal")])
+    };
+    let amendment = || propose(reword(0, "Second."), Some("2090-04-03"));
+    for earlier in [
+        propose(reword(0, "First."), Some("2090-03-27")),
+        propose(Operation::set(TEXT, Value::Null), None),
+    ] {
+        assert_outcomes(&[earlier, amendment()], &["pending"; 2]);
+    }
+}
+
+#[test]
+fn setting_a_field_that_an_own_unanswered_amendment_cleared_is_no_conflict() {
+    let amend = |limit| vec![Operation::set("limit", limit), Operation::set(FROM, "2090-03-27")];
+    assert_outcomes(&[unanswered(amend(None)), in_old_copy(amend(Some(2)))], &["applied"; 2]);
+}
+
+#[test]
+fn a_correction_meets_no_amendment_that_its_new_first_day_precedes() {
+    let edit = vec![Operation::set("start_date", "2090-03-20"), Operation::set("limit", 3)];
+    let history = [
+        update(&json!({ "start_date": "2090-03-27" })),
+        sync(),
+        update(&json!({ "limit": 2, FROM: "2090-03-27" })),
+        in_old_copy(edit),
+    ];
+    assert_outcomes(&history, &["applied, applied"]);
+}
+
+#[test]
+fn two_new_lists_clash_even_if_one_is_empty() {
+    let history = [
+        update(&json!({ LIST: null })),
+        sync(),
+        update(&json!({ LIST: [] })),
+        in_old_copy(vec![Operation::set(LIST, json!(["Mine"]))]),
+    ];
+    assert_outcomes(&history, &["conflict"]);
+}
+
+#[test]
+fn a_proposal_that_returns_to_the_adopted_value_is_applied() {
+    let propose = |limit| vec![Operation::set("limit", limit), Operation::set(REVIEW, "proposal")];
+    assert_outcomes(&[unanswered(propose(2)), in_old_copy(propose(1))], &["pending", "applied"]);
+}
+
+#[test]
+fn adding_and_deleting_a_key_changes_nothing() {
+    let edit = [Some(1), None].map(|value| Operation::set("limits/meals", value));
+    assert_outcomes(&[in_old_copy(edit.into())], &["not_applied"]);
+}
+
+#[test]
+fn the_meetings_of_a_revoked_policy_show_no_proposed_title() {
+    let history = [
+        approve(),
+        decide(Actor(Denver, User::Ann), "revoke"),
+        in_old_copy(vec![Operation::set("title", "zq1qz")]),
+        decide(bob(Boston), "propose"),
+    ];
+    assert_outcomes(&history, &["pending"]);
+}
+
+#[test]
+fn choosing_a_pending_removal_of_the_text_removes_it() {
+    let clear = vec![Operation::set(TEXT, Value::Null), Operation::set(REVIEW, "proposal")];
+    for choice in 0..2 {
+        let history = [
+            sync(),
+            update(&json!({ "limit": 2, REVIEW: "proposal" })),
+            replace(Writer::Publication(bob(Denver)), TEXT, 0, None),
+            in_old_copy(clear.clone()),
+            Step::Resolve { by: Actor(Core, User::Ann), choice },
+        ];
+        assert_outcomes(&history, &["conflict"]);
+    }
+}
+
+#[test]
 fn an_invalid_change_spares_an_earlier_change_of_another_field() {
     let changes = [("title", "New"), ("end_date", INVALID_DAY)]
         .map(|(name, value)| vec![Operation::set(name, value)]);
@@ -106,6 +187,11 @@ fn in_old_copy(operations: Vec<Operation>) -> Step {
     Step::EditInClient(
         Session { is_stale: true, ..Session::new(bob(Boston)) }.edit("A", operations),
     )
+}
+
+fn unanswered(operations: Vec<Operation>) -> Step {
+    let session = Session { ending: Ending::AnswerDelayed, ..Session::new(bob(Boston)) };
+    Step::EditInClient(session.edit("A", operations))
 }
 
 fn reword(position: usize, sentence: &str) -> Operation {

@@ -41,7 +41,7 @@ fn false_answers_are_found() {
         (answers::UNTRUE, |_, real| real.after.event = real.before.event.clone()),
         (answers::UNLISTED, |_, real| real.after.conflicts.clear()),
         (answers::NO_RIVAL, |sent, _| {
-            _ = sent.pending.insert(("A".into(), "limit".into()), json!(2));
+            _ = sent.pending.insert(["A", "limit", ""].map(String::from), json!(2));
         }),
         (answers::NOT_REFUSED, |sent, _| sent.is_demoted = true),
         (answers::NOT_REFUSED, |sent, _| sent.shown["policies"] = json!({})),

@@ -1,18 +1,13 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, answers, times};
+use super::oracles::Fault;
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // A client's dated edit is answered as a conflict with its user's own earlier, pending amendment of that field.
-    (answers::NO_RIVAL, &[771_234]),
-    // While a meeting's removal is pending, a retried delivery of the meeting has the removal's time as `changed`.
-    (times::CHANGED, &[771_232]),
-];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))

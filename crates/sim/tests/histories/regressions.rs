@@ -8,8 +8,8 @@ use super::run::run;
 use super::sample::{approve, bob, replace, start, update, webhook};
 use super::step::Office::{Boston, Core, Denver};
 use super::step::{
-    Actor, Connection, Crash, Edit, Fidelity, Invitation, Item, Place, ROOM_ADDRESS, Revision,
-    Step, User, Writer,
+    Actor, Connection, Crash, Edit, Fidelity, Filter, Format, Invitation, Item, Place,
+    ROOM_ADDRESS, Revision, Step, User, Version, Writer,
 };
 use super::{known, long_text};
 
@@ -72,6 +72,42 @@ fn a_publication_names_the_field_that_only_repeats_a_pending_change() {
         update(&json!({ "limit": 2, "fasti:review": "proposal" })),
         update(&json!({ "limit": 2, "title": "New" })),
     ]);
+}
+
+#[test]
+fn the_delivery_after_a_pending_write_back_has_a_type_that_the_filter_accepts() {
+    let filter = Filter { types: vec!["policy_start"], ..Filter::default() };
+    assert_passes(&[
+        Step::Webhook(Core, Version::Effective, Format::Plain),
+        Step::FilteredWebhook(Core, Version::Effective, Format::Plain, filter),
+        start(),
+        update(&json!({ "limit": 2 })),
+        approve(),
+        replace(Writer::WriteBack(Core, 0), TEXT, 0, None),
+    ]);
+}
+
+#[test]
+fn a_retried_meeting_has_no_time_of_a_pending_change() {
+    assert_passes(&[
+        Step::Webhook(Core, Version::Working, Format::CloudEvents),
+        Step::Outage(Core),
+        start(),
+        approve(),
+        Step::Wait { days: 1 },
+        update(&json!({ "limit": 2 })),
+    ]);
+}
+
+#[test]
+fn a_calendar_can_move_a_meeting_whose_removal_is_pending() {
+    let edit = |hour| Step::EditCalendar {
+        place: Place::Synced(Boston),
+        item: Item::MeetingOf("A"),
+        edit: Edit::Reschedule(hour),
+    };
+    let removal = update(&json!({ "fasti:meeting": null }));
+    assert_passes(&[Step::SyncCalendar(Boston), start(), approve(), removal, edit(11), edit(12)]);
 }
 
 #[test]

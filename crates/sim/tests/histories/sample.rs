@@ -26,7 +26,11 @@ fn publish(kind: &'static str, fields: &Value) -> Step {
 }
 
 pub(crate) fn approve() -> Step {
-    Step::Decide { by: Actor(Denver, User::Ann), policy: "A", action: "approve", body: json!({}) }
+    decide(Actor(Denver, User::Ann), "approve")
+}
+
+pub(crate) fn decide(by: Actor, action: &'static str) -> Step {
+    Step::Decide { by, policy: "A", action, body: json!({}) }
 }
 
 pub(crate) fn webhook() -> Step {

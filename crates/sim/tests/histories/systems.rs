@@ -109,7 +109,7 @@ impl Record {
         &self.data()["event"]
     }
 
-    fn data(&self) -> &Value {
+    pub(crate) fn data(&self) -> &Value {
         self.body.get("data").unwrap_or(&self.body)
     }
 

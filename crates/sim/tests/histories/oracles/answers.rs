@@ -47,8 +47,8 @@ pub(crate) struct Upload {
     pub(crate) changes: Vec<Change>,
     /// The client's copy after its last sync.
     pub(crate) shown: Value,
-    /// The values that the user knows to be their own pending ones, by policy and path.
-    pub(crate) pending: BTreeMap<(String, String), Value>,
+    /// The values that the user knows to be their own pending ones, by policy, path and `fasti:from`.
+    pub(crate) pending: BTreeMap<[String; 3], Value>,
     pub(crate) has_time: bool,
     pub(crate) is_demoted: bool,
 }
@@ -148,9 +148,14 @@ impl Upload {
     pub(crate) fn has_seen(&self, answered: &Answered, path: &str) -> bool {
         let [current, _] = self.values(answered, path);
         let shown = at(&self.shown["policies"][self.policy]["terms"], path);
-        let own = self.pending.get(&(self.policy.to_owned(), path.to_owned()));
+        let own = self.pending.iter().filter(|(key, _)| key[..2] == [self.policy, path]);
+        let own = own.map(|(_, value)| value);
         let is_same = |seen: &Value| match FIELDS.contains(&path) && path != TEXT {
-            true => passages::split(seen) == passages::split(&current),
+            // An empty list is a value, and two new lists clash.
+            true => {
+                seen.is_null() == current.is_null()
+                    && passages::split(seen) == passages::split(&current)
+            }
             false => *seen == current,
         };
         let mut listed = self.named_amendment().into_iter().flat_map(|one| items(&one["changes"]));
@@ -270,6 +275,8 @@ impl Upload {
             let path = text(&outcome["field"]);
             [MARKS, [FROM, REVIEW]].as_flattened().contains(&path)
                 || publication.warnings().contains(&format!("\"{path}\""))
+                // An empty object is another spelling of an absent field.
+                || outcome["value"] == json!({}) && at(self.base(), path).is_null()
         };
         if let Some(outcome) = self.outcomes(answered).find(|outcome| !is_excused(outcome))
             && publication.is_success()
@@ -340,9 +347,14 @@ impl Upload {
         let [old, new] = [before, after].map(|policy| Terms::of(&policy.event));
         let (is_kept, has_parts) = (old.values(path) == new.values(path), FIELDS.contains(&path));
         let is_pending = outcome["pending"] == true;
+        // A proposal that returns to the adopted value leaves nothing to approve.
+        let is_edited_back = !before.adopted.is_null()
+            && Terms::of(&before.adopted).values(path) == new.values(path);
         let is_right = match kind {
             "not_applied" => !is_pending && (is_kept || has_parts && is_outdated(outcome)),
-            "applied" => !is_pending && (is_kept || self.terms()[REVIEW].is_null()),
+            "applied" => {
+                !is_pending && (is_kept || is_edited_back || self.terms()[REVIEW].is_null())
+            }
             "pending" => is_pending,
             "conflict" => true,
             _ => false,

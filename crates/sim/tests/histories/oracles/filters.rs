@@ -1,14 +1,14 @@
 //! A webhook with a filter gets the matching changes, and nothing that its twin without the filter lacks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule};
 use crate::histories::step::{Filter, Office, POLICIES, Version, policy_uid};
 use crate::histories::systems::{Record, Systems, Webhook};
-use crate::histories::views::plain;
-use crate::histories::world::{World, text};
+use crate::histories::views::{Snapshot, plain};
+use crate::histories::world::{World, items, text};
 
 pub(crate) const MISSED: Fault = Fault(Rule::FiltersSelect, "a matching change is missed");
 const UNWANTED: Fault = Fault(Rule::FiltersSelect, "an unwanted delivery");
@@ -30,6 +30,33 @@ pub(crate) struct Publication<'a> {
     pub(crate) uid: &'a str,
     /// The result of [`newest_terms`] before it.
     pub(crate) before: &'a [Value],
+}
+
+/// A policy that is erased, or whose state is `withdrawn` or `rejected`.
+struct Gone {
+    policy: Value,
+    /// False if it has that state only because a proposal was retracted.
+    is_refused: bool,
+}
+
+impl Gone {
+    fn read(world: &mut World, id: &str) -> Option<Self> {
+        let policy = world.find(Office::Core.operator(), &format!("/v1/policies/{id}"));
+        ["", "withdrawn", "rejected"].contains(&text(&policy["state"])).then(|| {
+            let reports = Snapshot::take(world, Office::Core).policies;
+            let refusals = reports.get(id).map(|report| items(&report["compliance"]["refusals"]));
+            Self { policy, is_refused: refusals.is_none_or(|all| !all.is_empty()) }
+        })
+    }
+
+    /// Whether a live record is stale, given that the twin's is not live. A filter can omit the working copy's
+    /// cancellation, which is an edit, but no approver's decision.
+    fn is_missed(&self, webhook: &Webhook, record: &Record) -> bool {
+        let has_heard = record.data()["approval"]["state"] == self.policy["state"];
+        webhook.version != Version::Working
+            || self.policy["content"]["status"] != "cancelled"
+            || self.is_refused && !has_heard
+    }
 }
 
 impl Matches {
@@ -90,11 +117,8 @@ pub(crate) fn newest_terms(world: &World, uid: &str) -> Vec<Value> {
 
 /// Needs a connected and settled network.
 pub(crate) fn check(world: &mut World, matches: &Matches, findings: &mut Findings) {
-    let is_gone = |policy: &&str| {
-        let policy = world.find(Office::Core.operator(), &format!("/v1/policies/{policy}"));
-        ["", "withdrawn", "rejected"].contains(&text(&policy["state"]))
-    };
-    let gone = Vec::from_iter(POLICIES.into_iter().filter(is_gone).map(policy_uid));
+    let gone = POLICIES.into_iter().filter_map(|id| Some((policy_uid(id), Gone::read(world, id)?)));
+    let gone = BTreeMap::from_iter(gone);
     let systems = world.systems.borrow();
     for (_, webhook, twin) in pairs(&systems) {
         let (twin, Filter { types, offices, calendars }) =
@@ -109,7 +133,10 @@ pub(crate) fn check(world: &mut World, matches: &Matches, findings: &mut Finding
             }
             match twin.newest(uid) {
                 None => findings.add(UNWANTED, format!("Only {webhook} got {}", record.body)),
-                Some(other) if !other.is_live() && gone.contains(uid) => {
+                Some(other)
+                    if !other.is_live()
+                        && gone.get(uid).is_some_and(|gone| gone.is_missed(webhook, record)) =>
+                {
                     findings.add(STALE, format!("{webhook} still has {}", record.body));
                 }
                 Some(_) => {}

@@ -71,7 +71,10 @@ impl Run {
         let (entry, conflicts) = (&shared["policies"][policy], items(&conflicts["conflicts"]));
         documents::check_lists(entry, &resource, conflicts, &mut self.findings);
         self.unadopted.check_office(&mut self.world, by.0, &mut self.findings);
-        if ending != Ending::AnswerDelayed {
+        if ending == Ending::AnswerDelayed {
+            // Users know their own values before the answer too.
+            self.clients.get_mut(&by).unwrap().pending = client.pending;
+        } else {
             self.clients.insert(by, client);
         }
     }
@@ -189,6 +192,8 @@ fn note_pending(client: &mut Client, upload: &Upload, answered: &Answered) {
             true => upload.values(answered, path)[1].clone(),
             false => outcome["value"].clone(),
         };
-        client.pending.insert((upload.policy.into(), path.into()), value);
+        client
+            .pending
+            .insert([upload.policy, path, text(&outcome["from"])].map(String::from), value);
     }
 }
