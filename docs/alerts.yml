@@ -1,4 +1,7 @@
 # Prometheus alert rules for Fasti. See operations.md for troubleshooting.
+#
+# No alert may resolve because its problem got worse. Labels are fixed, because they identify an alert. A node that is down or
+# stalled reports fewer series, so last_over_time keeps their values until the alert for that failure fires.
 groups:
   - name: fasti
     rules:
@@ -11,58 +14,75 @@ groups:
           description: "Check `journalctl -u fasti`. This office's users cannot use the calendar; other offices are not affected."
       - alert: FastiCheckFails
         # Every check of `fasti doctor`. To accept a warning, exclude it, as in fasti_check_status{check!="single_admin"}.
-        # The severity is the recent maximum, because a label that alternates would restart the five minutes each time.
-        expr: max_over_time(fasti_check_status[30m]) and fasti_check_status > 0
+        # It keeps firing beside the critical alert.
+        expr: last_over_time(fasti_check_status[10m]) > 0
         for: 5m
-        labels:
-          severity: '{{ if ge $value 2.0 }}critical{{ else }}warning{{ end }}'
+        labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.check }} check fails at {{ $labels.instance }}"
           description: "Run `fasti doctor` there for the finding and its remedy."
+      - alert: FastiCheckFails
+        # The recent maximum, because a check that alternates between 1 and 2 would restart the five minutes each time.
+        expr: max_over_time(fasti_check_status[30m]) > 1 and last_over_time(fasti_check_status[10m]) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.check }} check fails at {{ $labels.instance }}"
+          description: "Run `fasti doctor` there for the finding and its remedy."
+      - alert: FastiDiskFails
+        # The node recovers from a disk error within a second, so no check fails for five minutes.
+        expr: increase(fasti_commit_failures_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Database writes are failing at {{ $labels.instance }}"
+          description: "The node's log has the errors. Check the disk and its free space."
       - alert: FastiSystemDoesNotConfirm
-        expr: fasti_deliveries_oldest_seconds > 900
+        expr: last_over_time(fasti_deliveries_oldest_seconds[10m]) > 900
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.system }} has not confirmed a change for {{ $value | humanizeDuration }}"
           description: "Run `fasti subscription deliveries` to see the error."
       - alert: FastiDeliveriesGivenUp
-        expr: fasti_deliveries_dead > 0
+        expr: last_over_time(fasti_deliveries_dead[10m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} deliveries to {{ $labels.system }} were dead-lettered"
           description: "Fix the external system, then run `fasti subscription replay {{ $labels.system }}`."
       - alert: FastiMemberAway
-        expr: fasti_member_connected == 0
+        expr: last_over_time(fasti_member_connected[10m]) == 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.office }} has been unreachable for an hour"
       - alert: FastiMemberBehind
         # Above 30 offices, acknowledgments wait for a round, and an office that misses one counts as offline.
+        # Once it fires, it continues if the office disconnects.
         expr: >-
-          fasti_member_behind_entries > 0 and on (office, instance) fasti_member_connected == 1
-          and on (instance) count by (instance) (fasti_member_connected) < 30
+          last_over_time(fasti_member_behind_entries[10m]) > 0 and on (office, instance) (
+            fasti_member_connected == 1 and on (instance) count by (instance) (fasti_member_connected) < 30
+            or ALERTS{alertname="FastiMemberBehind", alertstate="firing"}
+          )
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.office }} is connected but {{ $value }} entries behind"
+          summary: "{{ $labels.office }} is {{ $value }} entries behind"
       - alert: FastiConflicts
-        expr: fasti_conflicts > 0
+        expr: last_over_time(fasti_conflicts[10m]) > 0
         for: 4h
         labels: {severity: info}
         annotations:
           summary: "{{ $value }} conflicts need a decision"
           description: "Resolve them in the web UI or with `fasti conflicts`."
       - alert: FastiSignOffOverdue
-        expr: max by (office) (fasti_policies_overdue) > 0
+        expr: max by (office) (last_over_time(fasti_policies_overdue[10m])) > 0
         for: 1h
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.office }} is overdue on {{ $value }} policies"
           description: "`fasti report` lists them. The office answers with `fasti policy sign-off`."
       - alert: FastiFork
-        expr: fasti_forks > 0
+        expr: last_over_time(fasti_forks[10m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "An office's log has forked"

@@ -2,6 +2,7 @@
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::fs::{self, File};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
@@ -70,7 +71,7 @@ fn the_numbers_and_rules_are_as_prometheus_wants_them() {
 }
 
 #[test]
-fn one_rule_alerts_on_every_check_with_its_severity() {
+fn every_check_alerts_with_its_severity() {
     if !is_there() {
         return;
     }
@@ -89,7 +90,9 @@ fn one_rule_alerts_on_every_check_with_its_severity() {
     };
     let alerts = [
         alert("certificate", "warning"),
+        alert("duplicate_nodes", "warning"),
         alert("duplicate_nodes", "critical"),
+        alert("peers", "warning"),
         alert("peers", "critical"),
     ];
     let alternating = json!({
@@ -105,6 +108,61 @@ fn one_rule_alerts_on_every_check_with_its_severity() {
         }],
     });
     let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(file.path(), test.to_string()).unwrap();
+    promtool(&["test", "rules", file.path().to_str().unwrap()], Stdio::null());
+}
+
+/// Each case has series with one value a minute, and the alerts that must fire, or not, in every minute of a range.
+#[test]
+fn a_failing_disk_alerts_and_no_alert_pauses_when_its_problem_gets_worse() {
+    if !is_there() {
+        return;
+    }
+    let case = |series: &[(&str, &str)], alert: &str, minutes: Range<u32>, fires: bool| {
+        let series =
+            series.iter().map(|(name, values)| json!({ "series": name, "values": values }));
+        let expr = format!(r#"count(ALERTS{{alertstate="firing",{alert}}}) > bool 0 or vector(0)"#);
+        let samples = json!([{ "labels": "{}", "value": u8::from(fires) }]);
+        let times = minutes.map(
+            |at| json!({ "expr": expr, "eval_time": format!("{at}m"), "exp_samples": samples }),
+        );
+        json!({ "interval": "1m", "input_series": Vec::from_iter(series), "promql_expr_test": Vec::from_iter(times) })
+    };
+    let (check, disk) = (r#"fasti_check_status{check="peers"}"#, "fasti_commit_failures_total");
+    let (behind, connected) = (
+        r#"fasti_member_behind_entries{office="Erie"}"#,
+        r#"fasti_member_connected{office="Erie"}"#,
+    );
+    let (warning, critical) = (r#"severity="warning""#, r#"severity="critical""#);
+    let mut tests = vec![
+        case(&[(disk, "0+1x60"), (check, "0x60")], critical, 1..60, true),
+        case(&[(disk, "3x20")], critical, 0..20, false),
+        case(&[(check, "1x10 2x20")], warning, 5..30, true),
+        case(&[(check, "1x10 2x20")], critical, 0..16, false),
+        case(&[(check, "1x10 2x20")], critical, 16..30, true),
+        case(&[(check, "2x10 0x10")], r#"check="peers""#, 11..20, false),
+        case(&[(behind, "5x40"), (connected, "1x15 0x25")], warning, 10..40, true),
+        case(&[(behind, "5x40"), (connected, "0x40")], warning, 0..40, false),
+        case(&[(behind, "5x15 0x10"), (connected, "1x25")], warning, 16..25, false),
+    ];
+    // The node goes down after five hours, and its series end before FastiNodeDown fires.
+    tests.push(case(&[(r#"up{job="fasti"}"#, "1x300 0x10")], critical, 306..310, true));
+    for (series, value, alert) in [
+        (check, 2, "FastiCheckFails"),
+        (behind, 5, "FastiMemberBehind"),
+        ("fasti_member_connected", 0, "FastiMemberAway"),
+        ("fasti_deliveries_oldest_seconds", 1000, "FastiSystemDoesNotConfirm"),
+        ("fasti_deliveries_dead", 1, "FastiDeliveriesGivenUp"),
+        ("fasti_conflicts", 1, "FastiConflicts"),
+        ("fasti_policies_overdue", 1, "FastiSignOffOverdue"),
+        ("fasti_forks", 1, "FastiFork"),
+    ] {
+        let values = format!("{value}x300 stale");
+        let all = [(series, &*values), (connected, "1x300 stale")];
+        tests.push(case(&all, &format!("alertname={alert:?}"), 299..307, true));
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let test = json!({ "rule_files": [docs().join("alerts.yml")], "tests": tests });
     fs::write(file.path(), test.to_string()).unwrap();
     promtool(&["test", "rules", file.path().to_str().unwrap()], Stdio::null());
 }
