@@ -6,10 +6,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use fasti_tests::{Cluster, Node, fasti, says, wait_for};
+use fasti_tests::{Cluster, Node, closed_origin, fasti, fasti_with_faults, says, wait_for};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// One check of `fasti doctor --json`. Also verifies the exit status and that every finding has a remedy.
 fn check(dir: &Path, id: &str) -> Value {
@@ -112,7 +112,7 @@ fn findings_go_away_with_their_remedies() {
     assert_check(dir, "policy_versions", "ok", "");
 
     // A metrics token cannot see this event, but its checks must.
-    let secret = serde_json::json!({ "title": "Review", "start": "2090-04-01T09:00:00", "privacy": "secret" });
+    let secret = json!({ "title": "Review", "start": "2090-04-01T09:00:00", "privacy": "secret" });
     cluster.nodes[0].api().send("PUT", "/v1/events/review", &secret).unwrap();
     says(dir, &["retention", "--event", "review", "--hold", "Audit"]);
     assert_every_check_is_a_metric(&cluster.nodes[0]);
@@ -142,6 +142,75 @@ fn a_new_branch_that_cannot_reach_its_hub_says_so() {
     let args = [&publish[..], &["--document", document.to_str().unwrap()]].concat();
     let refusal = fasti().says(denver.dir(), &args).unwrap();
     assert!(refusal.err.contains("not yet received its admission"), "{}", refusal.err);
+
+    let ready = || denver.api().ask("GET", "/readyz", &[], "");
+    let answer = ready().unwrap();
+    assert!(
+        answer.status == 503 && answer.body.to_string().contains("admission"),
+        "{}",
+        answer.body
+    );
+    cluster.nodes[0].start().unwrap();
+    wait_for("a ready node", || Ok(ready()?.status == 200)).unwrap();
+    denver.api().publish("A", "2090-04-01", "Accepted at once").unwrap();
+}
+
+#[test]
+fn an_admin_office_sees_a_branchs_failing_system() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Erie", "Reno"]).unwrap();
+    let [core, erie, reno] = &cluster.nodes[..] else { unreachable!() };
+    let gauge = |node: &Node, value: u8| {
+        let line = format!("fasti_remote_system_failing{{office=\"Erie\",system=\"CRM\"}} {value}");
+        node.api().text("/metrics").map(|text| text.contains(&line))
+    };
+    erie.call(&["system", "add", "CRM", &closed_origin(), "--kind", "webhook"]).unwrap();
+    wait_for("a healthy system", || gauge(core, 0)).unwrap();
+    for number in 0..10 {
+        core.api().publish(&format!("P{number}"), "2090-04-01", "Undeliverable").unwrap();
+    }
+    assert_check(core.dir(), "remote_integrations", "warning", "CRM at Erie (failing)");
+    assert!(gauge(core, 1).unwrap());
+    assert_check(core.dir(), "integrations", "ok", "of this office");
+    assert_check(reno.dir(), "remote_integrations", "ok", "only admin offices");
+    assert!(!gauge(reno, 0).unwrap() && !gauge(reno, 1).unwrap());
+    erie.call(&["system", "remove", "CRM"]).unwrap();
+    assert_check(core.dir(), "remote_integrations", "ok", "No other office");
+}
+
+#[test]
+fn a_failing_address_is_named_with_its_error() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Erie"]).unwrap();
+    cluster.nodes[0].stop().unwrap();
+    let erie = &cluster.nodes[1];
+    // A web server answers at the first address, as the hub's HTTPS proxy would.
+    let [web, closed] = [erie.api().address().0.to_owned(), closed_origin()];
+    for (office, origin, error) in [("-", web, " ("), ("Core", closed, ": Connection refused")] {
+        let port = origin.rsplit(':').next().unwrap();
+        says(erie.dir(), &["member", "address", office, &format!("127.0.0.1:{port}")]);
+        let address = format!("/ip4/127.0.0.1/tcp/{port}");
+        assert_check(erie.dir(), "peers", "error", &format!("{address}{error}"));
+        wait_for("a log line", || {
+            let log = fs::read_to_string(erie.log())?;
+            Ok(log.lines().any(|line| line.contains("cannot connect") && line.contains(&address)))
+        })
+        .unwrap();
+    }
+    assert_check(erie.dir(), "peers", "error", "/tcp/443/tls/ws");
+    says(erie.dir(), &["member", "address", "-", "--clear"]);
+    wait_for("the error to go", || Ok(!check(erie.dir(), "peers").to_string().contains("Entered")))
+        .unwrap();
+}
+
+#[test]
+fn dependence_on_one_node_is_noted_without_an_alert() {
+    let cluster = Cluster::of(&fasti_with_faults(), &["Core", "Akron", "Erie", "Reno"]).unwrap();
+    let (hub, branches) = (cluster.nodes[0].dir(), &cluster.nodes[1..]);
+    cluster.divide(&[&[1], &[2], &[3]]).unwrap();
+    for dir in [hub, branches[0].dir()] {
+        assert_check(dir, "single_hub", "ok", "Akron, Erie, Reno depend on the node of Core");
+    }
+    cluster.divide(&[&[1, 2, 3]]).unwrap();
+    assert_check(hub, "single_hub", "ok", "No three offices");
 }
 
 #[test]

@@ -70,7 +70,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "counters outbox",
             "shared lane handle",
             "join admission",
-            "handler",
+            "handler dial_report",
             "links",
             "behaviour",
             "driver",

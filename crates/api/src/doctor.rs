@@ -3,10 +3,14 @@
 mod attempts;
 mod background;
 mod host;
+mod hub;
 mod network;
+pub(crate) mod remote;
+
+use std::collections::BTreeMap;
 
 use fasti_core::OfficeId;
-use fasti_core::command::{AwaitedOffice, NodeSummary, SubscriptionView};
+use fasti_core::command::{AwaitedOffice, NodeSummary, OfficeLinks, SubscriptionView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -87,6 +91,9 @@ pub(crate) struct Facts {
     /// The current and earlier keys of this office.
     pub(crate) own_keys: Vec<OfficeId>,
     pub(crate) is_catching_up: bool,
+    pub(crate) links: Vec<OfficeLinks>,
+    /// The last dial error of each address that an operator entered without a member.
+    pub(crate) address_errors: BTreeMap<String, String>,
     /// The core's status, or the reason that it did not respond.
     pub(crate) status: Result<NodeSummary, String>,
     /// The names of subscriptions with a flagged attempt that is not resolved.
@@ -111,6 +118,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             network::revoked_keys(status),
             network::admins(status),
             network::peers(status, facts),
+            hub::single_hub(status, &facts.links),
             background::erasures(&facts.erasures, |name| {
                 !status.members.iter().any(|member| member.name == name && member.connected)
             }),
@@ -122,6 +130,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             required_approval(status, facts.requires_approval),
             sync_loops(&facts.loops),
             host::integrations(&facts.subscriptions),
+            remote::integrations(status, facts.now),
             host::policy_versions(&facts.subscriptions),
         ],
         Err(error) => vec![Check::error(

@@ -310,9 +310,9 @@ impl Core {
         command.is_query().then(|| self.answer(now, command))
     }
 
-    /// The error that all writes get for now, because the clock is wrong or the log is being rebuilt.
+    /// The error that all writes get for now, because the log is being rebuilt, the admission has not arrived, or the clock is wrong.
     pub fn write_blocker(&self) -> Option<CommandError> {
-        dispatch::write_blocker(&self.log, &self.gossip)
+        dispatch::write_blocker(&self.log, &self.gossip, self.topology.sponsor())
     }
 
     /// When to give [`Input::Tick`] at the latest, and why.

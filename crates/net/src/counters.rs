@@ -90,13 +90,12 @@ impl Cells {
         self.dial_errors.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether it is the first error since the last connection.
-    pub(crate) fn set_dial_error(&self, peer: Key, error: &str) -> bool {
+    pub(crate) fn set_dial_error(&self, peer: Key, error: &str) {
         let mut errors = self.dial_errors();
         if errors.len() >= DIAL_ERRORS_MAX {
             errors.pop_first();
         }
-        errors.insert(peer, error.chars().take(DIAL_ERROR_CHARS_MAX).collect()).is_none()
+        errors.insert(peer, error.chars().take(DIAL_ERROR_CHARS_MAX).collect());
     }
 
     pub(crate) fn increment(cell: &AtomicU64) {

@@ -17,11 +17,13 @@ use crate::admission::{Admission, Changes};
 use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::config::Config;
 use crate::counters::Cells;
+use crate::dial_report::DialReport;
 use crate::event::Event;
 use crate::handle::{DesiredState, Outboxes};
 use crate::key::Key;
 use crate::links::LinkEvent;
 use crate::redial::Redial;
+use crate::resolve::Resolved;
 use crate::{addresses, identity, resolve};
 
 /// How often what only time tells is looked at: small against the 8 s of a dead link.
@@ -49,6 +51,7 @@ pub(crate) struct Driver {
     moved: BTreeSet<PeerId>,
     /// The address of the last outbound connection to each member.
     dialed: BTreeMap<PeerId, Multiaddr>,
+    dial_reports: BTreeMap<PeerId, DialReport>,
     /// Members that answered a dial for another key since their last link. Only the first answer skips their backoff.
     sighted: BTreeSet<PeerId>,
     /// When each connection last answered a ping. libp2p forgives a first failure, so the answers are
@@ -59,8 +62,8 @@ pub(crate) struct Driver {
     known_addresses: BTreeMap<PeerId, Vec<Multiaddr>>,
     listening: Vec<Multiaddr>,
     /// Dials whose names have become addresses.
-    resolved: mpsc::UnboundedSender<(PeerId, Vec<Multiaddr>)>,
-    to_dial: mpsc::UnboundedReceiver<(PeerId, Vec<Multiaddr>)>,
+    resolved: mpsc::UnboundedSender<(PeerId, Resolved)>,
+    to_dial: mpsc::UnboundedReceiver<(PeerId, Resolved)>,
 }
 
 impl Driver {
@@ -89,6 +92,7 @@ impl Driver {
             static_addresses: BTreeMap::new(),
             moved: BTreeSet::new(),
             dialed: BTreeMap::new(),
+            dial_reports: BTreeMap::new(),
             sighted: BTreeSet::new(),
             last_answers: BTreeMap::new(),
             unanswered_max: config.unanswered_max(),
@@ -177,6 +181,7 @@ impl Driver {
             allowed.disallow_peer(peer);
             self.known_addresses.remove(&peer);
             self.dialed.remove(&peer);
+            self.dial_reports.remove(&peer);
             self.sighted.remove(&peer);
         }
         for peer in changes.allow {
@@ -194,18 +199,21 @@ impl Driver {
             if addresses.iter().any(resolve::has_name) {
                 let (resolved, proxy) = (self.resolved.clone(), Arc::clone(&self.proxy));
                 tokio::spawn(async move {
-                    let addresses = resolve::resolve_all(&addresses, &proxy).await;
+                    let addresses = resolve::resolve_all(addresses, &proxy).await;
                     // Bounded by the number of neighbours: each has one dial under way.
                     let _ = resolved.send((peer, addresses));
                 });
             } else {
-                self.dial(peer, addresses);
+                let resolved =
+                    addresses.into_iter().map(|address| (address.clone(), vec![address]));
+                self.dial(peer, resolved.collect());
             }
         }
     }
 
-    fn dial(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
-        let mut addresses = addresses;
+    fn dial(&mut self, peer: PeerId, resolved: Resolved) {
+        let mut addresses: Vec<_> = resolved.iter().flat_map(|(_, found)| found).cloned().collect();
+        self.dial_reports.entry(peer).or_default().begin(resolved);
         addresses.extend(self.known_addresses.get(&peer).into_iter().flatten().cloned());
         let condition = if self.moved.remove(&peer) {
             PeerCondition::Disconnected
@@ -240,8 +248,9 @@ impl Driver {
             if !matches!(error, swarm::DialError::DialPeerConditionFalse(_))
                 && let Some(key) = identity::key_of(peer)
             {
-                let error = crate::join::why(error);
-                if self.cells.set_dial_error(key, &error) {
+                let (error, is_new) = self.dial_reports.entry(*peer).or_default().fail(peer, error);
+                self.cells.set_dial_error(key, &error);
+                if is_new {
                     tracing::info!(peer = %key, error, "cannot connect to a peer; retrying");
                 }
             }
@@ -278,6 +287,7 @@ impl Driver {
                     self.dialed.insert(peer_id, endpoint.get_remote_address().clone());
                 }
                 Cells::increment(&self.cells.connections);
+                self.dial_reports.remove(&peer_id);
                 if let Some(key) = identity::key_of(&peer_id) {
                     self.cells.dial_errors().remove(&key);
                 }

@@ -143,7 +143,7 @@ async fn start_attempt(
     let resolved = futures::future::join_all(addresses.iter().map(resolve::resolve)).await;
     for (address, resolved) in addresses.iter().zip(resolved) {
         if resolved.is_empty() {
-            attempt.failed.push((address.clone(), "host name not found".to_owned()));
+            attempt.failed.push((address.clone(), resolve::NOT_FOUND.to_owned()));
         }
         for address in resolved {
             attempt.dial(&address);
@@ -295,18 +295,18 @@ async fn ask(
 }
 
 /// The deepest cause for each address: that is where "connection refused" stands.
-pub(crate) fn why(error: &DialError) -> String {
+fn why(error: &DialError) -> String {
     let DialError::Transport(errors) = error else {
         return error.to_string();
     };
-    let deepest = |error: &(dyn std::error::Error + 'static)| {
-        let mut error = error;
-        while let Some(source) = error.source() {
-            error = source;
-        }
-        error.to_string()
-    };
     errors.iter().map(|(_, error)| deepest(error)).collect::<Vec<_>>().join("; ")
+}
+
+pub(crate) fn deepest(mut error: &(dyn std::error::Error + 'static)) -> String {
+    while let Some(source) = error.source() {
+        error = source;
+    }
+    error.to_string()
 }
 
 /// The office's side: reads the request, hands it to the consumer, writes the answer.

@@ -14,6 +14,8 @@ use crate::proxy;
 /// A resolver that hasn't answered by then is as good as down; the dial goes on with the rest.
 const TIME_MAX: Duration = Duration::from_secs(5);
 
+pub(crate) const NOT_FOUND: &str = "host name not found";
+
 /// Whether there is anything to resolve.
 pub(crate) fn has_name(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Dns(_) | Protocol::Dns4(_) | Protocol::Dns6(_)))
@@ -56,10 +58,14 @@ pub(crate) async fn lookup(address: &Multiaddr) -> Vec<Multiaddr> {
     .collect()
 }
 
+/// Each address of a peer, with the addresses that it stands for.
+pub(crate) type Resolved = Vec<(Multiaddr, Vec<Multiaddr>)>;
+
 /// Resolves all addresses at once and keeps their order, because only the first few are dialed.
-pub(crate) async fn resolve_all(addresses: &[Multiaddr], proxy: &Proxy) -> Vec<Multiaddr> {
+pub(crate) async fn resolve_all(addresses: Vec<Multiaddr>, proxy: &Proxy) -> Resolved {
     let lookups = addresses.iter().map(|address| resolve_with_proxy(address, proxy));
-    futures::future::join_all(lookups).await.concat()
+    let results = futures::future::join_all(lookups).await;
+    addresses.into_iter().zip(results).collect()
 }
 
 #[cfg(test)]

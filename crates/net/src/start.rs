@@ -5,9 +5,10 @@ use std::net::Ipv4Addr;
 use std::num::NonZeroU8;
 use std::sync::Arc;
 
+use libp2p::core::transport::ListenerId;
 use libp2p::multiaddr::Protocol;
 use libp2p::swarm::{self, Swarm};
-use libp2p::{Multiaddr, TransportError};
+use libp2p::{Multiaddr, Transport as _, TransportError};
 use tokio::sync::{mpsc, watch};
 
 use crate::behaviour::Behaviour;
@@ -83,7 +84,7 @@ pub async fn start(config: Config) -> Result<(Handle, mpsc::Receiver<Event>), St
     // All addresses of a peer at once.
     let settings = swarm::Config::with_tokio_executor().with_dial_concurrency_factor(DIALS);
     let mut swarm = Swarm::new(transport, behaviour, local, settings);
-    listen(&mut swarm, &config.listen)?;
+    listen(&config.listen, |address| swarm.listen_on(address).map(drop))?;
 
     let (desired, desired_rx) = watch::channel(DesiredState::default());
     let outboxes = Arc::<Outboxes>::default();
@@ -98,18 +99,36 @@ pub async fn start(config: Config) -> Result<(Handle, mpsc::Receiver<Event>), St
     Ok((handle, receiver))
 }
 
-fn listen(swarm: &mut Swarm<Behaviour>, addresses: &[Multiaddr]) -> Result<(), StartError> {
+/// Checks that [`start`] could listen on these addresses now, and releases them again. It accepts no connection.
+///
+/// # Errors
+/// As for [`start`].
+///
+/// # Panics
+/// Outside a Tokio runtime.
+pub fn check_listen(addresses: &[Multiaddr]) -> Result<(), StartError> {
+    let config = Config::new([0; 32]);
+    let keys = identity::keypair(config.key)?;
+    let mut transport = transport::build(&keys, config.silence(), config.limits.streams)
+        .map_err(|error| StartError::Transport(error.into()))?;
+    listen(addresses, |address| transport.listen_on(ListenerId::next(), address))
+}
+
+fn listen(
+    addresses: &[Multiaddr],
+    mut listen_on: impl FnMut(Multiaddr) -> Result<(), TransportError<io::Error>>,
+) -> Result<(), StartError> {
     let default = Multiaddr::from(Ipv4Addr::UNSPECIFIED).with(Protocol::Tcp(0));
     for address in if addresses.is_empty() { std::slice::from_ref(&default) } else { addresses } {
         let address = address.clone();
         let result = transport::probe(&address).and_then(|()| {
-            swarm.listen_on(address.clone()).map_err(|error| match error {
+            listen_on(address.clone()).map_err(|error| match error {
                 TransportError::Other(error) => error,
                 TransportError::MultiaddrNotSupported(_) => io::ErrorKind::Unsupported.into(),
             })
         });
         match result {
-            Ok(_) => {}
+            Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 return Err(StartError::InUse { address });
             }

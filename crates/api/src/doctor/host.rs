@@ -152,7 +152,7 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
         problems.push(format!("{} ({problem})", system.name));
     }
     if problems.is_empty() {
-        return Check::ok(ID, "No external system is failing.");
+        return Check::ok(ID, "No external system of this office is failing.");
     }
     let summary = format!("External systems need attention: {}.", list(problems));
     if is_error { Check::error(ID, summary, REMEDY) } else { Check::warning(ID, summary, REMEDY) }

@@ -123,9 +123,22 @@ pub(super) fn admins(status: &NodeSummary) -> Check {
 }
 
 pub(super) fn peers(status: &NodeSummary, facts: &Facts) -> Check {
+    let check = reachability(status, facts);
+    if facts.address_errors.is_empty() {
+        return check;
+    }
+    let errors = facts.address_errors.iter().map(|(address, error)| format!("{address} ({error})"));
+    Check {
+        summary: format!("{} Entered addresses that fail: {}.", check.summary, list(errors)),
+        ..check
+    }
+}
+
+fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
     const ID: &str = "peers";
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
-                          changed or there is a new hub, run `fasti member address ADDRESS`.";
+                          changed or there is a new hub, run `fasti member address ADDRESS`. Behind an HTTPS proxy, \
+                          the address is /dns/HOST/tcp/443/tls/ws, and not HOST:443.";
     let others = status.members.iter().filter(|member| {
         !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
     });

@@ -1,5 +1,7 @@
 //! Peers' addresses that operators enter, for when the announced ones are out of date.
 
+use std::collections::BTreeMap;
+
 use fasti_core::OfficeId;
 
 use super::ServiceError;
@@ -21,6 +23,11 @@ pub trait PeerAddresses: Send + Sync + 'static {
         office: OfficeId,
         addresses: &[String],
     ) -> Result<StaticAddresses, PeerAddressError>;
+
+    /// The last dial error of each failing address that was entered without a member.
+    fn errors(&self) -> BTreeMap<String, String> {
+        BTreeMap::new()
+    }
 }
 
 /// The multiaddresses that operators entered for one office.

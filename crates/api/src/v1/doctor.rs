@@ -6,8 +6,8 @@ use std::time::Duration;
 use axum::Json;
 use fasti_core::CommandError;
 use fasti_core::command::{
-    DescribeNode, ErasureBacklog, KeptView, OwnKeys, Policy, PolicySettings, SubscriptionView,
-    Subscriptions, SyncLoops,
+    DescribeNode, ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings,
+    SubscriptionView, Subscriptions, SyncLoops,
 };
 use fasti_core::outbox::{AttemptStatus, Target};
 use fasti_core::query::Viewer;
@@ -96,6 +96,8 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         not_admitted: services.health.not_admitted(),
         own_keys: Vec::from_iter(app.handle.ask(OwnKeys).await.unwrap_or_default()),
         is_catching_up: super::backup::is_catching_up(app).await.unwrap_or(false),
+        links: app.handle.ask(Links).await.unwrap_or_default(),
+        address_errors: services.peers.errors(),
         status,
         unmatched,
         loops: app.handle.ask(SyncLoops).await.unwrap_or_default(),

@@ -13,7 +13,7 @@ use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
 use super::doctor::{checks, unless_stalled};
-use crate::doctor::Check;
+use crate::doctor::{Check, remote};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{PlainText, Prometheus};
@@ -31,7 +31,7 @@ pub(crate) async fn healthy() -> PlainText {
 }
 
 pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve requests")
-    .details("Fails while a full or stalled disk, a wrong clock or a lost membership blocks writes, and while the database is damaged or deleted. A new node also reports the progress of its first sync.");
+    .details("Fails while a full or stalled disk, a wrong clock, a pending admission or a lost membership blocks writes, and while the database is damaged or deleted. A new node also reports the progress of its first sync.");
 
 pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
     // A busy core is ready as well. The request also makes the engine notice a failed disk.
@@ -76,6 +76,7 @@ async fn of_core(app: &AppState) -> Vec<Metric> {
     let mut metrics = Vec::new();
     if let Ok(status) = app.handle.status().await {
         metrics.extend(of_network(&status));
+        metrics.extend(remote::metrics(&status, Timestamp::now().as_millisecond()));
         metrics.extend(of_members(
             &status.members,
             &app.handle.ask(Offices).await.unwrap_or_default(),

@@ -568,15 +568,11 @@ impl Dispatcher<'_> {
         if let Some(refusal) = self.introductions.refusal(self.log) {
             return Err(CommandError::NotAllowed(refusal));
         }
-        if !self.log.is_member() {
-            let sponsor = self.sponsor.map_or_else(|| "its sponsor".into(), |key| key.to_string());
-            return Err(CommandError::NotYetMember(sponsor));
-        }
-        if !self.log.may_write() {
+        if self.log.is_member() && !self.log.may_write() {
             let problem = "this office is an auditor and is read-only";
             return Err(CommandError::NotAllowed(problem.into()));
         }
-        write_blocker(self.log, self.gossip).map_or(Ok(()), Err)
+        write_blocker(self.log, self.gossip, self.sponsor).map_or(Ok(()), Err)
     }
 
     fn set_private_visibility(
@@ -842,7 +838,15 @@ impl Dispatcher<'_> {
     }
 }
 
-pub(super) fn write_blocker(log: &Replica, gossip: &Gossip) -> Option<CommandError> {
+pub(super) fn write_blocker(
+    log: &Replica,
+    gossip: &Gossip,
+    sponsor: Option<OfficeId>,
+) -> Option<CommandError> {
+    if !log.is_member() && !log.is_rebuilding() {
+        let sponsor = sponsor.map_or_else(|| "its sponsor".into(), |key| key.to_string());
+        return Some(CommandError::NotYetMember(sponsor));
+    }
     match gossip.clocks.view() {
         Some(ClockView { ahead, offices, stops: true, .. }) => {
             Some(CommandError::Clock { ahead, offices })

@@ -9,7 +9,7 @@ use std::time::Duration;
 use fasti_api::Client;
 use fasti_core::command::{FormerAddresses, OfficeView, Offices};
 use fasti_core::{CommandError, OfficeId};
-use fasti_net::{self as net, Key, Multiaddr};
+use fasti_net::{self as net, JoinError, Key, Multiaddr};
 use fasti_proxy::Proxy;
 use tokio::task::JoinSet;
 
@@ -51,32 +51,53 @@ impl Search {
         let is_former = |key: &OfficeId| {
             offices.iter().any(|office| office.has_key(key) && former.contains_key(&office.key))
         };
-        let mut addresses =
-            self.services.peers.entered(|key| !is_known(&offices, key) || is_former(key));
+        let entered = self.services.peers.entered(|key| !is_known(&offices, key) || is_former(key));
+        let mut addresses = entered.clone();
         addresses
             .extend(former.values().flatten().filter_map(|text| text.parse::<Multiaddr>().ok()));
         found.retain(|address, _| addresses.contains(address));
         let mut reached = BTreeSet::from_iter(self.net.linked());
         reached.insert(Key(self.office.0));
         addresses.retain(|address| found.get(address).is_none_or(|key| !reached.contains(key)));
+        self.services.peers.retain_errors(&(&addresses & &entered));
         let mut attempts = JoinSet::new();
         for address in addresses.clone() {
             let (seed, client, offices) = (self.seed, self.client.clone(), Arc::clone(&offices));
             attempts.spawn(net::with_proxy(self.proxy.clone(), async move {
-                let peer = net::identify(seed, &address).await.ok()?;
-                if !is_known(&offices, &OfficeId(peer.0)) {
-                    let address = address.clone().with_p2p(net::peer_id(&peer).ok()?).ok()?;
+                let result = net::identify(seed, &address).await;
+                if let Ok(peer) = result
+                    && !is_known(&offices, &OfficeId(peer.0))
+                    && let Ok(id) = net::peer_id(&peer)
+                    && let Ok(address) = address.clone().with_p2p(id)
+                {
                     introductions::introduce(seed, &client, peer, address).await;
                 }
-                Some((address, peer))
+                (address, result)
             }));
         }
         while let Some(attempt) = attempts.join_next().await {
-            found.extend(attempt.ok().flatten());
+            let Ok((address, result)) = attempt else { continue };
+            if entered.contains(&address) {
+                self.services.peers.set_error(&address, failure(&result, &offices));
+            }
+            found.extend(result.ok().map(|peer| (address, peer)));
             self.services.peers.set_found(found);
         }
         self.services.peers.set_found(found);
         Ok(!addresses.is_empty())
+    }
+}
+
+/// Why an attempt leads to no link, if it does not.
+fn failure(result: &Result<Key, JoinError>, offices: &[OfficeView]) -> Option<String> {
+    match result {
+        Ok(peer) if is_known(offices, &OfficeId(peer.0)) => None,
+        Ok(_) => Some("the node there is not a known member".into()),
+        Err(JoinError::Failed(failures)) => {
+            let reasons = BTreeSet::from_iter(failures.iter().map(|(_, reason)| reason.as_str()));
+            Some(Vec::from_iter(reasons).join("; "))
+        }
+        Err(error) => Some(error.to_string()),
     }
 }
 

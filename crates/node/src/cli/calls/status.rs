@@ -42,7 +42,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
             styled(format!("{pending} pending, {dead} dead"), if dead > 0 { RED } else { PLAIN }),
         ),
     ];
-    facts.extend(isolation(&status).map(|text| ("contact", styled(text, RED))));
+    facts.extend(isolation(&status).map(|text| ("contact", styled(text + ": fasti doctor", RED))));
     for dispute in &status.disputes {
         let text = format!(
             "{} follows a revoked key of {}: fasti doctor",

@@ -39,6 +39,8 @@ struct Entries {
     configured: ByOffice,
     /// The keys that the search has found.
     found: ByOffice,
+    /// The addresses at which the search has failed.
+    errors: BTreeMap<Multiaddr, String>,
     offices: Vec<OfficeView>,
 }
 
@@ -97,6 +99,23 @@ impl AddressBook {
         if self.entries().found != found {
             self.update(|entries| entries.found = found);
         }
+    }
+
+    /// Records the result of the search at an entered address, and logs its first failure.
+    pub(crate) fn set_error(&self, address: &Multiaddr, error: Option<String>) {
+        let Some(error) = error else {
+            self.entries().errors.remove(address);
+            return;
+        };
+        let is_first = self.entries().errors.insert(address.clone(), error.clone()).is_none();
+        if is_first {
+            tracing::info!(%address, error, "cannot connect to an entered address; retrying");
+        }
+    }
+
+    /// Forgets the errors of all addresses except those that the search still tries.
+    pub(crate) fn retain_errors(&self, tried: &BTreeSet<Multiaddr>) {
+        self.entries().errors.retain(|address, _| tried.contains(address));
     }
 
     /// Keeps the addresses matched to offices until the node stops.
@@ -180,6 +199,11 @@ impl PeerAddresses for AddressBook {
         self.update(|entries| entries.stored = stored);
         self.changed.notify_one();
         Ok(self.get(&office))
+    }
+
+    fn errors(&self) -> BTreeMap<String, String> {
+        let entries = self.entries();
+        entries.errors.iter().map(|(address, error)| (address.to_string(), error.clone())).collect()
     }
 }
 
