@@ -127,7 +127,7 @@ fn an_empty_list_of_listen_addresses_gets_a_warning() {
     );
 }
 
-struct Process(Child);
+pub(crate) struct Process(pub(crate) Child);
 
 impl Drop for Process {
     fn drop(&mut self) {

@@ -15,6 +15,7 @@ mod conflicts;
 mod copies;
 mod crash;
 mod credentials;
+mod daemon;
 mod damage;
 mod dav;
 mod deliveries;

@@ -1,6 +1,8 @@
 //! `fasti run`: an embedded node, plus everything that affects the whole process: signals, logging, systemd and the exit status.
 
+mod check;
 mod config;
+mod log_filter;
 mod log_writer;
 #[cfg(feature = "full")]
 mod provider;
@@ -21,6 +23,7 @@ use crate::args::{LogFormat, RunArgs};
 use crate::embed::{self, Config, Node, RunError};
 use crate::folder;
 use crate::runtime::DaemonOptions;
+pub(crate) use check::check;
 use log_writer::LogWriter;
 use systemd::Prioritised;
 
@@ -38,12 +41,8 @@ pub(crate) fn run(
     demo: Option<Arc<dyn Demo>>,
 ) -> anyhow::Result<()> {
     folder::require_node(dir)?;
-    folder::encryption::check(&args.backup_recipients)?;
     let log = LogWriter::start()?;
     start_logging(&args, log.clone());
-    if args.backup_dir.is_none() && !args.backup_recipients.is_empty() {
-        tracing::warn!("backup-recipient has no effect without backup-dir");
-    }
     let options = DaemonOptions {
         backup_recipients: args.backup_recipients.clone(),
         dropped_log_lines: log.dropped.clone(),
@@ -60,7 +59,8 @@ pub(crate) fn run(
 
 async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
-    let dir = config.dir.clone();
+    let mut hangup = signal(SignalKind::hangup())?;
+    let (dir, is_demo) = (config.dir.clone(), options.demo.is_some());
     let node = Node::start_with(config, options).await?;
     systemd::tell("READY=1");
     if let Some(greet) = greet {
@@ -70,7 +70,14 @@ async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> 
             }
         });
     }
+    let ignore_hangups = async {
+        // The demo's nodes end with its terminal.
+        while hangup.recv().await.is_some() && !is_demo {
+            tracing::info!("ignoring SIGHUP; restart the node to apply a changed configuration");
+        }
+    };
     tokio::select! {
+        () = ignore_hangups => {}
         _ = terminate.recv() => {}
         _ = tokio::signal::ctrl_c() => {}
         _ = node.stopped() => {}
@@ -86,7 +93,7 @@ async fn serve(config: Config, options: DaemonOptions, greet: Option<Greet>) -> 
 
 fn start_logging(args: &RunArgs, writer: LogWriter) {
     // It logs each refusal, which the delivery already reports.
-    let filter = args.log.clone().with_target("lapin", tracing::Level::ERROR);
+    let filter = log_filter::with_warnings(&args.log).with_target("lapin", tracing::Level::ERROR);
     // With one node in the process, its span would only repeat the same prefix on every line.
     let filter = filter.with_target(embed::SPAN_TARGET, LevelFilter::OFF);
     // A log that can't be written, as its disk is full, must not end the node: the complaint about it, on the

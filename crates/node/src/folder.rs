@@ -15,6 +15,7 @@ pub(crate) mod replacement;
 pub(crate) mod settings;
 pub(crate) mod startup;
 pub(crate) mod trial;
+pub(crate) mod unfinished;
 
 use std::fs;
 use std::io::{self, Write as _};

@@ -132,6 +132,14 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Member { call } => calls::member::call(&client()?, call, json),
         Call::Key { call: KeyCall::Replace(args) } => calls::key::replace(&dir, &args, json),
         Call::Key { call: KeyCall::Rotate } => calls::key::rotate(&dir, &client()?, json),
+        Call::Run(args) if args.check => {
+            daemon::check(&dir, *args)?;
+            Ok(if json {
+                print::pretty(&serde_json::json!({ "valid": true }))
+            } else {
+                "the configuration is valid\n".into()
+            })
+        }
         Call::Run(args) => {
             daemon::run(&dir, *args, calls::login::greet, demo::controls::for_node(&dir))
                 .map(|()| String::new())

@@ -23,6 +23,7 @@ mod keeper;
 mod node;
 mod notices;
 mod open;
+pub(crate) mod preflight;
 mod renewal;
 mod requests;
 mod search;

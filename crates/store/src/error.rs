@@ -58,20 +58,15 @@ pub enum OpenError {
         what: String,
     },
     /// Written by a later version of this program. Nothing was changed.
-    #[error(
-        "the database has format {found}, and this program supports format {known}: upgrade the program"
-    )]
+    #[error("{}: upgrade the program", formats(*found, *known))]
     Newer {
-        /// The file's format.
+        /// The file's format; 0 for a newer file format of redb itself.
         found: u32,
         /// [`crate::FORMAT`].
         known: u32,
     },
     /// Written by an earlier version, which this one doesn't read.
-    #[error(
-        "the database has format {found}, and this program supports format {known}: run the version that created it, or join \
-         again as a new office"
-    )]
+    #[error("{}: run the version that created it, or join again as a new office", formats(*found, *known))]
     Older {
         /// The file's format; 0 for an older file format of redb itself.
         found: u32,
@@ -184,6 +179,13 @@ impl ReadError {
             }
             error => Self::Failed(Box::new(error)),
         }
+    }
+}
+
+fn formats(found: u32, known: u32) -> String {
+    match found {
+        0 => "the database has a redb file format that this program does not support".into(),
+        _ => format!("the database has format {found}, and this program supports format {known}"),
     }
 }
 

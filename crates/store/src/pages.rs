@@ -3,7 +3,7 @@
 //! This follows file format 3 in redb's `docs/design.md`, for keys and values of variable width. Integers are little-endian.
 //!
 //! ```text
-//! commit slot   at 64 and 192: root of the table list at 8, transaction ID at 104, XXH3-128 of the slot at 112
+//! commit slot   at 64 and 192: file format at 0, root of the table list at 8, transaction ID at 104, XXH3-128 of the slot at 112
 //! table         in the table list, by name: 1 at 9 unless it is empty, its root at 10
 //! root          page number (8) | XXH3-128 of the page's used bytes (16)
 //! leaf          1 | 0 | n (2) | n key ends (4) | n value ends (4) | keys | values
@@ -18,11 +18,15 @@ use std::path::Path;
 
 use twox_hash::XxHash3_128;
 
+use crate::error::OpenError;
 use crate::sealed::unseal;
 
 /// The key of the only row that has no checksum.
 pub(crate) const META_FORMAT: &str = "format";
 
+const MAGIC: &[u8] = b"redb";
+const FILE_FORMAT: u8 = 3;
+const SLOTS: [usize; 2] = [64, 192];
 const PAGE_BYTES: u64 = 4096;
 const LEAF: u8 = 1;
 const BRANCH: u8 = 2;
@@ -60,16 +64,31 @@ impl PageFile {
         Self { correction_budget: CORRECTION_BYTES_MAX, ..self }
     }
 
+    /// Fails for a file format that this reader would misread.
+    pub(crate) fn check_format(&mut self, known: u32) -> Result<(), OpenError> {
+        let header = self.read(0, 320);
+        let [Some(first), Some(second)] = SLOTS.map(|at| header.get(at..at + 128)) else {
+            return Ok(());
+        };
+        // Another format may have another checksum. Damage does not give both slots the same wrong number.
+        let slots_agree = header.starts_with(MAGIC) && first[0] == second[0];
+        let trusted = [first, second].into_iter().filter(|slot| slots_agree || is_intact(slot));
+        match trusted.map(|slot| slot[0]).max() {
+            None | Some(0 | FILE_FORMAT) => Ok(()),
+            Some(..FILE_FORMAT) => Err(OpenError::Older { found: 0, known }),
+            Some(_) => Err(OpenError::Newer { found: 0, known }),
+        }
+    }
+
     /// The table lists of the last two commits, newest first, without those whose slot is damaged.
     pub(crate) fn commits(&mut self) -> Vec<Pointer> {
         let header = self.read(0, 320);
         let slot = |at: usize| {
             let slot = header.get(at..at + 128)?;
-            let is_intact = XxHash3_128::oneshot(&slot[..112]).to_le_bytes() == slot[112..];
             let id = u64::from_le_bytes(array(slot, 104)?);
-            Some((id, pointer(slot, 8, 16).filter(|_| is_intact && slot[1] != 0)?))
+            Some((id, pointer(slot, 8, 16).filter(|_| is_intact(slot) && slot[1] != 0)?))
         };
-        let mut slots: Vec<_> = [64, 192].into_iter().filter_map(slot).collect();
+        let mut slots: Vec<_> = SLOTS.into_iter().filter_map(slot).collect();
         slots.sort_by_key(|(id, _)| *id);
         slots.into_iter().rev().map(|(_, root)| root).collect()
     }
@@ -156,6 +175,10 @@ impl PageFile {
         }
         bytes
     }
+}
+
+fn is_intact(slot: &[u8]) -> bool {
+    XxHash3_128::oneshot(&slot[..112]).to_le_bytes() == slot[112..]
 }
 
 fn checksum(page: &[u8]) -> Option<u128> {

@@ -581,6 +581,8 @@ fn open_file(path: &Path, cache_bytes: usize, check: Check) -> Result<Database, 
     if length == 0 {
         return Err(OpenError::Foreign { path: path.to_owned() });
     }
+    // redb reports a newer format as damage.
+    PageFile::open(path).map_err(|source| io_error(path, source))?.check_format(FORMAT)?;
     let mut builder = builder(cache_bytes, check);
     if !may_roll_back(path) {
         builder.set_repair_callback(|session| {

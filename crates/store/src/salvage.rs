@@ -63,6 +63,7 @@ impl Store {
         let path = folder.join(FILE);
         let unreadable = |source: io::Error| reopenable::io_error(&path, source);
         let mut file = PageFile::open(&path).map_err(unreadable)?.correcting();
+        file.check_format(FORMAT)?;
         let commits = file.commits();
         let mut newest_first = commits.iter().enumerate();
         let found = newest_first.find_map(|(age, root)| Some((age, file.tables(*root)?)));

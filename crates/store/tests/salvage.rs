@@ -226,3 +226,24 @@ fn recorded_files_of_format_8_open_whole() {
     assert!(Model::of(&salvage(&folder).unwrap().store).unwrap() == expected);
     assert!(Model::of(&Store::open(folder.path(), CACHE_BYTES).unwrap()).unwrap() == expected);
 }
+
+/// A commit slot starts with redb's file format, and ends with its checksum.
+#[test]
+fn an_unknown_file_format_is_refused_and_a_damaged_format_byte_is_not() {
+    let original = tempdir().unwrap();
+    drop(Store::create(original.path(), &meta(), &[], &[]).unwrap());
+    for (slot, is_sealed) in [(64, true), (192, true), (64, false), (192, false)] {
+        let folder = copy(original.path());
+        edit(&folder, DATABASE, |bytes| {
+            bytes[slot] = 4;
+            if is_sealed {
+                let checksum = twox_hash::XxHash3_128::oneshot(&bytes[slot..slot + 112]);
+                bytes[slot + 112..slot + 128].copy_from_slice(&checksum.to_le_bytes());
+            }
+        });
+        match Store::salvage(folder.path(), &folder.path().join("salvage")) {
+            Err(fasti_store::CreateError::Open(OpenError::Newer { .. })) => assert!(is_sealed),
+            result => assert!(result.unwrap().is_some() && !is_sealed),
+        }
+    }
+}

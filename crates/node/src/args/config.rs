@@ -137,7 +137,7 @@ fn option(key: &str, value: &DeValue<'_>) -> Result<(String, Vec<String>), Strin
 
 /// Whether a line of the file can say it: not those that say how to call, and not the file's own name.
 fn takes_a_line(option: &clap::Arg) -> bool {
-    !matches!(option.get_id().as_str(), "config" | "json" | "help" | "version")
+    !matches!(option.get_id().as_str(), "config" | "check" | "json" | "help" | "version")
 }
 
 /// Whether values are such as the option takes. What it needs beside it is seen when all is there.
@@ -276,6 +276,7 @@ mod tests {
             ),
             ("colour = 'red'", "unknown setting \"colour\"; see `fasti run --help`"),
             ("[run]\nhttp = ''", "unknown setting \"run\""),
+            ("check = true", "unknown setting \"check\""),
             ("config = 'x'", "unknown setting \"config\""),
             ("no-mdns = 'yes'", "no-mdns must be true or false"),
             ("http = true", "http must be a string, such as http = \"…\""),

@@ -24,6 +24,10 @@ pub struct RunArgs {
     /// [default: /etc/fasti/fasti.toml, if it exists and --dir is not given]
     #[arg(long, env = "FASTI_CONFIG", value_name = "FILE")]
     pub config: Option<PathBuf>,
+    /// Validate the options, and the files and ports that they name, and exit. It changes nothing, and works beside the
+    /// running node
+    #[arg(long)]
+    pub check: bool,
     /// Listen address for other offices; port 0 picks a free port (repeatable)
     ///
     /// Use a fixed port so that peers can reconnect after both sides restart, and so that a firewall can allow it. An address
@@ -138,7 +142,8 @@ pub struct RunArgs {
     /// The log format
     #[arg(long, env = "FASTI_LOG_FORMAT", value_enum, default_value_t, value_name = "FORMAT")]
     pub log_format: LogFormat,
-    /// The log filter, such as info or fasti_net=debug,info
+    /// The log filter: a level (error, warn, info, debug or trace), or levels by module, such as fasti_net=debug,info. Other
+    /// modules default to warn
     #[arg(long, env = "FASTI_LOG", default_value = "warn,fasti=info", value_name = "FILTER", value_parser = filter)]
     pub log: Targets,
 }

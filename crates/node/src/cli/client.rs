@@ -11,7 +11,7 @@ use serde_json::Value;
 use ureq::http::{Request, Response};
 use ureq::{Agent, AsSendBody, Body};
 
-use crate::folder::{NodeFile, local, startup};
+use crate::folder::{NodeFile, keys, local, startup};
 
 /// The node is on this machine: if it doesn't accept by then, it won't.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,6 +23,8 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// Largest answer, in bytes: a page of events is at most some hundred MiB.
 const ANSWER_BYTES_MAX: u64 = 512 * 1024 * 1024;
+
+const UNKNOWN_PID: u32 = 0;
 
 /// No node responds in this directory.
 #[derive(Debug, thiserror::Error)]
@@ -127,7 +129,10 @@ impl Client {
     pub(crate) fn find(dir: &Path) -> anyhow::Result<Option<Self>> {
         let node = match NodeFile::read(dir) {
             Ok(node) => node,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => match unlisted(dir)? {
+                Some(node) => node,
+                None => return Ok(None),
+            },
             Err(error) => {
                 let file = dir.join("node.json");
                 return Err(error).context(format!("cannot read {}", file.display()));
@@ -272,9 +277,11 @@ impl Client {
         if nobody_is_there(&error) {
             return not_running(&self.dir);
         }
-        let NodeFile { http, pid, .. } = &self.node;
-        anyhow::Error::new(error)
-            .context(format!("the node at {http} (process {pid}) is not responding"))
+        let node = match &self.node {
+            NodeFile { pid: UNKNOWN_PID, .. } => format!("in {}", self.dir.display()),
+            NodeFile { http, pid, .. } => format!("at {http} (process {pid})"),
+        };
+        anyhow::Error::new(error).context(format!("the node {node} is not responding"))
     }
 
     /// Asks; the answer comes with the etag that it has, if any. Etags are without quotes here, but
@@ -341,6 +348,22 @@ impl Client {
             )),
         }
     }
+}
+
+/// A node that started on a full disk has no `node.json`, but its socket needs no space. Links get a placeholder for its address.
+fn unlisted(dir: &Path) -> anyhow::Result<Option<NodeFile>> {
+    let Some(socket) = local::live_socket(dir).filter(|_| !startup::is_in_progress(dir)) else {
+        return Ok(None);
+    };
+    Ok(keys::find_token(dir)?.map(|token| NodeFile {
+        http: "http://ADDRESS".into(),
+        socket: Some(socket),
+        address: None,
+        certificate: None,
+        token: token.to_string(),
+        listen: Vec::new(),
+        pid: UNKNOWN_PID,
+    }))
 }
 
 fn nobody_is_there(error: &ureq::Error) -> bool {

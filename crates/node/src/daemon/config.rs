@@ -5,11 +5,22 @@ use std::time::Duration;
 
 use fasti_proxy::Traffic;
 
+use super::log_filter;
 use super::sign_on::sign_on;
 use crate::args::{RunArgs, Zone};
 use crate::embed::{BackupConfig, Config, HttpConfig, TlsFiles};
+use crate::folder::encryption;
 
 pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
+    encryption::check(&args.backup_recipients)?;
+    if args.backup_dir.is_none() && !args.backup_recipients.is_empty() {
+        tracing::warn!("backup-recipient has no effect without backup-dir");
+    }
+    for word in log_filter::doubtful_words(&args.log) {
+        tracing::warn!(
+            "the log filter reads {word:?} as a module name; the levels are error, warn, info, debug and trace"
+        );
+    }
     let mut proxy = args.outbound.settings(|message| tracing::warn!("{message}"));
     proxy.checks_targets = args.proxy_checks_targets;
     if let Some(server) = proxy.server(Traffic::Encrypted).or(proxy.server(Traffic::Plain)) {

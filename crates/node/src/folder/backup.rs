@@ -1,19 +1,13 @@
 //! Backups: what one holds, and how it becomes a file. The running node gives all but the office's key over HTTP, for `fasti
 //! backup`; where none runs, that takes it here. What a node takes by itself has the key as well.
 
-use std::ffi::OsString;
-use std::fs::File;
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use fasti_store::{BackupError, Contents, Snapshot, seal};
 use jiff::Timestamp;
-use tempfile::NamedTempFile;
 
 use super::settings::OF_THIS_MACHINE;
-
-/// How a file's name ends until it is whole.
-pub(crate) const UNFINISHED: &str = ".unfinished";
 
 /// The files that a backup has beside the database: the audit log and policies' documents. Take the snapshot first.
 pub(crate) fn attachments(audit: &super::audit::AuditLog) -> anyhow::Result<Vec<PathBuf>> {
@@ -52,25 +46,4 @@ pub(crate) fn take_with_key(
             (_, sealed) => sealed,
         }
     })
-}
-
-/// A file beside the one that it is to be, for its owner only, that goes if it isn't finished.
-pub(crate) fn begin(file: &Path) -> io::Result<NamedTempFile> {
-    let mut prefix = OsString::from(".");
-    prefix.push(file.file_name().ok_or(io::ErrorKind::InvalidInput)?);
-    prefix.push(".");
-    tempfile::Builder::new().prefix(&prefix).suffix(UNFINISHED).tempfile_in(folder_of(file))
-}
-
-/// Gives it its name once it is on the disk.
-pub(crate) fn finish(unfinished: NamedTempFile, file: &Path, force: bool) -> io::Result<()> {
-    unfinished.as_file().sync_all()?;
-    let done = if force { unfinished.persist(file) } else { unfinished.persist_noclobber(file) };
-    done.map_err(|error| error.error)?;
-    File::open(folder_of(file))?.sync_all()
-}
-
-/// The folder that a path is in.
-pub(crate) fn folder_of(path: &Path) -> &Path {
-    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

@@ -63,11 +63,8 @@ pub(crate) fn replace(dir: &Path, by: &str) -> Result<(), DirectoryError> {
 /// The token that callers show, or a new one: kept, so that programs on this machine go on after a
 /// restart.
 pub(crate) fn find_or_draw_token(dir: &Path) -> Result<Zeroizing<String>, DirectoryError> {
-    match fs::read_to_string(dir.join("http.token")).map(Zeroizing::new) {
-        Ok(text) if text.trim().len() >= 32 => return Ok(Zeroizing::new(text.trim().to_owned())),
-        Ok(_) => return Err(DirectoryError::WeakToken(dir.to_owned())),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => return Err(DirectoryError::ReadToken(dir.to_owned(), error)),
+    if let Some(token) = find_token(dir)? {
+        return Ok(token);
     }
     let mut bytes = Zeroizing::new([0; 32]);
     getrandom::fill(&mut *bytes)
@@ -76,6 +73,16 @@ pub(crate) fn find_or_draw_token(dir: &Path) -> Result<Zeroizing<String>, Direct
     write_private(dir, "http.token", &token)
         .map_err(|error| DirectoryError::WriteToken(dir.to_owned(), error))?;
     Ok(token)
+}
+
+/// `None` before the node's first start.
+pub(crate) fn find_token(dir: &Path) -> Result<Option<Zeroizing<String>>, DirectoryError> {
+    match fs::read_to_string(dir.join("http.token")).map(Zeroizing::new) {
+        Ok(text) if text.trim().len() >= 32 => Ok(Some(Zeroizing::new(text.trim().to_owned()))),
+        Ok(_) => Err(DirectoryError::WeakToken(dir.to_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(DirectoryError::ReadToken(dir.to_owned(), error)),
+    }
 }
 
 pub(crate) fn exists(dir: &Path) -> bool {

@@ -24,6 +24,11 @@ pub(crate) fn listen(dir: &Path) -> io::Result<(UnixListener, PathBuf)> {
     Ok((UnixListener::bind(&path)?, path))
 }
 
+/// The socket's path, if a node listens there.
+pub(crate) fn live_socket(dir: &Path) -> Option<PathBuf> {
+    Some(dir.join(SOCKET)).filter(|path| UnixStream::connect(path).is_ok())
+}
+
 /// An agent whose requests all go to that socket, whatever their address.
 pub(crate) fn agent(socket: &Path, config: ureq::config::Config) -> ureq::Agent {
     let connector = SocketConnector(socket.into());

@@ -73,6 +73,12 @@ impl Certificate {
         Ok(made)
     }
 
+    /// Fails if [`Self::own`] would fail on its key or on these names. Writes nothing.
+    pub(crate) fn check_own(dir: &Path, names: &[String]) -> Result<(), TlsError> {
+        own_key(&dir.join(OWN_KEY))?;
+        CertificateParams::new(names).map(drop).map_err(TlsError::InvalidName)
+    }
+
     fn of(files: Files) -> Result<Arc<Self>, TlsError> {
         let current = RwLock::new(files.read()?);
         Ok(Arc::new(Self { files, current }))
@@ -278,12 +284,21 @@ fn has_name(certificate: &CertificateDer<'_>, name: &str) -> bool {
     verify_server_name(&parsed, &name).is_ok()
 }
 
+fn own_key(path: &Path) -> Result<Option<KeyPair>, TlsError> {
+    let read = || {
+        let text = Zeroizing::new(fs::read_to_string(path)?);
+        KeyPair::from_pem(&text).map_err(io::Error::other)
+    };
+    path.exists()
+        .then(read)
+        .transpose()
+        .map_err(|error| TlsError::SelfSignedKey(path.into(), error))
+}
+
 /// With the key that is there, if there is one: whoever trusts the key goes on.
 fn make(dir: &Path, files: &Files, names: &[String]) -> Result<(), TlsError> {
-    let key = if files.key.exists() {
-        let text = fs::read_to_string(&files.key).map(Zeroizing::new);
-        text.and_then(|text| KeyPair::from_pem(&text).map_err(io::Error::other))
-            .map_err(|error| TlsError::SelfSignedKey(files.key.clone(), error))?
+    let key = if let Some(key) = own_key(&files.key)? {
+        key
     } else {
         let key = KeyPair::generate()?;
         write_private(dir, OWN_KEY, &Zeroizing::new(key.serialize_pem()))

@@ -1,5 +1,6 @@
 //! The node's HTTP server: its sockets, its certificate, and the `node.json` through which local clients find it.
 
+use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
@@ -31,11 +32,19 @@ pub(super) struct HttpServer {
 struct Discovery {
     dir: PathBuf,
     file: NodeFile,
+    /// Whether the last attempt to write `node.json` failed.
+    is_outdated: bool,
 }
 
 impl HttpServer {
-    pub(super) fn bind(config: HttpConfig, dir: &Path) -> Result<Self, StartError> {
-        let certificate = certificate(&config, dir)?;
+    /// `certificate` is the result of [`check_certificate`].
+    pub(super) fn bind(
+        config: HttpConfig,
+        certificate: Option<Arc<Certificate>>,
+        dir: &Path,
+    ) -> Result<Self, StartError> {
+        let own = self_signed_names(&config).map(|names| Certificate::own(dir, &names));
+        let certificate = own.transpose()?.or(certificate);
         let tls = certificate.as_ref().map(Certificate::server_config).transpose()?;
         let bind_error = |error| StartError::Bind(config.address, error);
         let listener = TcpListener::bind(config.address).map_err(bind_error)?;
@@ -67,15 +76,26 @@ impl HttpServer {
             staff_groups: config.staff_groups,
             zone: config.time_zone,
         };
-        let discovery = Discovery { dir: dir.to_owned(), file };
+        let discovery = Discovery { dir: dir.to_owned(), file, is_outdated: false };
         Ok(Self { listener, local, guard, certificate, discovery })
     }
 
     /// Writes `node.json`, with the addresses at which peers reach the node.
     pub(super) fn write_node_file(&mut self, listen: Vec<String>) -> Result<(), StartError> {
-        let Discovery { dir, file } = &mut self.discovery;
-        file.listen = listen;
-        file.write(dir).map_err(|error| StartError::NodeFile(dir.clone(), error))
+        use io::ErrorKind::{QuotaExceeded, StorageFull};
+        self.discovery.file.listen = listen;
+        match self.discovery.write() {
+            // The node can serve reads without it.
+            Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => {
+                tracing::warn!(%error, "cannot write node.json until the disk has room");
+                // One that a crash left has the addresses of the previous run.
+                let _ = NodeFile::remove(&self.discovery.dir);
+                Ok(())
+            }
+            result => {
+                result.map_err(|error| StartError::NodeFile(self.discovery.dir.clone(), error))
+            }
+        }
     }
 
     /// The URL for clients on this machine.
@@ -105,8 +125,16 @@ impl HttpServer {
         let Self { listener, local, guard, certificate, mut discovery } = self;
         tokio::select! {
             result = fasti_api::serve(listener, local, handle, guard, stop) => result,
-            never = renew(certificate.as_deref(), &mut discovery.file, &discovery.dir) => match never {},
+            never = maintain(certificate.as_deref(), &mut discovery) => match never {},
         }
+    }
+}
+
+impl Discovery {
+    fn write(&mut self) -> io::Result<()> {
+        let result = self.file.write(&self.dir);
+        self.is_outdated = result.is_err();
+        result
     }
 }
 
@@ -130,28 +158,32 @@ fn public_url(config: &HttpConfig, listener: SocketAddr) -> Option<String> {
     })
 }
 
-/// The certificate, if there is to be TLS: always, but for this machine itself and for a proxy.
-fn certificate(config: &HttpConfig, dir: &Path) -> Result<Option<Arc<Certificate>>, TlsError> {
-    let ip = config.address.ip().to_canonical();
-    match &config.tls {
-        Some(files) => Certificate::load(&files.certificate, &files.key).map(Some),
-        _ if config.behind_proxy || ip.is_loopback() => {
-            if !ip.is_loopback() {
-                tracing::warn!(
-                    "serving unencrypted HTTP at {} for a TLS proxy; use a firewall to admit only the proxy",
-                    config.address
-                );
-            }
-            Ok(None)
-        }
-        _ => {
-            let here = ["localhost", "127.0.0.1", "::1"].map(str::to_owned);
-            let bound = (!ip.is_unspecified()).then(|| ip.to_string());
-            let told = config.names.iter().map(|name| without_port(name).to_owned());
-            let names: Vec<String> = here.into_iter().chain(bound).chain(told).collect();
-            Certificate::own(dir, &names).map(Some)
-        }
+/// Loads the operator's certificate, or checks that the node can have its own. Writes nothing.
+pub(super) fn check_certificate(
+    config: &HttpConfig,
+    dir: &Path,
+) -> Result<Option<Arc<Certificate>>, TlsError> {
+    if let Some(names) = self_signed_names(config) {
+        Certificate::check_own(dir, &names)?;
+    } else if config.tls.is_none() && !config.address.ip().to_canonical().is_loopback() {
+        tracing::warn!(
+            "serving unencrypted HTTP at {} for a TLS proxy; use a firewall to admit only the proxy",
+            config.address
+        );
     }
+    config.tls.as_ref().map(|files| Certificate::load(&files.certificate, &files.key)).transpose()
+}
+
+/// The names for a self-signed certificate. `None` with the operator's certificate, behind a proxy, and on loopback.
+fn self_signed_names(config: &HttpConfig) -> Option<Vec<String>> {
+    let ip = config.address.ip().to_canonical();
+    if config.tls.is_some() || config.behind_proxy || ip.is_loopback() {
+        return None;
+    }
+    let here = ["localhost", "127.0.0.1", "::1"].map(str::to_owned);
+    let bound = (!ip.is_unspecified()).then(|| ip.to_string());
+    let told = config.names.iter().map(|name| without_port(name).to_owned());
+    Some(here.into_iter().chain(bound).chain(told).collect())
 }
 
 /// Whether a name has a port of its own.
@@ -178,22 +210,22 @@ fn url(mut address: SocketAddr, tls: bool) -> String {
     format!("http{}://{address}", if tls { "s" } else { "" })
 }
 
-/// Watches for a renewed certificate, and tells callers on this machine.
-async fn renew(
-    certificate: Option<&Certificate>,
-    file: &mut NodeFile,
-    dir: &Path,
-) -> std::convert::Infallible {
-    let Some(certificate) = certificate else { return std::future::pending().await };
-    loop {
+/// Keeps `node.json` up to date: after a certificate's renewal, and once a full disk has room.
+async fn maintain(certificate: Option<&Certificate>, discovery: &mut Discovery) -> Infallible {
+    while certificate.is_some() || discovery.is_outdated {
         tokio::time::sleep(RENEWAL_INTERVAL).await;
-        if certificate.renew() {
-            file.certificate = Some(certificate.fingerprint());
-            if let Err(error) = file.write(dir) {
-                tracing::warn!(%error, "cannot write node.json; the command line will not trust the new certificate");
-            }
+        let renewed = certificate.filter(|certificate| certificate.renew());
+        if let Some(certificate) = renewed {
+            discovery.file.certificate = Some(certificate.fingerprint());
+        }
+        if (renewed.is_some() || discovery.is_outdated)
+            && let Err(error) = discovery.write()
+            && renewed.is_some()
+        {
+            tracing::warn!(%error, "cannot write node.json; local programs will not trust the new certificate");
         }
     }
+    std::future::pending().await
 }
 
 #[cfg(test)]

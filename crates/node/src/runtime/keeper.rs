@@ -21,6 +21,7 @@ use tokio::task::spawn_blocking;
 use super::config::BackupConfig;
 use super::services::BackupService;
 use crate::folder::audit::AuditLog;
+use crate::folder::unfinished::Unfinished;
 use crate::folder::{backup, encryption, host, keys, trial};
 use schedule::Schedule;
 
@@ -169,7 +170,7 @@ impl Shelf {
         let is_encrypted = !self.recipients.is_empty();
         let suffix = if is_encrypted { encryption::SUFFIX } else { "" };
         let file = self.folder.join(schedule::name(office, name, time) + suffix);
-        let unfinished = backup::begin(&file).map_err(|error| self.unusable(error))?;
+        let unfinished = Unfinished::begin(&file).map_err(|error| self.unusable(error))?;
         let held = trial::frontier(Arc::new(snapshot.clone()), *network, key)?;
         // The node cannot decrypt, so it verifies first. Unencrypted data must stay on the data's disk.
         let (mut plain, room) = if is_encrypted {
@@ -197,7 +198,7 @@ impl Shelf {
             })
             .with_context(|| format!("cannot write {}", file.display()))?;
         }
-        backup::finish(unfinished, &file, false).map_err(|error| self.unusable(error))?;
+        unfinished.finish(&file, false).map_err(|error| self.unusable(error))?;
         if lacking > 0 {
             let file = file.display();
             tracing::warn!(%file, lacking, "created a backup with missing or damaged documents; `fasti restore --check` names them");

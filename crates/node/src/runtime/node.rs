@@ -33,9 +33,9 @@ use super::search::Search;
 use super::services::{Host, NodeServices};
 use super::system_log::SystemLog;
 use super::transfers::Transfers;
-use super::{keeper, notices, successor};
+use super::{keeper, notices, preflight, successor};
 use crate::folder::audit::AuditLog;
-use crate::folder::{documents, settings, startup};
+use crate::folder::{self, documents, settings, startup};
 
 /// The `tracing` target of the span around a node.
 pub(crate) const SPAN_TARGET: &str = "fasti_node::span";
@@ -66,10 +66,6 @@ pub(crate) struct Started {
 
 /// Starts a node and waits until it is ready. Dropping the future stops the node.
 pub(crate) async fn spawn(config: Config, options: DaemonOptions) -> Result<Started, StartError> {
-    if let Some(backups) = config.backups.as_ref().filter(|backups| backups.interval.as_secs() == 0)
-    {
-        return Err(StartError::BackupInterval(backups.interval));
-    }
     let span = tracing::info_span!(target: SPAN_TARGET, "node", dir = %config.dir.display());
     let (ready, started) = oneshot::channel();
     std::thread::Builder::new()
@@ -130,8 +126,11 @@ async fn start(
     readers: &ReaderThreads,
 ) -> Result<(Parts, Option<HttpServer>), StartError> {
     let _starting = startup::mark(&config.dir);
+    folder::require_node(&config.dir)?;
+    // With the lock, a second node in this directory is told so, and not that its ports are in use.
+    let certificate = Store::while_locked(&config.dir, || preflight::check(&config))??;
     let opened = open::open(&config.dir, config.cache_bytes)?;
-    let http = config.http.take().map(|http| HttpServer::bind(http, &config.dir));
+    let http = config.http.take().map(|http| HttpServer::bind(http, certificate, &config.dir));
     let mut http = http.transpose()?;
     let mut parts = Parts::start(&config, &options, opened, readers).await?;
     match parts.become_ready(config, options, http.as_mut()).await {

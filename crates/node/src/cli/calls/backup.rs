@@ -16,6 +16,7 @@ use crate::cli::client::Client;
 use crate::cli::print;
 use crate::folder::audit::AuditLog;
 use crate::folder::documents::Verified;
+use crate::folder::unfinished::{self, Unfinished};
 use crate::folder::{self, backup, encryption, host, keys};
 
 /// Writes the backup; says what is in it, on stderr if the backup goes to stdout.
@@ -53,10 +54,12 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         bail!("{} already exists; choose another name, or replace it with --force", file.display());
     }
     // Under its name there is only ever a whole one.
-    let unfinished = backup::begin(file)
+    unfinished::remove_abandoned(file);
+    let unfinished = Unfinished::begin(file)
         .with_context(|| format!("cannot write {}; check its directory", file.display()))?;
     let contents = write(&mut io::BufWriter::new(unfinished.as_file()))?;
-    backup::finish(unfinished, file, args.force)
+    unfinished
+        .finish(file, args.force)
         .with_context(|| format!("cannot write {}", file.display()))?;
     note(dir, &contents, file.metadata());
     Ok(told(&file.display().to_string(), &contents, is_encrypted, json))

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::args::{DocumentArgs, DocumentCall};
 use crate::cli::client::{Client, Refused, read};
 use crate::cli::print::{Cell, YELLOW, cell, clean, plain, pretty, styled, table};
-use crate::folder::backup;
+use crate::folder::unfinished::Unfinished;
 
 const FIELD: &str = "fasti:documents";
 
@@ -208,9 +208,9 @@ fn download(client: &Client, document: &Document, output: Option<PathBuf>) -> an
     let mut content = client
         .stream(&format!("/v1/documents/{}", document.sha256))?
         .context("the node has stopped")?;
-    let saving = backup::begin(&path).and_then(|mut file| {
-        io::copy(&mut content, &mut file)?;
-        backup::finish(file, &path, false)
+    let saving = Unfinished::begin(&path).and_then(|file| {
+        io::copy(&mut content, &mut file.as_file())?;
+        file.finish(&path, false)
     });
     saving.with_context(|| format!("cannot save {}", path.display()))
 }

@@ -24,7 +24,7 @@ use crate::cli::print;
 use crate::folder::audit::{self, AuditLog};
 use crate::folder::documents::{self, Verified};
 use crate::folder::{
-    self, RESTORING, backup, encryption, has_node, is_half_restored, keys, settings, trial,
+    self, RESTORING, encryption, has_node, is_half_restored, keys, settings, trial, unfinished,
 };
 
 /// What the root of a file system may hold.
@@ -180,7 +180,7 @@ fn open(file: &Path) -> anyhow::Result<File> {
 
 /// Where a backup is restored to see whether that can be done: beside it, or else where the system has room for such things.
 fn room_for(file: &Path) -> PathBuf {
-    let beside = backup::folder_of(file);
+    let beside = unfinished::folder_of(file);
     let is_usable = file != Path::new("-") && tempfile::tempfile_in(beside).is_ok();
     if is_usable { beside.into() } else { env::temp_dir() }
 }

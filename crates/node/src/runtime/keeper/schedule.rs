@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
-use crate::folder::backup::UNFINISHED;
 use crate::folder::encryption;
+use crate::folder::unfinished::UNFINISHED;
 
 /// Clocks are set and machines sleep, so it is looked again after an hour at the latest.
 const LOOK_EVERY: u64 = 3600;
