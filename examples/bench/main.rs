@@ -70,6 +70,9 @@ struct Args {
     /// Policies with a document of 2 MB
     #[arg(long, value_name = "N", default_value = "1000")]
     with_documents: usize,
+    /// The TCP congestion control of wan; repeat for several
+    #[arg(long, value_name = "NAME", default_values = ["bbr", "cubic"])]
+    congestion_control: Vec<String>,
     /// The binary that runs the nodes [default: the one built into this benchmark]
     #[arg(long, value_name = "FASTI")]
     node: Option<PathBuf>,
@@ -218,7 +221,7 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     #[cfg(target_os = "linux")]
     if wants(What::Wan) {
-        note("wan", wan::measure(fasti).context("wan")?);
+        note("wan", wan::measure(fasti, &args.congestion_control).context("wan")?);
     }
     if wants(What::Disk) {
         note("disk", traffic::disk(fasti).context("disk")?);

@@ -11,7 +11,7 @@ use fasti_tests::netns::{Internet, inside};
 use fasti_tests::{Fasti, wait_for};
 use serde_json::{Value, json};
 
-use self::line::{Line, Quality, Running};
+use self::line::{Line, Quality, Running, ip};
 use self::office::{Office, curl, output};
 use crate::network::round;
 
@@ -35,19 +35,22 @@ struct Network {
     _root: tempfile::TempDir,
 }
 
-pub(crate) fn measure(fasti: &Fasti) -> anyhow::Result<Value> {
+/// Runs every case with each of these TCP congestion controls.
+pub(crate) fn measure(fasti: &Fasti, controls: &[String]) -> anyhow::Result<Value> {
     let mut figures = json!({});
-    type Case = fn(&Fasti) -> anyhow::Result<Value>;
-    for (name, case) in [("distant", distant as Case), ("narrow", narrow), ("lossy", lossy)] {
-        figures[name] = case(fasti).context(name)?;
-        eprintln!("{name}: {}", figures[name]);
+    type Case = fn(&Fasti, &str) -> anyhow::Result<Value>;
+    for control in controls {
+        for (name, case) in [("distant", distant as Case), ("narrow", narrow), ("lossy", lossy)] {
+            figures[control][name] = case(fasti, control).context(name)?;
+            eprintln!("{control}, {name}: {}", figures[control][name]);
+        }
     }
     Ok(figures)
 }
 
 /// The speed of a document at a round trip of 120 ms.
-fn distant(fasti: &Fasti) -> anyhow::Result<Value> {
-    let network = Network::new(fasti, 1, DISTANT)?;
+fn distant(fasti: &Fasti, control: &str) -> anyhow::Result<Value> {
+    let network = Network::new(fasti, 1, DISTANT, control)?;
     let (mut own, mut baseline) = (Vec::new(), Vec::new());
     for number in 0..3 {
         let document = network.hub.upload(LARGE)?;
@@ -65,9 +68,9 @@ fn distant(fasti: &Fasti) -> anyhow::Result<Value> {
 }
 
 /// Log entries, a small document and an outage while a large document fills a line of 8 Mbit/s.
-fn narrow(fasti: &Fasti) -> anyhow::Result<Value> {
+fn narrow(fasti: &Fasti, control: &str) -> anyhow::Result<Value> {
     const SIZE: usize = 10_000_000;
-    let network = Network::new(fasti, 1, NARROW)?;
+    let network = Network::new(fasti, 1, NARROW, control)?;
     let Network { hub, branches, lines, .. } = &network;
     let mut idle = network.propagate(hub, "I", 10)?;
     let (large, small, sent) = (hub.upload(SIZE)?, hub.upload(SMALL)?, hub.sent_bytes()?);
@@ -93,8 +96,8 @@ fn narrow(fasti: &Fasti) -> anyhow::Result<Value> {
 }
 
 /// Five offices. Each branch's line has 80 ms of delay and 2% loss in each direction.
-fn lossy(fasti: &Fasti) -> anyhow::Result<Value> {
-    let network = Network::new(fasti, 4, LOSSY)?;
+fn lossy(fasti: &Fasti, control: &str) -> anyhow::Result<Value> {
+    let network = Network::new(fasti, 4, LOSSY, control)?;
     let hub = &network.hub;
     let mut figures = json!({
         "entry_from_hub_ms": spread(&mut network.propagate(hub, "H", 30)?),
@@ -111,9 +114,12 @@ fn lossy(fasti: &Fasti) -> anyhow::Result<Value> {
 }
 
 impl Network {
-    fn new(fasti: &Fasti, count: usize, quality: Quality) -> anyhow::Result<Self> {
+    fn new(fasti: &Fasti, count: usize, quality: Quality, control: &str) -> anyhow::Result<Self> {
         let (mut internet, root) = (Internet::new()?, tempfile::tempdir()?);
         let (namespace, address) = internet.public("hub")?;
+        // Set on the routes, so that the machine's default does not affect the result.
+        ip(&namespace, &format!("route replace 203.0.113.0/24 dev wan congctl {control}"))
+            .with_context(|| format!("this kernel needs the module tcp_{control}"))?;
         let mut hub = Office::new(fasti, namespace, root.path());
         hub.call(&["init", "--office", "Hub"])?;
         hub.start(&address)?;
@@ -124,6 +130,8 @@ impl Network {
         let (mut branches, mut lines) = (Vec::new(), Vec::new());
         for name in (0..count).map(|number| format!("branch{number}")) {
             let mut branch = Office::new(fasti, internet.private(&name)?, root.path());
+            let route = format!("route replace default via 192.168.1.1 congctl {control}");
+            ip(&branch.namespace, &route)?;
             lines.push(Line::new(internet.last_port(), quality, root.path())?);
             branch.call(&["join", &hub.call(&["member", "invite", "--office", &name])?])?;
             branch.start("192.168.1.2")?;

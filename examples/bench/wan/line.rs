@@ -77,7 +77,7 @@ impl Line {
     }
 }
 
-fn ip(namespace: &str, args: &str) -> anyhow::Result<()> {
+pub(super) fn ip(namespace: &str, args: &str) -> anyhow::Result<()> {
     ensure!(inside(namespace, "ip").args(args.split(' ')).status()?.success(), "ip {args} failed");
     Ok(())
 }
