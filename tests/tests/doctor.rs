@@ -184,7 +184,9 @@ fn a_failing_address_is_named_with_its_error() {
     let erie = &cluster.nodes[1];
     // A web server answers at the first address, as the hub's HTTPS proxy would.
     let [web, closed] = [erie.api().address().0.to_owned(), closed_origin()];
-    for (office, origin, error) in [("-", web, " ("), ("Core", closed, ": Connection refused")] {
+    for (office, origin, error) in
+        [("-", web, " (the server there does not speak"), ("Core", closed, ": Connection refused")]
+    {
         let port = origin.rsplit(':').next().unwrap();
         says(erie.dir(), &["member", "address", office, &format!("127.0.0.1:{port}")]);
         let address = format!("/ip4/127.0.0.1/tcp/{port}");

@@ -306,7 +306,13 @@ pub(crate) fn deepest(mut error: &(dyn std::error::Error + 'static)) -> String {
     while let Some(source) = error.source() {
         error = source;
     }
-    error.to_string()
+    match error.to_string() {
+        // libp2p gives no more than this when another protocol answers.
+        text if text == io::ErrorKind::InvalidData.to_string() => {
+            "the server there does not speak Fasti's peer protocol".into()
+        }
+        text => text,
+    }
 }
 
 /// The office's side: reads the request, hands it to the consumer, writes the answer.
