@@ -26,8 +26,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "import",
         &[
-            "dates item status twins",
-            "clock mapping reading",
+            "dates item status",
+            "clock mapping reading twins",
             "error options",
             "report",
             "format",

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod amendments;
+mod changed_ids;
 mod other_files;
 mod registers;
 mod revisions;

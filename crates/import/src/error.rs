@@ -65,6 +65,11 @@ pub enum Error {
     /// A quoted cell has no end.
     #[error("row {0}: a quotation mark is never closed; the file may be truncated")]
     OpenQuote(usize),
+    /// A quoted cell spans lines, and text follows its closing quotation mark.
+    #[error(
+        "row {0}: a quotation mark opens a cell that runs into later lines; close it, or remove it"
+    )]
+    StrayQuote(usize),
     /// The dates do not reveal the order of day and month.
     #[error("{cell}: {value:?} {}", if *.is_mixed { "has day and month in a different order than earlier rows" } else { "can be read as more than one date" })]
     DateOrder {

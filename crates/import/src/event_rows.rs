@@ -10,6 +10,7 @@ use fasti_calendar::{Object, Zone};
 use serde_json::{Value, json};
 
 use crate::clock;
+use crate::error::listed;
 use crate::item::Item;
 use crate::table::columns::Layout;
 use crate::table::{Cell, Row, RowError, Table};
@@ -63,13 +64,15 @@ pub(crate) struct Reader<'a> {
     zone: &'a str,
     /// For each UID, the distinct rows that would get it.
     twins: BTreeMap<String, BTreeMap<String, usize>>,
+    /// The row that each UID was imported from.
+    rows: BTreeMap<String, Row<'a>>,
     /// The values that already have a warning.
     reported: BTreeSet<String>,
 }
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(zone: &'a str) -> Self {
-        Self { zone, twins: BTreeMap::new(), reported: BTreeSet::new() }
+        Self { zone, twins: BTreeMap::new(), rows: BTreeMap::new(), reported: BTreeSet::new() }
     }
 
     /// The zone of rows that name none.
@@ -86,11 +89,12 @@ impl<'a> Reader<'a> {
         Ok(Item { content: event, ..Item::default() })
     }
 
+    /// `None` if an earlier row is the same event.
     pub(crate) fn read(
         &mut self,
-        row: &Row<'_>,
+        row: &Row<'a>,
         findings: &mut Vec<Finding>,
-    ) -> Result<Item, RowError> {
+    ) -> Result<Option<Item>, RowError> {
         let mut warnings = Vec::new();
         let mut event = self.event(row, &mut |cell, problem| {
             warnings.push((format!("{} {problem}", cell.text), cell.error(problem)));
@@ -101,12 +105,17 @@ impl<'a> Reader<'a> {
             findings.push(Finding::warning(row.number(), warning.to_string()));
         }
         let uid = self.uid(row, &event)?;
+        if let Some(first) = self.rows.get(&uid) {
+            findings.push(repetition(*row, *first));
+            return Ok(None);
+        }
+        self.rows.insert(uid.clone(), *row);
         let raw_title = row.get("title").and_then(Cell::raw).filter(|_| row.get("uid").is_none());
         let former_uid = raw_title
             .zip(event["start"].as_str())
             .map(|(title, start)| fingerprint(&[title, start]) + NO_UID);
         event.insert("uid".into(), json!(uid));
-        Ok(Item { content: event, former_uid, ..Item::default() })
+        Ok(Some(Item { content: event, former_uid, ..Item::default() }))
     }
 
     fn event(
@@ -173,6 +182,40 @@ impl<'a> Reader<'a> {
             (0, None) => Ok(format!("{identity}{NO_UID}")),
             (number, None) => Ok(format!("{identity}-{number}{NO_UID}")),
         }
+    }
+}
+
+/// Reports a row that gives the same event as an earlier one. It is an error if it may be another event.
+fn repetition(row: Row<'_>, first: Row<'_>) -> Finding {
+    let mut place = format!("row {}", first.number());
+    if first.table.name() != row.table.name() {
+        place = format!("{place} of sheet {:?}", first.table.name());
+    }
+    let [own, other] = [row, first].map(|row| {
+        BTreeMap::from_iter(row.omitted().map(|cell| ((cell.column_name(), cell.text), cell)))
+    });
+    let only_in_one = own.iter().chain(&other);
+    let only_in_one =
+        only_in_one.filter(|(key, _)| own.contains_key(key) != other.contains_key(key));
+    let (names, cells): (BTreeSet<_>, Vec<Cell<'_>>) =
+        only_in_one.map(|((name, _), cell)| (format!("{name:?}"), *cell)).unzip();
+    if names.is_empty() {
+        return Finding::warning(row.number(), format!("skipped: this row repeats {place}"));
+    }
+    let reason = format!(
+        "skipped: this row differs from {place} only in columns that are not imported: {}",
+        listed(&Vec::from_iter(names))
+    );
+    let is_intended = row.get("uid").is_some()
+        || cells.iter().all(|cell| cell.column().is_some_and(|column| column.is_chosen));
+    match is_intended {
+        true => Finding::warning(row.number(), reason),
+        false => Finding::error(
+            row.number(),
+            format!(
+                "{reason}; if it is another event, add --column NAME=categories or NAME=description; otherwise add --column NAME=skip"
+            ),
+        ),
     }
 }
 

@@ -6,11 +6,12 @@ use crate::error::Error;
 use crate::file::read_items;
 use crate::item::Item;
 use crate::options::Options;
-use crate::recognition::recognize;
+use crate::recognition::{Recognition, recognize};
 use crate::report::Message;
 use crate::summary::Summary;
 
 /// Like [`read`](crate::read), but passes all items with the same [`Item::key`] at once, in the order of the file.
+/// After an earlier import, items with one title and start come together too.
 ///
 /// The file is read twice, so that only items with a repeated key wait in memory.
 ///
@@ -36,7 +37,7 @@ pub fn read_file(
     mut take: impl FnMut(Vec<Item>) -> bool,
 ) -> Result<Summary, Error> {
     let recognition = recognize(bytes, options)?;
-    let mut summary = read_grouped(bytes, &recognition.options, is_grouped, |mut items| {
+    let mut summary = read_grouped(bytes, &recognition, is_grouped, |mut items| {
         items.iter_mut().for_each(|item| recognition.mark(item));
         take(items)
     })?;
@@ -46,28 +47,29 @@ pub fn read_file(
 
 fn read_grouped(
     bytes: &[u8],
-    options: &Options,
+    recognition: &Recognition,
     is_grouped: bool,
     mut take: impl FnMut(Vec<Item>) -> bool,
 ) -> Result<Summary, Error> {
+    let options = &recognition.options;
     if !is_grouped {
         return read_items(bytes, options, |item| take(vec![item]));
     }
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     read_items(bytes, options, |item| {
-        *counts.entry(item.key(options.subject).to_owned()).or_default() += 1;
+        *counts.entry(recognition.group(&item)).or_default() += 1;
         true
     })?;
     counts.retain(|_, count| *count > 1);
     // JSON text takes a fraction of an item's memory.
     let mut waiting: BTreeMap<String, Vec<Vec<u8>>> = BTreeMap::new();
     read_items(bytes, options, |item| {
-        let key = item.key(options.subject);
-        let Some(count) = counts.get(key) else { return take(vec![item]) };
-        let mut earlier = waiting.remove(key).unwrap_or_default();
+        let key = recognition.group(&item);
+        let Some(count) = counts.get(&key) else { return take(vec![item]) };
+        let mut earlier = waiting.remove(&key).unwrap_or_default();
         if earlier.len() + 1 < *count {
             earlier.push(serde_json::to_vec(&item).unwrap_or_default());
-            waiting.insert(key.to_owned(), earlier);
+            waiting.insert(key, earlier);
             return true;
         }
         let earlier = earlier.iter().filter_map(|json| serde_json::from_slice(json).ok());

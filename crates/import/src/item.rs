@@ -74,6 +74,10 @@ pub struct Item {
     /// For a list that was recognized under a new name: its first source, whose rows are the base of each edition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_source: Option<String>,
+    /// The file's other items with this title and start: the first 8 hex digits of the SHA-256 of each UID or ID.
+    /// If present, the node looks for an earlier import of this item under another ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub namesakes: Option<Vec<String>>,
 }
 
 impl Item {
@@ -88,8 +92,7 @@ impl Item {
         let is_generated =
             key.ends_with(NO_UID) && (self.former_uid.is_some() || self.modified.is_none());
         let hash = |names: &[&str]| {
-            let values = Vec::from_iter(names.iter().map(|name| self.content.get(*name)));
-            fingerprint(&[&serde_json::json!(values).to_string()])[..8].to_owned()
+            traits_hash(&Vec::from_iter(names.iter().map(|name| self.content.get(*name))))
         };
         let details = ["duration", "timeZone", "keywords", "links", "privacy", "status"];
         is_generated.then(|| {
@@ -110,4 +113,9 @@ impl Item {
         let name = if subject == Subject::Policies { "policy_id" } else { "uid" };
         self.content.get(name).and_then(|key| key.as_str()).unwrap_or_default()
     }
+}
+
+/// One of the hashes in [`Item::traits`].
+pub(crate) fn traits_hash(values: &[Option<&serde_json::Value>]) -> String {
+    fingerprint(&[&serde_json::json!(values).to_string()])[..8].to_owned()
 }

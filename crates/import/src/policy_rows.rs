@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use crate::item::{FROM, Item};
 use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, is_same_name, name_key};
 use crate::options::Options;
-use crate::status::Status;
+use crate::status::{Question, Status};
 use crate::table::columns::{Column, Layout, field_name, key};
 use crate::table::sheet::Sheet;
 use crate::table::{Cell, Row, RowError, Table};
@@ -193,8 +193,8 @@ impl Reader {
         };
         let repeal = self.repeal(row).filter(|_| row.get(FROM).is_none());
         if let Some(item) = &mut item {
-            let has_status = self.statuses.is_some()
-                && row.table.column(STATUS).or(row.table.column(REPEALED)).is_some();
+            let has_status =
+                self.statuses.is_some() && row.table.columns.list.iter().any(is_lifecycle);
             item.is_followed = is_followed;
             item.status = match status {
                 Ok(Status::Current) if has_status => Some(RowStatus::Current),
@@ -217,28 +217,20 @@ impl Reader {
     /// The error is a cell whose meaning is unknown.
     fn status<'a>(&self, row: &Row<'a>) -> Result<Status, Cell<'a>> {
         let Some(chosen) = &self.statuses else { return Ok(Status::Current) };
-        let read = |field: &str, known: fn(Cell<'a>) -> Option<Status>| {
-            let Some(cell) = row.get(field).filter(|cell| !cell.is_placeholder()) else {
-                return Ok(Status::Current);
-            };
+        let mut unknown = None;
+        let cells = row.cells().filter(|cell| !cell.is_placeholder());
+        let cells =
+            cells.filter_map(|cell| Some((cell, cell.column().filter(|it| is_lifecycle(it))?)));
+        let statuses = Vec::from_iter(cells.filter_map(|(cell, column)| {
             let own = chosen.iter().find(|(value, _)| is_same_name(value, cell.text));
-            let known =
-                known(cell).filter(|status| *status != Status::Ended || !may_end_later(cell));
-            own.map(|(_, status)| *status).or(known).ok_or(cell)
-        };
-        let repeal = read(REPEALED, |cell| match cell.flag() {
-            Ok(is_repealed) => Some(if is_repealed { Status::Ended } else { Status::Current }),
-            Err(_) if cell.is_any(NO_END) => Some(Status::Current),
-            Err(_) => match (Status::of(cell.text), cell.text.contains(char::is_numeric)) {
-                // A day, a year or the number of the repealing act.
-                (None, true) => Status::of(&format!("repealed {}", cell.text)),
-                (Some(Status::Current), true) => None,
-                (status, _) => status,
-            },
-        });
-        match (read(STATUS, |cell| Status::of(cell.text)), repeal) {
-            (Ok(Status::Current), _) | (Err(_), Ok(Status::Ended)) => repeal,
-            (status, _) => status,
+            let status = own.map(|(_, status)| *status).or_else(|| stated_status(cell, column));
+            unknown = unknown.or(status.is_none().then_some(cell));
+            status
+        }));
+        let decisive = [Status::Skip, Status::Draft, Status::Ended];
+        match decisive.into_iter().find(|status| statuses.contains(status)) {
+            Some(status) => Ok(status),
+            None => unknown.map_or(Ok(Status::Current), Err),
         }
     }
 
@@ -349,6 +341,35 @@ impl Reader {
             ..Item::default()
         }))
     }
+}
+
+fn is_lifecycle(column: &Column) -> bool {
+    [STATUS, REPEALED].contains(&column.meaning)
+}
+
+/// The status that a cell states under its column's name. `None` if that is unclear.
+fn stated_status(cell: Cell<'_>, column: &Column) -> Option<Status> {
+    let is_repeal = column.meaning == REPEALED;
+    let question = if is_repeal { Some(Question::HasEnded) } else { column.question() };
+    let status = match (question, cell.flag()) {
+        (Some(question), Ok(is_yes)) if is_yes == (question == Question::IsCurrent) => {
+            Some(Status::Current)
+        }
+        (Some(_), Ok(_)) => Some(Status::Ended),
+        (None | Some(Question::IsCurrent), _) => Status::of(cell.text),
+        _ if cell.is_any(NO_END) => Some(Status::Current),
+        (Some(Question::EndedBy), _) => Status::of(&format!("replaced by {}", cell.text)),
+        _ => match (Status::of(cell.text), cell.text.contains(char::is_numeric)) {
+            // A day, a year or the number of the repealing act.
+            (None, true) => Status::of(&format!("repealed {}", cell.text)),
+            (Some(Status::Current), true) => None,
+            (status, _) => status,
+        },
+    };
+    // Only the column of repeals turns a coming day into the last day.
+    let today = TimeZone::UTC.to_datetime(Timestamp::now()).date();
+    let is_coming = !is_repeal && cell.date().is_ok_and(|(day, ..)| day >= today);
+    status.filter(|status| *status != Status::Ended || !(is_coming || may_end_later(cell)))
 }
 
 /// Whether a cell names a coming year without being a date, as "Repealed effective July 2090" does.

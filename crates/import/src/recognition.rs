@@ -9,7 +9,7 @@ use crate::options::Options;
 use crate::reading::typed_name;
 use crate::report::{Continued, Message};
 use crate::summary::{Summary, sheet_and_list};
-use crate::survey::{Overlap, Survey};
+use crate::survey::{Namesakes, Overlap, Survey};
 
 /// The meanings of columns that keep data from other offices.
 const PRIVACY: [&str; 3] = [SKIP, "private", "sensitivity"];
@@ -23,6 +23,8 @@ pub(crate) struct Recognition {
     pub(crate) options: Options,
     /// See [`Item::list`].
     list: Option<u32>,
+    /// `None` if there is no earlier import that the file could double.
+    namesakes: Option<Namesakes>,
     continues: Option<Continued>,
     sequence: u64,
     warnings: Vec<String>,
@@ -51,7 +53,14 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
     let is_known = !(options.earlier_rows.is_empty() && options.remembered.last_read.is_empty());
     let continues =
         is_known.then(|| Continued { source: options.source.clone(), by_content: false });
-    let mut found = Recognition { options, list: None, continues, sequence, warnings: Vec::new() };
+    let mut found = Recognition {
+        options,
+        list: None,
+        namesakes: None,
+        continues,
+        sequence,
+        warnings: Vec::new(),
+    };
     if !is_known && others.is_empty() && sample.is_empty() {
         return Ok(found);
     }
@@ -72,13 +81,26 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         let (name, flag) = describe(lender.and_then(|lender| lender.name.as_ref()));
         found.warnings.push(format!("no row of {name} is canceled, because this file has another name; to cancel its missing rows, add {flag}"));
     }
+    // The lender's choices can change each row's key, title and start.
+    if is_lent && !survey.summary.sheets.is_empty() || !survey.is_readable {
+        survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
+    }
+    found.namesakes = Some(survey.namesakes());
     Ok(found)
 }
 
 impl Recognition {
     pub(crate) fn mark(&self, item: &mut Item) {
         item.list = self.list;
+        item.namesakes = self.namesakes.as_ref().and_then(|all| all.of(item, self.options.subject));
         item.first_source = self.options.remembered.lender.clone().filter(|_| self.list.is_none());
+    }
+
+    /// Equal for the items that can affect each other: those with one key, and those that may be one stored item.
+    pub(crate) fn group(&self, item: &Item) -> String {
+        let key = item.key(self.options.subject);
+        let namesakes = self.namesakes.as_ref().and_then(|all| all.group(key));
+        namesakes.map_or_else(|| key.to_owned(), |number| format!("\n{number}"))
     }
 
     pub(crate) fn complete(self, summary: &mut Summary) {

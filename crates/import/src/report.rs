@@ -22,7 +22,7 @@ pub struct Report {
     pub updated: usize,
     /// Items that existed before and changed.
     pub changed: usize,
-    /// Outdated items, and messages that do not apply.
+    /// Outdated, repeated and expired items, and messages that do not apply.
     pub skipped: usize,
     /// Items whose later edits were kept, and which `overwrite` would replace.
     pub kept: usize,
@@ -35,6 +35,9 @@ pub struct Report {
     /// The items from the same source that the file no longer has.
     #[serde(default)]
     pub missing: Vec<Message>,
+    /// The source's keys of the rows that the file has under other IDs. They are not missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_keys: Vec<String>,
     /// The number of missing items that were canceled.
     #[serde(default)]
     pub canceled: usize,
@@ -121,6 +124,7 @@ impl Report {
         for (standing, count) in other.standings {
             *self.standings.entry(standing).or_default() += count;
         }
+        self.former_keys.extend(other.former_keys);
         self.effects.append(other.effects);
         let lists = [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing];
         for (list, more) in
@@ -138,6 +142,7 @@ impl Report {
         for list in [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing] {
             list.sort();
         }
+        self.former_keys.sort();
         // Each batch repeats the warnings about its parameters.
         self.warnings.dedup();
         self.join_missing_starts();

@@ -187,7 +187,7 @@ pub(crate) fn read(
                 continue;
             }
             let item = row.check().and_then(|()| match options.subject {
-                Subject::Events => events.read(&row, &mut findings).map(Some),
+                Subject::Events => events.read(&row, &mut findings),
                 Subject::Policies => policies.read(&row, &mut findings),
             });
             match item {
@@ -203,6 +203,7 @@ pub(crate) fn read(
                     );
                 }
                 Ok(None) => {
+                    output.summary.skipped += 1;
                     let item = identify(&mut events, &policies, row);
                     item.into_iter().for_each(|item| output.note_hidden(Some(item)));
                 }

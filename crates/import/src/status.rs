@@ -43,7 +43,38 @@ const WORDS: [(Status, &str, &str); 3] = [
 ];
 /// Words that can turn the others around, as in "repealed in part".
 const QUALIFIERS: &str =
-    "not no non part partly partial partially except pending be nicht teilweise";
+    "not no non part partly partial partially except pending be tbd nicht teilweise";
+
+/// What a column asks if its name is itself a status.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Question {
+    /// Such as Active.
+    IsCurrent,
+    /// Such as Archived or Superseded Date.
+    HasEnded,
+    /// Such as Superseded By.
+    EndedBy,
+}
+
+impl Question {
+    /// `key` is a column's name in lowercase, without spaces and punctuation.
+    pub(crate) fn of(key: &str) -> Option<Self> {
+        const CURRENT: &str =
+            "active current enabled valid inforce ineffect inuse aktiv gültig actif vigente";
+        const ENDED: &str = "repealed rescinded revoked retired superseded superceded replaced withdrawn expired inactive archived \
+                             obsolete aufgehoben abrogé derogado";
+        let has = |words: &str, word: &str| words.split(' ').any(|known| known == word);
+        let stem = ["is", "date"].iter().find_map(|word| key.strip_prefix(word)).unwrap_or(key);
+        let ends_with = |end: &str| stem.strip_suffix(end).is_some_and(|word| has(ENDED, word));
+        if has(CURRENT, stem) {
+            Some(Self::IsCurrent)
+        } else if ends_with("by") {
+            Some(Self::EndedBy)
+        } else {
+            ["", "on", "date"].into_iter().any(ends_with).then_some(Self::HasEnded)
+        }
+    }
+}
 
 impl Status {
     /// `None` if the value is unknown, or could mean two things.

@@ -23,6 +23,8 @@ pub struct Summary {
     pub mapping: Mapping,
     /// The source that the file continues.
     pub continues: Option<Continued>,
+    /// The number of rows that repeat another, or that their status leaves out.
+    pub skipped: usize,
     /// See [`Options::is_same_list`](crate::Options::is_same_list).
     pub(crate) is_same_list: bool,
     /// The names of the sheets, and the texts that could be column names, in the form of `name_key`.
@@ -66,7 +68,9 @@ impl Summary {
         );
         let listed = BTreeSet::from_iter(self.baseline.rows().map(|([key, ..], _)| key));
         let mut unlisted = 0;
-        let is_present = |key: &String| self.keys.contains(key) || self.skipped_keys.contains(key);
+        let former = BTreeSet::from_iter(&report.former_keys);
+        let is_read = |key: &String| self.keys.contains(key) || former.contains(key);
+        let is_present = |key: &String| is_read(key) || self.skipped_keys.contains(key);
         let lists =
             rows.iter().filter(|[key, ..]| is_present(key)).map(|row| sheet_and_list(row).1);
         let (lists, has_exported) = (BTreeSet::from_iter(lists), listed.iter().any(is_present));
@@ -82,7 +86,7 @@ impl Summary {
             .iter()
             .map(|row| (row, &row[0]))
             .chain(exported.iter().map(|entry| (&entry.0, &entry.1)));
-        for (row, name) in all.filter(|(row, _)| !self.keys.contains(&row[0]) && is_related(row)) {
+        for (row, name) in all.filter(|(row, _)| !is_read(&row[0]) && is_related(row)) {
             let ([key, _, traits], (sheet, _)) = (row, sheet_and_list(row));
             // A policy that is missing as a whole keeps its amendments, which are its history.
             let is_amendment = !traits.is_empty() && !traits.contains(NO_UID);
@@ -97,7 +101,8 @@ impl Summary {
                 _ => missing.push(name.clone()),
             }
         }
-        if is_unrelated {
+        // Refused rows may be the source's own, under other IDs.
+        if is_unrelated && (report.created > 0 || report.problems.is_empty()) {
             self.messages.push(Message::about_file(UNRELATED.into()));
         }
         if unlisted > 0 {

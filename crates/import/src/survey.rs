@@ -13,11 +13,21 @@ use crate::output::Keys;
 use crate::summary::Summary;
 use crate::twins::Twins;
 
+/// Rows that share a title and start with more others are not compared with earlier imports.
+const NAMESAKES_MAX: usize = 128;
+
 pub(crate) struct Survey {
     /// The hashes of each row's title and start, by the hash of its key.
     rows: BTreeMap<u32, [Option<u32>; 2]>,
     pub(crate) summary: Summary,
     pub(crate) is_readable: bool,
+}
+
+/// The keys of a file's rows that share their title and start with another row.
+pub(crate) struct Namesakes {
+    groups: BTreeMap<[u32; 2], Vec<u32>>,
+    /// For each key, the first one in its group.
+    firsts: BTreeMap<u32, u32>,
 }
 
 /// How a file's rows compare with a source's sample.
@@ -39,12 +49,8 @@ impl Survey {
     /// Reads the file as if its source had these choices.
     pub(crate) fn take(bytes: &[u8], options: &Options, remembered: Mapping) -> Self {
         let (options, mut rows) = (Options { remembered, ..options.clone() }, BTreeMap::new());
-        let start = if options.subject == Subject::Policies { "start_date" } else { "start" };
         let mut take = |item: Item| {
-            let mark = |name: &str| hash(&fingerprint(&[item.content.get(name)?.as_str()?]));
-            let key = hash(&fingerprint(&[item.key(options.subject)]));
-            let key = key.filter(|_| !item.content.contains_key(FROM));
-            rows.extend(key.map(|key| (key, [mark("title"), mark(start)])));
+            rows.extend(marks(&item, options.subject));
             true
         };
         let keys = Keys::Replace { keys: &BTreeMap::new(), earlier: &Twins::default() };
@@ -63,6 +69,19 @@ impl Survey {
     /// Whether the file has the row with this fingerprint of a key.
     pub(crate) fn has(&self, key: &str) -> bool {
         hash(key).is_some_and(|key| self.rows.contains_key(&key))
+    }
+
+    pub(crate) fn namesakes(&self) -> Namesakes {
+        let mut groups: BTreeMap<_, Vec<u32>> = BTreeMap::new();
+        for (key, marks) in &self.rows {
+            if let [Some(title), Some(start)] = *marks {
+                groups.entry([title, start]).or_default().push(*key);
+            }
+        }
+        groups.retain(|_, keys| keys.len() > 1);
+        let small = groups.values().filter(|keys| keys.len() <= NAMESAKES_MAX);
+        let firsts = small.flat_map(|keys| keys.iter().map(|key| (*key, keys[0]))).collect();
+        Namesakes { groups, firsts }
     }
 
     pub(crate) fn compare(&self, sample: &[String]) -> Overlap {
@@ -88,11 +107,34 @@ impl Survey {
     }
 }
 
+impl Namesakes {
+    /// A number that an item's key shares with those of its namesakes, if it has any.
+    pub(crate) fn group(&self, key: &str) -> Option<u32> {
+        self.firsts.get(&hash(&fingerprint(&[key]))?).copied()
+    }
+
+    /// See [`Item::namesakes`].
+    pub(crate) fn of(&self, item: &Item, subject: Subject) -> Option<Vec<String>> {
+        let (own, [title, start]) = marks(item, subject)?;
+        let keys = self.groups.get(&[title?, start?]).map_or(&[][..], Vec::as_slice);
+        let others = keys.iter().filter(|key| **key != own).map(|key| format!("{key:08x}"));
+        (keys.len() <= NAMESAKES_MAX).then(|| others.collect())
+    }
+}
+
 impl Overlap {
     /// Whether the file and the source share at least half of the shorter one's rows.
     pub(crate) fn is_same_list(self) -> bool {
         self.shared > self.clashing && self.shared * 2 >= self.possible
     }
+}
+
+/// The hashes of an item's key, title and start. `None` for an amendment.
+fn marks(item: &Item, subject: Subject) -> Option<(u32, [Option<u32>; 2])> {
+    let start = if subject == Subject::Policies { "start_date" } else { "start" };
+    let mark = |name: &str| hash(&fingerprint(&[item.content.get(name)?.as_str()?]));
+    let key = hash(&fingerprint(&[item.key(subject)]))?;
+    (!item.content.contains_key(FROM)).then(|| (key, [mark("title"), mark(start)]))
 }
 
 /// The first 8 hex digits of a fingerprint.

@@ -93,6 +93,11 @@ impl Table {
         rows.filter(|row| row.cells().next().is_some())
     }
 
+    /// The sheet's name. Empty for CSV.
+    pub(crate) fn name(&self) -> &str {
+        &self.sheet.name
+    }
+
     /// Leaves out the column at this position in the list.
     pub(crate) fn skip(&mut self, position: usize) {
         let column = &mut self.columns.list[position];
@@ -139,7 +144,10 @@ impl Table {
                 None => unknown.push(format!("{} (no name)", letters(index))),
             }
         }
-        let rows = self.rows().filter(|row| row.is_hidden()).map(|row| row.number().to_string());
+        let all = || self.sheet.rows.iter().map(|cells| Row { table: self, cells });
+        let number = |row: Row<'_>| row.number().to_string();
+        let rows = all().chain(self.remarks()).filter(|row| row.is_hidden()).map(number);
+        let unread = all().filter(|row| !row.is_hidden() && row.cells().next().is_none());
         let remarks =
             self.remarks.iter().filter(|row| !row.is_hidden).map(|row| {
                 format!("{} ({:.40})", row.number, row.cells[0].1.text.replace('\n', " "))
@@ -165,6 +173,11 @@ impl Table {
             ("hidden rows are not imported", rows.collect(), "; --include-hidden reads them"),
             ("these rows are headings or notes, and are not imported", remarks.collect(), ""),
             (
+                "these rows have values only in columns that are not imported",
+                unread.map(number).collect(),
+                "",
+            ),
+            (
                 "struck-through rows count as deleted",
                 self.struck_rows.iter().map(usize::to_string).collect(),
                 "",
@@ -184,7 +197,7 @@ impl Table {
         let warning = |(text, names, remedy): (&str, Vec<String>, &str)| {
             Finding::warning(self.header_row, format!("{text}: {}{remedy}", listed(&names)))
         };
-        lists.map(warning).collect()
+        lists.map(warning).chain(self.sheet.findings.iter().cloned()).collect()
     }
 
     /// The table's order, if its dates allow no other.
@@ -309,14 +322,16 @@ impl<'a> Row<'a> {
 
     /// The cells that are imported, and the visible ones past the last named column.
     pub(crate) fn cells(self) -> impl Iterator<Item = Cell<'a>> {
-        let cells = self.cells.cells.iter().map(move |(index, content)| self.cell(*index, content));
-        cells.filter(move |cell| match cell.column() {
-            Some(column) => column.meaning != SKIP,
-            None => {
-                self.table.is_past_header(cell.index)
-                    && !self.table.sheet.hidden_columns.contains(&cell.index)
-            }
-        })
+        self.all_cells().filter(|cell| cell.is_read())
+    }
+
+    /// The cells that [`Self::cells`] leaves out.
+    pub(crate) fn omitted(self) -> impl Iterator<Item = Cell<'a>> {
+        self.all_cells().filter(|cell| !cell.is_read())
+    }
+
+    fn all_cells(self) -> impl Iterator<Item = Cell<'a>> {
+        self.cells.cells.iter().map(move |(index, content)| self.cell(*index, content))
     }
 
     fn cell(self, index: usize, content: &'a Content) -> Cell<'a> {
@@ -342,6 +357,11 @@ impl<'a> Cell<'a> {
 
     pub(crate) fn column(self) -> Option<&'a Column> {
         self.table.columns.at(self.index)
+    }
+
+    /// The column's header, or else its letters.
+    pub(crate) fn column_name(self) -> String {
+        self.column().map_or_else(|| letters(self.index), |column| column.name.clone())
     }
 
     /// The text as release 0.2 read it, if that differs.
@@ -387,10 +407,18 @@ impl<'a> Cell<'a> {
     }
 
     pub(crate) fn flag(self) -> Result<bool, RowError> {
-        let is_true = self.is_any("true|yes|y|x|✓|✔|1|on|ein|wahr|ja|vrai|oui|verdadero|sí|si");
-        let is_false =
-            self.is_any("false|no|n|0|off|aus|falsch|nein|faux|non|falso") || self.is_placeholder();
-        if is_true || is_false { Ok(is_true) } else { Err(self.error("is neither true nor false")) }
+        let flag = self.content.flag().or(self.is_placeholder().then_some(false));
+        flag.ok_or_else(|| self.error("is neither true nor false"))
+    }
+
+    fn is_read(self) -> bool {
+        match self.column() {
+            Some(column) => column.meaning != SKIP,
+            None => {
+                self.table.is_past_header(self.index)
+                    && !self.table.sheet.hidden_columns.contains(&self.index)
+            }
+        }
     }
 
     fn check(self) -> Result<(), RowError> {

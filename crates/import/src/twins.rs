@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use fasti_calendar::ical::NO_UID;
 
+use crate::item::traits_hash;
+
 /// Events by the hash of their title and start.
 #[derive(Default)]
 pub(crate) struct Twins(BTreeMap<String, Group>);
@@ -42,8 +44,10 @@ impl Twins {
         for (identity, mut new) in self.0 {
             let Some(old) = earlier.0.get(&identity) else { continue };
             let mut taken = BTreeSet::new();
-            // An event without twins may change its location too.
-            let fewest = usize::from(old.len() > 1 || new.len() > 1);
+            // An event without twins may change its location too, and a single one may get its first.
+            let lacks_location = |hashes: &[String; 3]| hashes[0] == traits_hash(&[None]);
+            let is_single = old.len() == 1 && (new.len() == 1 || old.values().all(lacks_location));
+            let fewest = usize::from(!is_single);
             for count in (fewest..=3).rev() {
                 let mut free: BTreeMap<&[String], VecDeque<&String>> = BTreeMap::new();
                 for (key, hashes) in old.iter().filter(|(key, _)| !taken.contains(key)) {

@@ -1,6 +1,7 @@
 //! Integration tests, in one binary so that the crate is linked once.
 #![allow(clippy::unwrap_used)]
 
+mod accounting;
 mod containers;
 mod number_formats;
 mod registers;

@@ -343,6 +343,7 @@ async fn import_file(
         }
     })?;
     let mut result = result?;
+    result.report.skipped += summary.skipped;
     let is_read = |name: &str, _: &Value| CHOICES.contains(&name) && !summary.sheets.is_empty();
     result.report.warnings.extend(ignored(&chosen, is_read));
     if has_source && result.stopped.is_none() {
@@ -459,6 +460,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         status,
         list,
         first_source,
+        namesakes,
         is_followed: _,
     } = item;
     let sheet = source.clone().unwrap_or_default();
@@ -474,6 +476,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         status,
         list: list.unwrap_or(0),
         first_source,
+        namesakes,
         ..query.context()
     });
     let name = content.get(if query.subject == Subject::Policies { "policy_id" } else { "title" });
@@ -510,6 +513,7 @@ fn count(report: &mut Report, place: &Message, outcome: Outcome<ItemImported>) {
         report.into_force += usize::from(!before && after == Some(true));
         report.out_of_force += usize::from(before && after != Some(true));
     }
+    report.former_keys.extend(imported.former_key);
     report.kept += usize::from(imported.kept_edits);
     report.warnings.extend(imported.warnings.into_iter().chain(warnings).map(message));
     match imported.outcome {

@@ -586,3 +586,41 @@ fn correcting_a_status_reinstates_the_policy_that_it_canceled() {
         }
     }
 }
+
+#[test]
+fn any_column_that_retires_a_row_keeps_it_out_of_force() {
+    // Each column, with a value for a current row and one for a retired row.
+    let columns = [
+        ("Active", "Yes", "No"),
+        ("In force (Y/N)", "Y", "N"),
+        ("Superseded By", "N/A", "Travel Policy"),
+        ("Replaced by", "", "45001"),
+        ("Archived", "FALSE", "TRUE"),
+        ("Repealed", "No", "Yes"),
+        ("Repealed Date", "", "2021-01-04"),
+        ("Status", "Adopted", "Retired"),
+    ];
+    let node = start();
+    let pairs = columns.iter().flat_map(|one| columns.iter().map(move |other| (one, other)));
+    for (at, (one, other)) in pairs.filter(|(one, other)| one != other).enumerate() {
+        let file = format!(
+            "ID,Start,{},{}\nA{at},2020-01-06,{},{}\nB{at},2020-01-06,{},{}",
+            one.0, other.0, one.1, other.1, one.2, other.1
+        );
+        let report = upload(&node, "policies?dry_run=true", file.as_bytes()).json();
+        assert_eq!(report["standings"]["in_force"], 1, "{file}: {report}");
+        assert!(!messages(&report).concat().contains("not a known status"), "{file}: {report}");
+    }
+    for (header, cell, query, in_force) in [
+        ("Active", "No", column("Active", "status"), Value::Null),
+        ("Active", "No", column("Active", "text"), json!(1)),
+        ("Current", "250", String::new(), json!(1)),
+    ] {
+        let file = format!("ID,Start,{header}\nC,2020-01-06,{cell}");
+        let report =
+            upload(&node, &format!("policies?dry_run=true{query}"), file.as_bytes()).json();
+        assert_eq!(report["standings"]["in_force"], in_force, "{report}");
+    }
+    let report = policies(&node, "a", "ID,Start,Superseded By\nD,2020-01-06,P-9 (in part)");
+    assert_warns(&report, "not a known status");
+}

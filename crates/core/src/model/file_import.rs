@@ -39,7 +39,7 @@ pub struct ItemContext {
     pub moves: bool,
     /// Whether a policy's cells replace later edits.
     pub overwrites: bool,
-    /// Whether a row updates the item with its [`Self::former_id`]. Without a choice, such a row is refused.
+    /// Whether a row updates the item that an earlier import stored under another ID. Without a choice, such a row is refused.
     pub keeps_former_ids: Option<bool>,
     /// The ID that release 0.2 read from the row, if it differs.
     pub former_id: Option<String>,
@@ -65,6 +65,8 @@ pub struct ItemContext {
     pub list: u32,
     /// For a list that was recognized under a new name: its first source, or an empty text if that has no name.
     pub first_source: Option<String>,
+    /// The beginnings of the key fingerprints of the file's other items with this title and start. `None` if they are unknown.
+    pub namesakes: Option<Vec<String>>,
 }
 
 /// The status of a policy's row.
@@ -191,6 +193,8 @@ pub struct ItemImported {
     pub standings: [Option<Standing>; 2],
     /// Whether the item's change awaits approval.
     pub is_pending: bool,
+    /// The key under which the source had this row, if its ID changed.
+    pub former_key: Option<String>,
 }
 
 /// The effect of importing one item.

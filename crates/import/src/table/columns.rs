@@ -10,6 +10,7 @@ use crate::item::FROM;
 use crate::mapping::{AUTO, REPEALED, SKIP, STATUS, TEXT, is_same_name};
 use crate::options::Options;
 use crate::reading::ColumnReading;
+use crate::status::{Question, Status};
 
 /// The header may follow this many rows of titles and notes.
 pub(super) const TITLE_ROWS_MAX: usize = 50;
@@ -189,6 +190,16 @@ impl Columns {
             .find(|column| column.meaning == TEXT && !names.insert(field_name(&column.name)));
         let conflict = conflict
             .or(twice.map(|column| format!("there are two columns named {:?}, ignoring case and punctuation; rename or skip {}", column.name, letters(column.index))));
+        // A register can say in several columns that a row is out of force.
+        for column in list.iter_mut().filter(|column| column.meaning == TEXT && !column.is_chosen) {
+            let is_status = match column.question().filter(|_| ties.is_empty()) {
+                Some(Question::IsCurrent) => holds_answers(sheet, column.index),
+                question => question.is_some(),
+            };
+            if is_status {
+                column.meaning = STATUS;
+            }
+        }
         Self { list, is_export: export.is_some(), conflict, ties }
     }
 
@@ -201,6 +212,10 @@ impl Column {
     /// Such as `C (Start Date)`.
     pub(crate) fn label(&self) -> String {
         format!("{} ({})", letters(self.index), self.name)
+    }
+
+    pub(crate) fn question(&self) -> Option<Question> {
+        Question::of(&key(&self.name))
     }
 
     /// The text in parentheses, as in `Start Time (UTC)`.
@@ -261,6 +276,13 @@ fn choice(
     });
     let mark = (name == CANCELED_MARK).then_some((SKIP, Claim::Export));
     found.filter(|(meaning, _)| *meaning != AUTO).or(mark)
+}
+
+/// Whether most of a column's values are statuses or words such as Yes. A column named Current may hold amounts instead.
+fn holds_answers(sheet: &Sheet, column: usize) -> bool {
+    let cells = || sheet.rows.iter().take(SAMPLE_ROWS).filter_map(|row| row.get(column));
+    let answers = cells().filter(|cell| cell.flag().is_some() || Status::of(&cell.text).is_some());
+    answers.count() * 2 > cells().count()
 }
 
 fn holds_times(sheet: &Sheet, column: usize) -> bool {

@@ -3,9 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use fasti_calendar::reader::Finding;
+
 use super::columns::{Layout, TITLE_ROWS_MAX, has_date, has_day};
 use super::sheet::{Cells, Content, Details, Sheet, letters};
 use crate::dates::SERIAL_DAYS;
+use crate::error::listed;
 use crate::mapping::{is_same_name, name_key};
 use crate::options::Options;
 
@@ -29,6 +32,13 @@ pub(super) fn take(sheet: &mut Sheet, layout: &Layout, options: &Options) -> (Ce
             None => (by_width(sheet), false),
         },
     };
+    let above = sheet.rows.iter().take(position.unwrap_or(0));
+    let records = above.filter(|row| has_date(row) && !is_remark(row));
+    let records = Vec::from_iter(records.map(|row| row.number.to_string()));
+    if !records.is_empty() && options.mapping.header_row.is_none() {
+        let reason = format!("rows above the header are not imported: {}", listed(&records));
+        sheet.findings.push(Finding::warning(1, reason));
+    }
     let found = position.and_then(|position| sheet.rows.drain(..=position).next_back());
     let mut header = found.unwrap_or(Cells { number: 0, is_hidden: false, cells: Vec::new() });
     // Printed reports repeat the header on each page.

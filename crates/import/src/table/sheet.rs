@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::reader::Finding;
+
 use crate::error::Error;
 
 const ROWS_MAX: usize = 200_000;
@@ -23,6 +25,8 @@ pub(crate) struct Sheet {
     pub(super) hidden_columns: BTreeSet<usize>,
     /// The cells that lost text because of its font, by row number and column index.
     pub(super) markup: BTreeMap<(usize, usize), Markup>,
+    /// Warnings about text that may not have become the rows and cells that its author meant.
+    pub(super) findings: Vec<Finding>,
 }
 
 /// The text that a cell shows, but that is not part of its value.
@@ -134,6 +138,14 @@ impl Content {
 
     pub(super) fn moment(&self) -> &str {
         self.details.as_ref().and_then(|details| details.moment.as_ref()).unwrap_or(&self.text)
+    }
+
+    /// The value of a word such as Yes or No.
+    pub(super) fn flag(&self) -> Option<bool> {
+        let text = self.text.to_lowercase();
+        let is_any = |words: &str| words.split('|').any(|word| word == text);
+        let is_true = is_any("true|yes|y|x|✓|✔|1|on|ein|wahr|ja|vrai|oui|verdadero|sí|si");
+        (is_true || is_any("false|no|n|0|off|aus|falsch|nein|faux|non|falso")).then_some(is_true)
     }
 
     pub(super) fn bytes(&self) -> usize {

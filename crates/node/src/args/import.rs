@@ -46,7 +46,7 @@ pub struct SourceArgs {
     /// Continue the source even if the file shares no row with it
     #[arg(long)]
     pub same_list: bool,
-    /// For rows stored under another ID, such as 4.1 for 4.10: update those, or add new ones
+    /// For rows that an earlier import stored under another UID or ID: update those, or add new ones
     #[arg(long, value_name = "CHOICE", value_parser = ["keep", "new"])]
     pub changed_ids: Option<String>,
 }

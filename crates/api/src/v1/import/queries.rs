@@ -11,7 +11,7 @@ use serde::Deserialize;
 use crate::http::problem::Problem;
 use crate::v1::effects;
 
-/// The choice for a row that an earlier import stored under another ID, such as 4.1 for 4.10.
+/// The choice for a row that an earlier import stored under another ID.
 #[derive(Clone, Copy, PartialEq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum ChangedIds {

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded};
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, key_text};
 use fasti_base::person::Tag;
 use serde::{Deserialize, Serialize};
 
@@ -115,6 +115,16 @@ impl ImportIndex {
             true
         });
         sources
+    }
+
+    /// The rows about an event, except for amendments, each with its source and key.
+    pub(crate) fn rows_about(&self, uid: &str) -> Vec<(Tag, String, SourceRow)> {
+        let row = |source: Tag| {
+            let row_key = self.pages.read(Table::Meta, &key(b'e', Tag::of(uid), &source.0))?;
+            let name = key_text(row_key.strip_prefix(&key(b'r', source, &[])[..])?);
+            Some((source, name, self.pages.read_as(Table::Meta, &row_key)?))
+        };
+        self.sources(uid).into_iter().filter_map(row).collect()
     }
 
     /// Removes the rows about an erased event.

@@ -217,6 +217,25 @@ impl Projection {
         uids
     }
 
+    /// Up to `limit` UIDs of events with the same local start, of any length.
+    pub(crate) fn starting_with(&self, event: &Event, limit: usize) -> Vec<String> {
+        let ((length, first), mut uids) = (rows::span(event), Vec::new());
+        let mut next = (length <= Span::ENDLESS).then_some(0);
+        while let Some(length) = next.take().filter(|length| *length <= Span::ENDLESS) {
+            let prefix = rows::time_key(length, first, "");
+            self.pages.each(Table::Times, &prefix, |key, _| {
+                let Some(uid) = key.strip_prefix(&prefix[..]) else {
+                    // This skips the lengths that no event has.
+                    next = key.first().map(|found| (*found).max(length + 1));
+                    return false;
+                };
+                uids.push(key_text(uid));
+                uids.len() < limit
+            });
+        }
+        uids
+    }
+
     /// The UIDs that have this policy ID in any letter case. It follows stored prefixes, so it never scans all policies.
     pub(crate) fn policy_spellings(&self, id: &str) -> Vec<String> {
         let is_stored = |prefix: &String| {

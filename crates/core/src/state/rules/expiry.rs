@@ -20,7 +20,7 @@ use super::{conflicts, history, holds, policies, privacy};
 use crate::model::KeepReason;
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
-use crate::state::retention::Rules;
+use crate::state::retention::{Kept, Rules};
 
 const DAY: i64 = 86_400;
 /// How far ahead expiry is announced, and how long a moved event is kept, in seconds.
@@ -91,6 +91,23 @@ pub(crate) fn assess(
         }
         _ if has_contested_move() => Expiry::Kept(KeepReason::Conflict),
         _ => expiry,
+    }
+}
+
+/// Whether an event that is not stored yet would expire at once. `clock` is a Unix time in seconds.
+pub(crate) fn is_past_period(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    event: &Event,
+    clock: i64,
+) -> bool {
+    let calendar = Kept::Calendar(event.calendar().to_owned());
+    let months = calendars.retention().rule(log.graph(), &calendar).months;
+    let end = months.and_then(|months| months_after(last_second(event)?, months));
+    end.is_some_and(|end| end <= clock) && {
+        let held = holds::rules(log, calendars).holds;
+        !held.contains_key(&calendar) && !held.contains_key(&Kept::Event(uid.to_owned()))
     }
 }
 

@@ -1,5 +1,7 @@
 //! Imports one event or policy from a file.
 
+mod changed_ids;
+mod destroyed;
 mod lifecycle;
 mod period;
 mod placement;
@@ -81,7 +83,7 @@ pub(crate) fn import(
             SourceOutcome::Unchanged
         }
     };
-    let Notes { mut warnings, kept_edits, policy } = notes;
+    let Notes { mut warnings, kept_edits, policy, former_key } = notes;
     let standings =
         policy.map_or([None; 2], |(uid, before)| [before, lifecycle::standing(tx, &uid)]);
     if request.context.status == Some(RowStatus::Draft) && standings[1] == Some(Standing::Draft) {
@@ -89,7 +91,15 @@ pub(crate) fn import(
     }
     let is_pending = warnings.iter().any(|warning| warning == PENDING);
     let predictions = Predictions::default();
-    Ok(ItemImported { outcome, warnings, kept_edits, predictions, standings, is_pending })
+    Ok(ItemImported {
+        outcome,
+        warnings,
+        kept_edits,
+        predictions,
+        standings,
+        is_pending,
+        former_key,
+    })
 }
 
 #[derive(Default)]
@@ -98,6 +108,7 @@ struct Notes {
     kept_edits: bool,
     /// The UID of the item's policy, and its standing before the item.
     policy: Option<(String, Option<Standing>)>,
+    former_key: Option<String>,
 }
 
 impl Notes {
@@ -113,8 +124,20 @@ fn import_event(
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
     let Placement { source, calendar, overwrite, .. } = *placement;
-    let (uid, known_as, inherited) = placement.find(tx, &mut notes.warnings)?;
+    let (mut uid, mut known_as, inherited) = placement.find(tx, &mut notes.warnings)?;
     let mut incoming = placement.incoming.clone();
+    let is_listed = incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
+        && policy::published(&incoming.event).is_none();
+    if is_listed && tx.working_copy(&uid).is_none() {
+        match changed_ids::of_event(tx, source, &incoming.event, calendar)? {
+            Some(former) => {
+                (uid, known_as, notes.former_key) = (former.uid, None, former.key);
+                notes.warnings.clear();
+            }
+            None if known_as.is_none() => notes.warnings.extend(placement.duplicate_warning(tx)),
+            None => {}
+        }
+    }
     let archive = booked_room::Source::Archive;
     booked_room::remove(tx.log(), tx.calendars(), &uid, &mut incoming.event, archive);
     let key = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
@@ -164,6 +187,11 @@ fn import_event(
         }
         (Some(calendar), _) => drop(event.insert(CALENDAR.into(), json!(calendar))),
     }
+    if let Some(reason) = destroyed::event_refusal(tx, &uid, &event, overwrite) {
+        (notes.warnings, notes.kept_edits) = (Vec::new(), false);
+        return Ok(notes.skip(reason.into()));
+    }
+    notes.warnings.extend(destroyed::warning(tx, &uid));
     let privacy = Privacy::of(&event);
     let is_whole = !incoming.event.contains_key("recurrenceId")
         && matches!(incoming.method.as_deref(), None | Some("PUBLISH" | "REQUEST"));
@@ -188,9 +216,7 @@ fn import_event(
     if let Some(owner) = source.context.owner.as_ref().filter(|_| !is_foreign) {
         tx.set_owner(&uid, owner);
     }
-    if incoming.method.as_deref().is_none_or(|method| method == "PUBLISH")
-        && policy::published(&incoming.event).is_none()
-    {
+    if is_listed {
         let marks = MARKS.into_iter().zip(["title", "start"]).filter_map(|(mark, member)| {
             Some((Tag::of(mark), Tag::of(incoming.event.get(member)?.as_str()?)))
         });
@@ -248,6 +274,16 @@ fn import_policy(
         && source.keeps_former_id(&id, former)?
     {
         row.uid = policy::uid(former);
+    }
+    if published(&row.uid).is_none() {
+        if let Some(reason) =
+            destroyed::policy_refusal(tx, &row.uid, &cells, source.context.overwrites)
+        {
+            return Ok(notes.skip(reason.into()));
+        }
+        if let Some(former) = changed_ids::of_policy(tx, source, &id, &cells)? {
+            (row.uid, notes.former_key) = (former.uid, former.key);
+        }
     }
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &row.uid)?;
     let (today, before) = (tx.calendars().today(), lifecycle::standing(tx, &row.uid));
@@ -386,6 +422,7 @@ fn import_policy(
                 (status == Some(RowStatus::Draft)).then(|| (REVIEW.name.to_owned(), json!(DRAFT))),
             );
             notes.warnings.extend(spelling_warning(tx, &key));
+            notes.warnings.extend(destroyed::warning(tx, &row.uid));
             PolicyKind::Start
         }
     };

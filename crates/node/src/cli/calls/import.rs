@@ -171,7 +171,9 @@ impl Job<'_> {
             "header_row" => "--header-row NUMBER or none".into(),
             _ => format!("--{}", option.replace('_', "-")),
         };
-        let mut summary = summary.map_err(|error| anyhow!("{name}: {}", error.explain(flag)))?;
+        let mut summary =
+            summary.map_err(|error| anyhow!("{name}: {}", clean(&error.explain(flag))))?;
+        report.skipped += summary.skipped;
         if let Some(client) = node.filter(|_| has_source) {
             let missing = summary.missing(&self.options.earlier_rows, &report);
             self.finish(&client, &summary.mapping, &missing, &mut report).context(

@@ -65,7 +65,6 @@ impl Placement<'_> {
             Some(Match::Stored(uid)) => (uid, None),
             Some(Match::New { uid, namesakes }) => {
                 warnings.extend(namesakes.map(|_| NAMESAKE.to_owned()));
-                warnings.extend(self.duplicate_warning(tx));
                 (uid, namesakes)
             }
         };
@@ -165,7 +164,7 @@ impl Placement<'_> {
     }
 
     /// Names another office or user that has this event too, probably from the same list.
-    fn duplicate_warning(&self, tx: &Transaction<'_>) -> Option<String> {
+    pub(super) fn duplicate_warning(&self, tx: &Transaction<'_>) -> Option<String> {
         let event = Event::new(self.incoming.event.clone());
         let projection = tx.calendars().projection();
         let owner = projection.resembling(&event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
@@ -174,8 +173,9 @@ impl Placement<'_> {
             let other = tx.working_copy(uid)?;
             (other.title() == event.title() && !other.is_canceled()).then_some(owner)
         })?;
+        let uid = if self.lacks_uid() { "no" } else { "another" };
         Some(format!(
-            "{owner} has an event with the same title and start; both are kept, because this one has no UID"
+            "{owner} has an event with the same title and start; both are kept, because this one has {uid} UID"
         ))
     }
 

@@ -11,6 +11,9 @@ use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::{history, meetings};
 use crate::write::transaction::Transaction;
 
+/// The end of each [`Source::scoped_uid`].
+pub(super) const SCOPED: &str = "@import";
+
 pub(super) struct Source<'a> {
     pub(super) context: &'a ItemContext,
     pub(super) tag: Tag,
@@ -108,7 +111,7 @@ impl<'a> Source<'a> {
 
     /// A UID that differs for each office and user, and that no other office can derive from a title.
     pub(super) fn scoped_uid(&self, user_name: &str, key: &str) -> String {
-        format!("{}@import", fingerprint(&[&self.secret, user_name, key]))
+        format!("{}{SCOPED}", fingerprint(&[&self.secret, user_name, key]))
     }
 
     /// Names the office or user that an event belongs to, unless that is this source's.
