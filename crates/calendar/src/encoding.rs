@@ -43,6 +43,20 @@ pub fn printable(text: &str) -> String {
     with_line_feeds(text).chars().filter_map(shown).collect()
 }
 
+/// Like [`printable`], with a space for each tab and line break, so that a title or name cannot forge a line.
+///
+/// ```
+/// assert_eq!(fasti_calendar::encoding::one_line("a\r\nb\u{2028}c"), "a b c");
+/// ```
+pub fn one_line(text: &str) -> String {
+    printable(text).replace(['\n', '\t'], " ")
+}
+
+/// Whether some programs start a new line at this character, although it is no line feed (Unicode Standard Annex #14).
+pub fn is_other_line_break(c: char) -> bool {
+    matches!(c, '\u{b}' | '\u{c}' | '\r' | '\u{85}' | '\u{2028}' | '\u{2029}')
+}
+
 /// Whether a character forces a direction on the letters that follow it, so that `fdp.exe` can read as `exe.pdf`.
 pub fn is_direction_override(c: char) -> bool {
     matches!(c, '\u{202d}' | '\u{202e}')

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::encoding::is_other_line_break;
 use fasti_calendar::ical::{self, Line};
 use fasti_calendar::{Object, apply_patch};
 use fasti_core::address;
@@ -118,9 +119,9 @@ pub(super) fn key(address: &str) -> String {
     address::in_uri(address)
 }
 
-/// Replaces the characters that would end a header.
+/// Replaces the characters that would end a header or a line.
 pub(super) fn one_line(text: &str) -> String {
-    text.split(char::is_control).collect::<Vec<_>>().join(" ")
+    text.replace(|c: char| c.is_control() || is_other_line_break(c), " ")
 }
 
 /// An event's patches, by recurrence ID.

@@ -186,11 +186,11 @@ impl Invitation<'_> {
         let member = |name: &str| event.get(name).and_then(Value::as_str).map(str::trim);
         let places = event.get("locations").and_then(Value::as_object);
         let places = places.into_iter().flat_map(Object::values);
-        let places = places.filter_map(|place| place.get("name")?.as_str().map(str::to_owned));
+        let places = places.filter_map(|place| place.get("name")?.as_str().map(one_line));
         let lost = (self.plan.delivery.state == DeliveryState::Displaced)
             .then(|| "Its room is no longer available.".to_owned());
         let lists_dates = self.message.method == Method::Request && !outlook::supports_rules(event);
-        let parts = [member("title").map(str::to_owned), when(event, self.plan.now, lists_dates)]
+        let parts = [member("title").map(one_line), when(event, self.plan.now, lists_dates)]
             .into_iter()
             .chain(places.map(Some))
             .chain([lost, member("description").map(|text| format!("\n{text}"))]);

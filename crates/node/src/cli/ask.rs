@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use anstream::adapter::strip_str;
 use anyhow::{Context as _, bail};
 
-use crate::cli::print::clean_lines;
+use crate::cli::print::composed;
 
 /// Goes on if a person says yes.
 ///
@@ -17,14 +17,14 @@ pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
 
 /// Like [`confirm`], and lists the effects before the question, or in the error if there is no terminal.
 pub(crate) fn confirm_effects(effects: &str, question: &str) -> anyhow::Result<()> {
-    let effects = clean_lines(effects);
+    let effects = composed(effects);
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
         let text = format!(
             "this cannot be undone, and there is no terminal to confirm it; add --yes to proceed\n{effects}"
         );
         return Err(clap::Error::raw(clap::error::ErrorKind::MissingRequiredArgument, text).into());
     }
-    anstream::eprint!("{effects}{} [y/N] ", clean_lines(&strip_str(question).to_string()));
+    anstream::eprint!("{effects}{} [y/N] ", composed(&strip_str(question).to_string()));
     io::stderr().flush()?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).context("cannot read the answer")?;

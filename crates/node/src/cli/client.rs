@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use fasti_api::path_segment;
+use fasti_calendar::encoding::one_line;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::{Request, Response};
@@ -56,7 +57,8 @@ impl Refused {
             Some(hint) => format!("{}; {hint}", text("detail").unwrap_or_default()),
             None => text("detail").unwrap_or_default(),
         };
-        Self { status, kind, detail }
+        // It can quote users' text.
+        Self { status, kind, detail: one_line(&detail) }
     }
 }
 

@@ -6,7 +6,7 @@ use clap::error::ErrorKind;
 use serde_json::{Value, json};
 
 use crate::cli::client::Refused;
-use crate::cli::print::{BOLD_RED, clean_lines, escaped};
+use crate::cli::print::{BOLD_RED, composed, escaped};
 
 /// Says it, and gives the status to end with.
 pub(crate) fn tell(error: &anyhow::Error, as_json: bool) -> ExitCode {
@@ -18,7 +18,7 @@ pub(crate) fn tell(error: &anyhow::Error, as_json: bool) -> ExitCode {
         None if as_json => eprintln!("{}", escaped(&object(error).to_string())),
         None => {
             // The message, its causes, and what to do: all of it on one or few lines.
-            let text = clean_lines(&format!("{error:#}"));
+            let text = composed(&format!("{error:#}"));
             anstream::eprintln!("{BOLD_RED}error:{BOLD_RED:#} {text}");
         }
     }

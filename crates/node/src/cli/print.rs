@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::io::{self, Write as _};
 
 use anstyle::{AnsiColor, Style};
-use fasti_calendar::encoding::{is_direction_control, printable};
+use fasti_calendar::encoding::{is_direction_control, is_other_line_break, one_line, printable};
 use fasti_core::command::Written;
 use fasti_core::policy::Effects;
 use jiff::Timestamp;
@@ -52,12 +52,14 @@ pub(crate) fn out(text: &str) -> io::Result<()> {
     }
 }
 
-/// Writes direction controls as JSON escapes, which programs decode to the same text and terminals do not obey.
+/// Writes direction controls and unusual line breaks as JSON escapes, which programs decode to the same text and terminals do not obey.
 pub(crate) fn escaped(text: &str) -> Cow<'_, str> {
-    if !text.contains(is_direction_control) {
+    // CSV and iCalendar end their lines with carriage returns.
+    let is_unsafe = |c: char| is_direction_control(c) || is_other_line_break(c) && c != '\r';
+    if !text.contains(is_unsafe) {
         return text.into();
     }
-    let escape = |c: char| match is_direction_control(c) {
+    let escape = |c: char| match is_unsafe(c) {
         true => format!("\\u{:04x}", u32::from(c)),
         false => c.to_string(),
     };
@@ -173,12 +175,17 @@ pub(crate) fn effect_list(list: &Effects) -> String {
 
 /// One line without control characters: titles come from other offices, and must not steer the terminal or forge lines.
 pub(crate) fn clean(text: &str) -> String {
-    printable(text).replace(['\n', '\t'], " ")
+    one_line(text)
 }
 
-/// Like [`clean`], for a text that is meant to have several lines.
+/// Like [`clean`], for a user's text that is meant to have several lines. The caller indents them.
 pub(crate) fn clean_lines(text: &str) -> String {
     printable(text)
+}
+
+/// Like [`clean`], for output that already has its lines: only line feeds end them.
+pub(crate) fn composed(text: &str) -> String {
+    printable(&text.replace("\r\n", "\n").replace(is_other_line_break, " "))
 }
 
 /// A time (milliseconds since 1970) in UTC.

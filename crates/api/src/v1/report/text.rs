@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use fasti_calendar::encoding::one_line;
 use fasti_core::command::{Compliance, DatedReport, PolicyReport, ReportView};
 
 use super::compliance::{
@@ -178,13 +179,12 @@ fn versions(out: &mut String, section @ Section { policy, compliance }: Section<
 
 /// Writes a line behind its label, in as many as it takes in 80 columns.
 fn wrap(out: &mut String, label: &str, text: &str) {
-    // What goes on below a name stands further in than the next name.
-    let hanging = if label.trim().is_empty() { 2 } else { 0 };
+    // No line of the report starts in the column of a continuation, which may have users' text.
+    let hanging = if ["", "office", "version"].contains(&label.trim()) { 4 } else { 0 };
     let mut column = label.chars().count();
     let indent = column + hanging;
     out.push_str(label);
-    // Titles come from other offices: a line break in one must not begin a line of the report.
-    for (at, word) in text.split([' ', '\n']).enumerate() {
+    for (at, word) in one_line(text).split(' ').enumerate() {
         let width = word.chars().count();
         if at > 0 && column + 1 + width > COLUMNS {
             out.truncate(out.trim_end_matches(' ').len());

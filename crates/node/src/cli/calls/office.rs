@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::args::ReplaceKeyArgs;
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{ago, cell, clean, clean_lines, plain, pretty, table};
+use crate::cli::print::{ago, cell, clean, composed, plain, pretty, table};
 
 pub(super) fn all(client: &Client) -> anyhow::Result<Vec<OfficeView>> {
     read(&client.get("/v1/offices")?["offices"])
@@ -137,5 +137,5 @@ pub(super) fn preview_removal(
         );
     }
     out.push_str("If only its key was stolen or lost, use `fasti member replace-key`, which keeps all of these.\n");
-    Ok(clean_lines(&out))
+    Ok(composed(&out))
 }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::office;
 use crate::cli::client::{Client, parameters, read};
-use crate::cli::print::{BOLD, clean, clean_lines, pretty, signer, time, warning, warnings};
+use crate::cli::print::{BOLD, clean, composed, pretty, signer, time, warning, warnings};
 
 const DOCUMENTS_NOTE: &str = "Attached documents were not searched.";
 
@@ -84,7 +84,7 @@ fn about(
         let office = office.map_or_else(|| it.office.to_string(), |member| member.name.clone());
         let by = signer(&office, Some(it.person.as_str()).filter(|it| !it.is_empty()));
         out.push_str(&format!("{BOLD}{}  {}{BOLD:#}\n", time(it.time), clean(&by)));
-        out.push_str(&clean_lines(&pretty(&it.said)));
+        out.push_str(&composed(&pretty(&it.said)));
         out.push('\n');
     }
     if more {

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use fasti_api::{Duty, DutyKind, Ended};
+use fasti_calendar::encoding::one_line;
 use fasti_core::command::{ConflictKind, ConflictView};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -35,10 +36,11 @@ impl Item {
             DutyKind::Repair => "Integration failing",
             _ => "Needs a decision",
         };
-        let mut text = format!("{}\n  {}\n", duty.title, duty.summary.replace('\n', "\n  "));
+        let title = one_line(&duty.title);
+        let mut text = format!("{title}\n  {}\n", one_line(&duty.summary));
         text.extend(duty.conflict.as_ref().filter(|_| duty.kind == DutyKind::Resolve).map(sides));
         let key = duty.id + &duty.days_left.map(reminder).unwrap_or_default();
-        let subject = format!("{action}: {}", duty.title);
+        let subject = format!("{action}: {title}");
         Self { key, kind: duty.kind, subject, text, link: duty.link }
     }
 
@@ -80,7 +82,7 @@ fn sides(conflict: &ConflictView) -> String {
     for value in values {
         let shown = describe(conflict.kind, &value.value);
         let who = signer(&value.name, value.person.as_deref());
-        let _ = writeln!(text, "  - {who}: {shown} ({})", value.what);
+        let _ = writeln!(text, "  - {}", one_line(&format!("{who}: {shown} ({})", value.what)));
     }
     if conflict.kind == ConflictKind::Booking {
         let free =
@@ -112,7 +114,7 @@ fn describe(kind: ConflictKind, value: &Value) -> String {
 
 fn excerpt(text: &str) -> String {
     let start: String = text.chars().take(VALUE_CHARS_MAX).collect();
-    start.replace(char::is_control, " ") + if start.len() < text.len() { "..." } else { "" }
+    if start.len() < text.len() { start + "..." } else { start }
 }
 
 fn local_time(time: Timestamp) -> String {
