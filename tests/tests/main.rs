@@ -29,6 +29,7 @@ mod embed;
 mod encryption;
 mod erasing;
 mod evidence;
+mod exports;
 mod faults;
 mod flood;
 mod health;

@@ -15,6 +15,7 @@ mod description;
 mod documents;
 mod dry_runs;
 mod duties;
+mod earlier_versions;
 mod effects;
 mod guard;
 mod holds;

@@ -69,9 +69,12 @@ pub(crate) struct ListQuery {
     /// Only the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
     mine: bool,
-    /// Record the request in the audit log as an export. Not allowed with `expand`.
+    /// Show booked rooms, list the `private` events, and record the request in the audit log. Not allowed with `expand`.
     #[serde(default)]
     export: bool,
+    /// Only with `export`: leave out the private and confidential events. Pages can then be short.
+    #[serde(default)]
+    omit_private: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -80,6 +83,9 @@ pub(crate) struct EventPage {
     events: Vec<EventView<EventText>>,
     /// The `after` value for the next page. Null on the last page.
     next: Option<String>,
+    /// Only with `export`: the UIDs of this page's private and confidential events. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    private: Vec<String>,
 }
 
 /// The events in a time range, and their occurrences.
@@ -113,6 +119,9 @@ pub(crate) async fn list(
     Query(asked): Query<ListQuery>,
 ) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
     me::check_mine(&app, asked.mine)?;
+    if asked.omit_private && !asked.export {
+        return Err(Problem::malformed("omit_private requires export=true"));
+    }
     if asked.expand {
         return expanded(&app, asked, attachments::is_omission_requested(&headers)).await;
     }
@@ -129,16 +138,24 @@ pub(crate) async fn list(
     let is_audited = app.has_node_token();
     // It is put into words by whoever reads the disk as well: nobody else waits for a long answer.
     let read = move |reader: Reader<'_>| {
-        let Page { items: events, next } =
-            reader.with_only_mine(asked.mine).events(&events, asked.version.unwrap_or_default())?;
+        let reader = reader.with_only_mine(asked.mine).with_export(asked.export);
+        let Page { items, next } = reader.events(&events, asked.version.unwrap_or_default())?;
+        let (mut events, mut private) = (Vec::new(), Vec::new());
+        for view in items {
+            let is_private = asked.export && reader.has_private_text(&view)?;
+            if !(is_private && asked.omit_private) {
+                private.extend(is_private.then(|| view.uid.clone()));
+                events.push(view);
+            }
+        }
         let uids = events.iter().filter(|_| is_audited).map(|view| &view.uid);
-        let private = private_access::describe(&reader, "read", uids)?;
+        let access = private_access::describe(&reader, "read", uids)?;
         let export = asked.export.then(|| format!("exported {} events", events.len()));
         let action =
-            export.into_iter().chain(private).reduce(|first, second| format!("{first}; {second}"));
+            export.into_iter().chain(access).reduce(|first, second| format!("{first}; {second}"));
         Ok((
             action.map(audit::did),
-            ListResponse::Page(Rendered::new(Json(EventPage { events, next }))),
+            ListResponse::Page(Rendered::new(Json(EventPage { events, next, private }))),
         ))
     };
     app.handle.read(read).await
@@ -327,19 +344,33 @@ responses! {
 pub(crate) struct ReadQuery {
     /// The version of policies. The default is the working copy.
     version: Option<Version>,
+    /// The working copy at an earlier point: the entry hash of an edit in the event's history, a day, or an RFC 3339 time.
+    #[schemars(example = &"2024-04-01T09:00:00Z")]
+    as_of: Option<String>,
 }
 
 pub(crate) const READ: Doc = Doc::new("readEvent", "Get an event")
-    .details("A write whose `If-Match` has the effective version's ETag changes only what differs from that version.")
-    .errors(&[404]);
+    .details("A write whose `If-Match` has the effective version's ETag changes only what differs from that version. Earlier versions have no private details, which have no history.")
+    .errors(&[403, 404, 422]);
 
 pub(crate) async fn read(
     app: AppState,
     Id(uid): Id,
-    Query(ReadQuery { version }): Query<ReadQuery>,
+    Query(ReadQuery { version, as_of }): Query<ReadQuery>,
     cached: IfNoneMatch,
 ) -> Result<(ETag, ReadResponse), Problem> {
-    let view = event(&app, uid, version.unwrap_or_default()).await?;
+    let view = match (as_of, version.unwrap_or_default()) {
+        (None, version) => event(&app, uid, version).await?,
+        (Some(as_of), Version::Working) => {
+            let (scope, as_of) = (ReadScope::One(uid), report::as_of(&as_of)?);
+            app.handle.read_planned(scope, move |plan, disk| plan.event_as_of(disk, &as_of)).await?
+        }
+        (Some(_), Version::Effective) => {
+            return Err(Problem::malformed(
+                "as_of reads only the working copy; GET /v1/policies/{id}/terms has earlier terms in force",
+            ));
+        }
+    };
     let response = match cached.matches(&view.etag) {
         true => ReadResponse::Cached(NotModified(())),
         false => ReadResponse::Current(Event(view.event)),

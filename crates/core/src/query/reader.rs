@@ -4,6 +4,7 @@
 mod collections;
 mod collisions;
 mod documents;
+mod export;
 mod policies;
 mod preview;
 mod ranges;
@@ -64,6 +65,7 @@ pub struct Reader<'a> {
     disk: &'a dyn Disk,
     viewer: Option<&'a Viewer>,
     only_mine: bool,
+    is_export: bool,
 }
 
 impl Reader<'_> {
@@ -101,6 +103,7 @@ impl Reader<'_> {
         version: Version,
     ) -> Result<Option<EventView<EventText>>, DiskError> {
         let audience = match version {
+            Version::Working if self.is_export => Audience::Export,
             Version::Working => Audience::Office,
             Version::Effective => Audience::Agenda,
         };

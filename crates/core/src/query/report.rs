@@ -7,6 +7,7 @@ mod calendar;
 mod compliance;
 mod confirmed;
 mod dates;
+mod earlier;
 mod effects;
 mod excerpt;
 mod gather;

@@ -24,6 +24,8 @@ use crate::model::{ApprovalStatus, EventText, EventView};
 pub(crate) enum Audience {
     /// This office's programs and editors, who get the working copy.
     Office,
+    /// A file of this office's working copies, which people read.
+    Export,
     /// This office's agenda, web UI, mail and synced calendars, and programs that ask for the effective version.
     Agenda,
     /// This office's CalDAV clients.
@@ -101,7 +103,10 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
     let Versions { working_copy, local_privacy, effective, approved, user, rooms } = versions;
     let EventView { uid, etag, office, approval, event } = working_copy;
     let (etag, event) = match audience {
-        Audience::Office | Audience::Subscriber | Audience::ApprovedSubscriber => (etag, event),
+        Audience::Office
+        | Audience::Export
+        | Audience::Subscriber
+        | Audience::ApprovedSubscriber => (etag, event),
         Audience::Agenda | Audience::CalendarApp | Audience::Feed => match effective? {
             Shown::WorkingCopy => (etag, event),
             Shown::Other { etag, event } => (etag, event),
@@ -118,7 +123,7 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
         }
     };
     let event = match audience {
-        Audience::Office | Audience::Agenda | Audience::Subscriber => event,
+        Audience::Office | Audience::Export | Audience::Agenda | Audience::Subscriber => event,
         Audience::CalendarApp => Content::Parsed(content(&event.into_object())),
         Audience::Feed => {
             let event = content(&event.into_object());

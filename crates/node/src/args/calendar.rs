@@ -268,8 +268,11 @@ pub enum EventCall {
     Show {
         /// The event UID
         uid: String,
+        /// Show an earlier version: a date (end of day, UTC), a UTC date-time, or an entry from `fasti event history`
+        #[arg(long, value_name = "WHEN")]
+        as_of: Option<AsOf>,
     },
-    /// List events by start time; with both --from and --to, list each occurrence
+    /// List events by their start in this machine's time zone; with both --from and --to, list each occurrence
     ///
     ///   fasti event list --from 2024-04-01 --to 2024-04-30
     #[command(verbatim_doc_comment)]
@@ -731,6 +734,9 @@ pub struct ExportArgs {
     /// The output format
     #[arg(long, value_enum, default_value_t)]
     pub format: ExportFormat,
+    /// Leave out private and confidential events
+    #[arg(long)]
+    pub omit_private: bool,
 }
 
 /// What events are exported as.

@@ -209,11 +209,6 @@ impl Local {
         }
     }
 
-    /// Applies an offset, for commands that have no zone and work in UTC.
-    pub(crate) fn in_utc(self) -> Self {
-        if self.has_offset() { self.in_zone(&TimeZone::UTC) } else { self }
-    }
-
     /// Drops a fraction of a second.
     pub(crate) fn truncated(&self) -> Self {
         Self { nanosecond: 0, ..self.clone() }

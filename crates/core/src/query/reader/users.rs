@@ -85,7 +85,12 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn new(disk: &'a dyn Disk, viewer: Option<&'a Viewer>) -> Self {
-        Self { disk, viewer, only_mine: viewer.is_some_and(|viewer| viewer.only_mine) }
+        Self {
+            disk,
+            viewer,
+            only_mine: viewer.is_some_and(|viewer| viewer.only_mine),
+            is_export: false,
+        }
     }
 
     /// Limits a user to the events that they created, organize or are invited to, and the calendar of policies.

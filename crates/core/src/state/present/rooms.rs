@@ -99,6 +99,10 @@ impl RoomNotes {
     }
 
     pub(super) fn shown_to(&self, audience: Audience, event: Content) -> Content {
+        // An export gets no label, which importing it would store in the title.
+        if audience == Audience::Export {
+            return Self { label: None, ..self.clone() }.shown_to(Audience::Agenda, event);
+        }
         if self.is_empty()
             || !matches!(audience, Audience::Agenda | Audience::CalendarApp | Audience::Feed)
         {

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::actor;
+use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;
 use fasti_events::document::Written;
-use fasti_events::event::Flat;
+use fasti_events::event::{self, Flat};
 use fasti_events::overrides::without_orphans;
 use fasti_events::policy_terms::Policy;
 use fasti_events::responses;
@@ -17,7 +18,7 @@ use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
 use fasti_replication::statement::{EDIT, EventEdit, Statement};
 
-use crate::model::SignatureView;
+use crate::model::{AsOf, SignatureView};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 
@@ -92,6 +93,37 @@ pub(crate) fn fields_at(
     includes: impl Fn(Index) -> bool,
 ) -> Option<Flat> {
     values_at(log, calendars, uid, includes).map(visible)
+}
+
+/// An event's fields at a point in its history, and the accepted edits that they merge from.
+pub(crate) fn fields_as_of(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    as_of: &AsOf,
+) -> Result<(Flat, Vec<Index>), CommandError> {
+    let (graph, mut known) = (log.graph(), edits(log, calendars, uid));
+    match as_of {
+        AsOf::Now => return Err(invalid("as_of", "expected a timestamp or entry hashes")),
+        AsOf::Time(until) => known.retain(|at| graph.node(*at).time <= *until),
+        AsOf::Entries(hashes) => {
+            let find = |hash| {
+                let unknown = || invalid("as_of", format!("entry {hash} not found on this node"));
+                graph.index(hash).ok_or_else(unknown)
+            };
+            let heads = hashes.iter().map(find).collect::<Result<Vec<Index>, _>>()?;
+            known.retain(|at| graph.is_ancestor(*at, &heads));
+        }
+    }
+    known.sort_unstable();
+    let fields = fields_at(log, calendars, uid, |at| known.binary_search(&at).is_ok());
+    fields.filter(event::is_created).map(|fields| (fields, known)).ok_or_else(|| {
+        let problem = match was_erased(log, calendars, uid) {
+            true => "did not exist at that time, or that version was erased",
+            false => "did not exist at that time",
+        };
+        invalid("as_of", format!("event {uid:?} {problem}"))
+    })
 }
 
 /// The fields that users see of merged values.

@@ -7,7 +7,7 @@ mod approvals;
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::{CommandError, Condition, Written, invalid};
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, Tag, UserRole, is_author};
 use fasti_events::event::{self, FieldEdits, Leaf};
@@ -25,7 +25,7 @@ use self::approvals::{Reopening, Reversal};
 use super::approvals::propose;
 use super::events::write;
 use crate::model::command::{Restore, Undo};
-use crate::model::{AsOf, KeptFieldView, UndoOutcome, UndoneView};
+use crate::model::{KeptFieldView, UndoOutcome, UndoneView};
 use crate::state::approvals::{Approval, What};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, staff};
@@ -46,7 +46,7 @@ pub(crate) fn restore(
     request: &Restore,
 ) -> Result<Written, CommandError> {
     let Restore { uid, as_of, fields, condition } = request;
-    let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
+    let (log, calendars) = (tx.log(), tx.calendars());
     staff::check_target(log, calendars, tx.actor(), uid)?;
     let target = Target::load(log, calendars, uid);
     target.existing(condition)?;
@@ -55,19 +55,7 @@ pub(crate) fn restore(
             "event {uid:?} is private and has no history"
         )));
     }
-    let earlier = match as_of {
-        AsOf::Now => return Err(invalid("as_of", "expected a timestamp or entry hashes")),
-        AsOf::Time(until) => {
-            history::fields_at(log, calendars, uid, |at| graph.node(at).time <= *until)
-        }
-        AsOf::Entries(hashes) => {
-            let heads: Vec<Index> = hashes.iter().filter_map(|hash| graph.index(hash)).collect();
-            history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &heads))
-        }
-    };
-    let Some(earlier) = earlier.filter(event::is_created) else {
-        return Err(invalid("as_of", format!("event {uid:?} did not exist at that time")));
-    };
+    let (earlier, _) = history::fields_as_of(log, calendars, uid, as_of)?;
     let is_inside = |path: &str, field: &str| {
         path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };

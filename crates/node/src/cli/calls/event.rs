@@ -7,6 +7,7 @@ mod erase;
 mod erase_person;
 mod files;
 mod history;
+mod list;
 
 use std::io::Read as _;
 use std::path::Path;
@@ -14,16 +15,14 @@ use std::path::Path;
 use anyhow::Context as _;
 use fasti_api::path_segment;
 use fasti_core::command::Object;
-use fasti_core::command::Version;
 use jiff::ToSpan as _;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use super::agenda::occurrences;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
 use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
-    Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, table, warning, written,
+    Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, warning, written,
 };
 
 /// The most that the node gives at a time.
@@ -43,14 +42,13 @@ pub(crate) fn call(
             };
             written(&client()?.post(&path, &event)?, json)
         }
-        EventCall::Show { uid } => {
-            let (event, etag) = client()?.ask("GET", &path(&uid), None, None)?;
+        EventCall::Show { uid, as_of } => {
+            let query = as_of.map(|point| format!("?as_of={}", path_segment(point.as_str())));
+            let path = path(&uid) + &query.unwrap_or_default();
+            let (event, etag) = client()?.ask("GET", &path, None, None)?;
             Ok(shown(&uid, &event, &etag, json))
         }
-        EventCall::List { from, to } => {
-            let [from, to] = [from, to].map(|time| time.map(|time| time.in_utc()));
-            list(&client()?, from, to, json)
-        }
+        EventCall::List { from, to } => list::list(&client()?, [from, to], json),
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
             let patch = match merge {
                 Some(patch) => patch,
@@ -116,37 +114,6 @@ pub(crate) fn all(
     let [from, to] = [&from, &to].map(|time| time.as_ref().map(Local::as_str));
     let range = parameters(&[("from", from), ("to", to)]);
     client.all(&format!("/v1/events?limit={PAGE}{range}"), "events")
-}
-
-fn list(
-    client: &Client,
-    from: Option<Local>,
-    to: Option<Local>,
-    json: bool,
-) -> anyhow::Result<String> {
-    let mut events = match (from, to) {
-        // Each occurrence is an event.
-        (Some(from), Some(to)) => {
-            let (all, more) =
-                occurrences(client, from.as_str(), to.as_str(), "UTC", Version::Working)?;
-            anyhow::ensure!(!more, "too many results; request fewer days");
-            all
-        }
-        (from, to) => all(client, from, to)?,
-    };
-    events.sort_by(|a, b| a["event"]["start"].as_str().cmp(&b["event"]["start"].as_str()));
-    if json {
-        return Ok(pretty(&json!({ "events": events })));
-    }
-    if events.is_empty() {
-        return Ok("no events\n".into());
-    }
-    let row = |view: &Value| {
-        let event = &view["event"];
-        let title = cell(event["title"].as_str().unwrap_or_default());
-        [cell(start(event)), title, status(event), cell(plain(&view["uid"]))]
-    };
-    Ok(table(["DATE", "TITLE", "STATUS", "UID"], events.iter().map(row).collect()))
 }
 
 fn shown(uid: &str, event: &Value, etag: &str, json: bool) -> String {

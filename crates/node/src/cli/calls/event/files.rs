@@ -1,5 +1,6 @@
 //! `fasti event export`: writes events as iCalendar or as an Automerge document.
 
+use std::collections::BTreeSet;
 use std::io::{IsTerminal as _, Write as _};
 
 use anyhow::{Context as _, bail};
@@ -9,20 +10,37 @@ use serde_json::{Value, json};
 
 use super::automerge;
 use crate::args::{ExportArgs, ExportFormat};
+use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
-use crate::cli::client::Client;
+use crate::cli::client::{Client, parameters, read};
 use crate::cli::print;
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
     let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
-    let path = format!("/v1/events?limit={}&export=true", super::PAGE);
-    let all = client.all::<Value>(&path, "events")?.into_iter();
-    let events: Vec<Object> = all
-        .filter_map(|mut view| match view["event"].take() {
-            Value::Object(event) if is_wanted(event.get("fasti:calendar")) => Some(event),
-            _ => None,
-        })
-        .collect();
+    let (mut events, mut private, mut next) = (Vec::new(), 0, Some(String::new()));
+    while let Some(after) = next {
+        let query = parameters(&[
+            ("omit_private", args.omit_private.then_some("true")),
+            ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
+        ]);
+        let mut page =
+            client.get(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
+        let private_uids = BTreeSet::from_iter(print::texts(&page["private"]));
+        for view in page["events"].as_array_mut().into_iter().flatten() {
+            let Value::Object(event) = view["event"].take() else { continue };
+            if is_wanted(event.get("fasti:calendar")) {
+                private += u64::from(private_uids.contains(&print::plain(&view["uid"])));
+                events.push(without_room_mark(event));
+            }
+        }
+        next = read(&page["next"])?;
+    }
+    if private > 0 {
+        print::warning(&format!(
+            "the export has the text of {}; add --omit-private before you hand it over",
+            counted(private, "private or confidential event", "private or confidential events")
+        ));
+    }
     let bytes = match args.format {
         ExportFormat::Ics => ical::write(&events).into_bytes(),
         ExportFormat::Automerge => automerge::document(&events, &conflicts::all(client)?)?,
@@ -32,7 +50,7 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
             if args.format == ExportFormat::Automerge {
                 bail!("an Automerge document is binary; choose a file with --output FILE");
             }
-            return Ok(print::clean_lines(&String::from_utf8_lossy(&bytes)));
+            return Ok(print::composed(&String::from_utf8_lossy(&bytes)));
         }
         std::io::stdout().write_all(&bytes)?;
         return Ok(String::new());
@@ -40,7 +58,16 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
     std::fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
     let (count, file) = (events.len(), file.display().to_string());
     Ok(match json {
-        true => print::pretty(&json!({ "exported": count, "file": file })),
+        true => print::pretty(&json!({ "exported": count, "private": private, "file": file })),
         false => format!("{count} event{} exported to {file}\n", if count == 1 { "" } else { "s" }),
     })
+}
+
+/// In a file, a booked room is an ordinary location. An import recognizes it by its name.
+fn without_room_mark(mut event: Object) -> Object {
+    let places = event.get_mut("locations").and_then(Value::as_object_mut).into_iter().flatten();
+    for place in places.filter_map(|(_, place)| place.as_object_mut()) {
+        place.shift_remove("fasti:booked");
+    }
+    event
 }

@@ -1,0 +1,84 @@
+//! Reads an event as it was at a point in its history.
+
+use std::sync::Arc;
+
+use fasti_base::disk::Disk;
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::person::UserRole;
+use fasti_events::event;
+use fasti_replication::log::graph::Index;
+
+use crate::model::read_plan::{ReadPlan, ReadScope};
+use crate::model::{AsOf, EventView};
+use crate::state::calendars::working_copy::{WorkingCopy, add_derived, utc};
+use crate::state::present::{Access, Audience, Presented, present};
+use crate::state::rules::adoption::Scope;
+use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::{history, meetings, privacy};
+use crate::state::snapshot::Snapshot;
+
+impl ReadPlan {
+    /// The working copy of the event in scope at an earlier point. It has no private details, which have no history.
+    ///
+    /// # Errors
+    /// If the disk cannot be read, the event had no version then, or the viewer may not see that version.
+    pub fn event_as_of(
+        &self,
+        disk: &Arc<dyn Disk>,
+        as_of: &AsOf,
+    ) -> Result<EventView, CommandError> {
+        let ReadScope::One(uid) = &self.scope else {
+            return Err(CommandError::UnknownEvent(String::new()));
+        };
+        let unknown = || CommandError::UnknownEvent(uid.clone());
+        self.open(disk, false, None)?.finish(|log, calendars| {
+            let current = calendars.event(log, uid).ok_or_else(unknown)?;
+            // The text that an event had while it was public is as private as the event is now.
+            match meetings::access(log, calendars, &self.actor, uid) {
+                Access::None => return Err(unknown()),
+                Access::Busy => {
+                    let reason = format!("event {uid:?} is private to another user");
+                    return Err(CommandError::NotAllowed(reason));
+                }
+                Access::Full if privacy::other_owners(log, calendars, uid).is_empty() => {}
+                Access::Full => self.actor.require(
+                    UserRole::Operator,
+                    "read earlier versions of another office's private event",
+                )?,
+            }
+            if calendars.private().contains(uid) && history::edits(log, calendars, uid).is_empty() {
+                let reason = format!("event {uid:?} is private and has no history");
+                return Err(CommandError::NotAllowed(reason));
+            }
+            let (fields, edits) = history::fields_as_of(log, calendars, uid, as_of)?;
+            let time = |at: &Index| log.graph().node(*at).time;
+            let updated = edits.iter().map(time).max().unwrap_or_default();
+            let mut content = event::unflatten(&fields);
+            add_derived(&mut content, uid, edits.iter().map(time).min().map(utc), updated);
+            let copy = WorkingCopy::new(uid, current.creator, content);
+            if !self.actor.has_role(UserRole::Editor)
+                && was_draft(Scope::now(log, calendars), &copy, &edits, as_of)
+            {
+                let problem = format!("event {uid:?} did not exist at that time");
+                return Err(invalid("as_of", problem));
+            }
+            present(copy.into_versions(), Audience::Office)
+                .map(Presented::into_view)
+                .ok_or_else(unknown)
+        })
+    }
+}
+
+/// Whether the version that these edits merge to was a draft, given the proposals and decisions up to `as_of`.
+fn was_draft(scope: Scope<'_>, copy: &WorkingCopy, edits: &[Index], as_of: &AsOf) -> bool {
+    let graph = scope.log.graph();
+    let includes = |at: Index| match as_of {
+        AsOf::Now => true,
+        AsOf::Time(until) => graph.node(at).time <= *until,
+        AsOf::Entries(hashes) => graph
+            .is_ancestor(at, &Vec::from_iter(hashes.iter().filter_map(|hash| graph.index(hash)))),
+    };
+    let Some(day) = edits.last().map(|at| scope.day_of(*at)) else { return false };
+    let record = PolicyRecord::at(Scope { includes: &includes, ..scope }, &copy.uid, day);
+    Snapshot::of(&record.with_working(copy.clone())).is_some_and(|state| state.is_draft)
+}
