@@ -4,7 +4,6 @@
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
-  import { readersLocale } from '../lib/texts';
   import { words } from '../texts/network';
   import type { OfficeView } from './offices';
 
