@@ -261,6 +261,7 @@ impl Core {
         self.has_urgent_input = false;
         self.calendars.set_time(self.log.graph(), now.wall);
         let finished = derive::finish_step(&mut self.log, &mut self.calendars);
+        derive::sign_offs::update(&self.log, &mut self.calendars, now.wall);
         self.collect_alarms();
         self.notes.alarms.extend(finished.alarms);
         self.gossip.publish(finished.runs);

@@ -7,6 +7,7 @@ mod erasure;
 mod moves;
 mod outdated;
 mod selections;
+mod sign_off_events;
 
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,

@@ -1,4 +1,4 @@
-//! The events that show a policy's meetings, deadlines, amendments and stays in calendars.
+//! The events that show a policy's meetings, deadlines, amendments, stays and sign-off requests in calendars.
 //!
 //! These parts are not in the log. Each node derives them from the policy's effective version, so
 //! they cannot disagree with it.
@@ -15,6 +15,7 @@ use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use super::duties::{DutyState, Request};
 use super::fields::{MOVES, SUSPENDED, TITLE};
 use super::meeting::Meeting;
 use super::timeline::{Period, Standing, Timeline};
@@ -32,6 +33,7 @@ pub const PART_OF: &str = "fasti:partOf";
 /// The opening of the description of a meeting or deadline.
 pub(super) const REQUIRED_BY: &str = "Required by policy ";
 const MEETING_SUFFIX: &str = "-meeting";
+const SIGN_OFF_INFIX: &str = "-sign-off-";
 const DAY_SUFFIX: &str = "-%Y%m%d";
 
 /// Whether a UID is reserved for a policy's meeting or deadline.
@@ -42,6 +44,16 @@ pub fn is_part(uid: &str) -> bool {
 /// Whether a UID is that of a policy's meeting series.
 pub fn is_meeting(uid: &str) -> bool {
     is_part(uid) && uid.contains(MEETING_SUFFIX)
+}
+
+/// Whether a UID is that of an office's sign-off request. Only its agenda, feeds and calendar apps have such an event.
+pub fn is_sign_off(uid: &str) -> bool {
+    is_part(uid) && uid.contains(SIGN_OFF_INFIX)
+}
+
+/// The prefix of the UIDs of a policy's sign-off requests.
+pub fn sign_off_prefix(uid: &str) -> String {
+    family(uid) + SIGN_OFF_INFIX
 }
 
 /// The prefix that the UIDs of a policy's parts share, given the policy's UID or a part's.
@@ -144,6 +156,39 @@ pub fn of(
         ));
     }
     parts
+}
+
+/// The UID and the event that show an office's sign-off request on its due date, unless it needs no sign-off.
+pub fn sign_off(
+    uid: &str,
+    policy: &Object,
+    title: &str,
+    request: &Request,
+    state: DutyState,
+) -> Option<(String, Object)> {
+    let label = match state {
+        DutyState::Open => "Sign-off due",
+        DutyState::Overdue => "Sign-off overdue",
+        DutyState::Missed => "Sign-off missed",
+        DutyState::Signed | DutyState::Late => "Signed off",
+        DutyState::NotRequired => return None,
+    };
+    let id = super::id_in(uid, policy)?;
+    let terms = match request.period {
+        amendments::ORIGINAL => format!("policy {id}"),
+        day => format!("the terms of policy {id} from {day}"),
+    };
+    let mut event = all_day(request.due);
+    event.extend(policy.get(CALENDAR).map(|calendar| (CALENDAR.to_owned(), calendar.clone())));
+    let members = [
+        ("@type", json!("Event")),
+        ("status", json!("confirmed")),
+        ("title", json!(format!("{label}: {title}"))),
+        ("description", json!(format!("This office's last day to sign off {terms}."))),
+        (PART_OF, json!({ "uid": uid, "policy": id })),
+    ];
+    event.extend(members.map(|(name, value)| (name.to_owned(), value)));
+    Some((sign_off_prefix(uid) + &request.name(), event))
 }
 
 /// The days in `fasti:moved_meetings` that have no meeting.

@@ -449,7 +449,8 @@ impl<'a> Current<'a> {
 
     fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
         let Interest { filter, shows_effective, .. } = interest;
-        if self.is_recalled || self.is_withheld(interest) || self.is_kept_from_token(interest) {
+        let is_unsent = self.is_recalled || parts::is_sign_off(&self.uid);
+        if is_unsent || self.is_withheld(interest) || self.is_kept_from_token(interest) {
             return None;
         }
         if self.is_masked(interest) {

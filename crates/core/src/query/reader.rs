@@ -43,6 +43,7 @@ use crate::model::{
 use crate::state::calendars::imports;
 use crate::state::calendars::people::read_account;
 use crate::state::calendars::private::Overlay;
+use crate::state::calendars::projection::is_event;
 use crate::state::calendars::rows::{
     EFFECTIVE_SPAN, EffectiveRow, Stored, UNDATED, effective_key, time_key, time_of,
 };
@@ -138,7 +139,7 @@ impl Reader<'_> {
             })?;
             let Some((last, _)) = rows.last() else { return Ok(()) };
             after.clone_from(last);
-            for (uid, stored) in rows.into_iter().filter(|(uid, _)| !is_calendar(uid)) {
+            for (uid, stored) in rows.into_iter().filter(|(uid, _)| is_event(uid)) {
                 if self.view(&uid, stored?, version)?.is_some_and(|view| !visit(view)) {
                     return Ok(());
                 }
@@ -224,7 +225,7 @@ impl Reader<'_> {
             !more
         };
         if let Some(candidates) = ranges::candidates(self.disk, from, to, after)? {
-            for uid in candidates {
+            for uid in candidates.into_iter().filter(|uid| is_event(uid)) {
                 if self.text_view(&uid, version)?.is_some_and(|view| !visit(view)) {
                     break;
                 }

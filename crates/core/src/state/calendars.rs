@@ -530,6 +530,12 @@ impl StateMachine for CalendarState {
         {
             self.dated.note_edit(*at, edit);
         }
+        if let Update::Validated { at, statement, .. }
+        | Update::BodyArrived { at, statement }
+        | Update::VerdictChanged { at, statement, .. } = &update
+        {
+            self.dated.note_sign_off(*at, statement);
+        }
         self.document_index.apply(&update);
         match update {
             Update::Appended { at, statement: Some(Statement::Edit(edit)), has_body: true } => {
@@ -592,11 +598,13 @@ impl StateMachine for CalendarState {
             Update::Reindexing => {
                 self.bookings.clear();
                 self.projection.require_effective_check();
+                self.dated.recheck_all_sign_offs();
             }
             Update::Loaded => {
                 // These changes were reported before the restart.
                 self.bookings.take_unfollowed();
                 self.bookings.take_changed(graph);
+                self.dated.take_stale_sign_offs();
                 self.conflicts.note_loaded();
             }
         }

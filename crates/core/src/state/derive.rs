@@ -5,6 +5,7 @@ mod effective;
 mod people;
 pub(crate) mod preview;
 mod remarks;
+pub(crate) mod sign_offs;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -299,6 +300,8 @@ fn changed_unedited(
     for (uid, ..) in edited {
         decided.remove(uid);
     }
+    let affected = decided.iter().copied().chain(edited.iter().map(|(uid, ..)| uid));
+    calendars.dated_mut().recheck_sign_offs(affected);
     let mut changed = effective::outdated(log, calendars, decided.into_iter());
     let policies = edited.iter().map(|(uid, _, versions)| (uid, versions)).chain(&changed);
     let parts: Vec<_> = policies

@@ -22,7 +22,10 @@ pub(crate) struct Snapshot {
 
 #[derive(Clone)]
 pub(crate) struct Agenda {
+    /// All but the sign-off requests.
     pub(crate) occurrences: BTreeSet<Occurrence>,
+    /// This office's sign-off requests, which no external system gets.
+    pub(crate) sign_offs: BTreeSet<Occurrence>,
     /// The policy of each meeting, deadline and marker, by UID.
     parts: BTreeMap<String, String>,
     /// The description of each event that is neither a policy nor a part of one, by UID.
@@ -125,9 +128,12 @@ impl Agenda {
             let of_policy = event.get("fasti:policy").or(event.get("fasti:partOf")).is_some();
             (!of_policy).then(|| ((*uid).to_owned(), text(&event["description"]).to_owned()))
         };
+        let all = items(&found["occurrences"]).iter().filter_map(occurrence);
+        let (sign_offs, occurrences) = all.partition(|shown| shown.uid.contains("-sign-off-"));
         Self {
             texts: events.iter().filter_map(ordinary).collect(),
-            occurrences: items(&found["occurrences"]).iter().filter_map(occurrence).collect(),
+            occurrences,
+            sign_offs,
             parts: events.iter().filter_map(part).collect(),
         }
     }
@@ -145,6 +151,12 @@ impl Agenda {
     /// Histories name their deadlines "Due ...".
     pub(crate) fn deadlines(&self, policy: &str) -> impl Iterator<Item = &Occurrence> {
         self.parts(policy).filter(|part| without_label(&part.title).starts_with("Due "))
+    }
+
+    /// The day and the title's label of each of a policy's sign-off requests.
+    pub(crate) fn sign_offs_of(&self, policy: &str) -> Vec<(Date, &str)> {
+        let own = self.sign_offs.iter().filter(|shown| self.parts[&shown.uid] == policy);
+        own.map(|shown| (shown.start.date(), shown.title.split_once(':').unwrap().0)).collect()
     }
 
     fn parts(&self, policy: &str) -> impl Iterator<Item = &Occurrence> {

@@ -15,6 +15,7 @@ use self::text::{Searchable, plain};
 use super::Reader;
 use crate::model::lists::Page;
 use crate::model::{EventText, EventView, Version};
+use crate::state::calendars::projection::is_event;
 use crate::state::calendars::rows::{EffectiveRow, Stored, effective_key};
 
 /// One page of a search.
@@ -90,7 +91,8 @@ impl Reader<'_> {
         version: Version,
         filter: &mut Prefilter<'_>,
     ) -> Result<Option<EventView<EventText>>, DiskError> {
-        let Some(row) = self.disk.get(Table::Views, uid.as_bytes())? else { return Ok(None) };
+        let row = self.disk.get(Table::Views, uid.as_bytes())?;
+        let Some(row) = row.filter(|_| is_event(uid)) else { return Ok(None) };
         let effective = match version {
             Version::Working => None,
             Version::Effective => self.disk.get(Table::Meta, &effective_key(uid))?,

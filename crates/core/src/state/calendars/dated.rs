@@ -3,6 +3,8 @@
 //! ```text
 //! "policies/day"                       the day and the zone of the last check
 //! "policies/valid/" | UID              the days for which the stored effective version holds
+//! "policies/sign-offs"                 the premises of all stored sign-off requests
+//! "policies/sign-offs/" | UID          the days for which its stored sign-off requests hold
 //! "policies/draft/" | tag              no value
 //! "policies/gone/" | tag               whether only editors ever saw its last version
 //! "policies/edits/" | tag | entry u32  a Notable
@@ -15,12 +17,14 @@ use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
 use fasti_base::person::Tag;
 use fasti_policy::{self as policy, marks};
 use fasti_replication::log::graph::Index;
-use fasti_replication::statement::EventEdit;
+use fasti_replication::statement::{EventEdit, Statement};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
 const DAY: &[u8] = b"policies/day";
 const VALID: &[u8] = b"policies/valid/";
+const SIGN_OFF_PREMISES: &[u8] = b"policies/sign-offs";
+const SIGN_OFFS_VALID: &[u8] = b"policies/sign-offs/";
 pub(super) const DRAFT: &[u8] = b"policies/draft/";
 const GONE: &[u8] = b"policies/gone/";
 const EDITS: &[u8] = b"policies/edits/";
@@ -41,11 +45,24 @@ pub(crate) struct DatedIndex {
     pages: Pages,
     today: Date,
     checked: Option<(StoredDay, String)>,
+    /// The policies whose sign-off requests this step may have outdated.
+    stale_sign_offs: BTreeSet<String>,
+    /// The sign-offs and retractions of this step, by any office, with their policies.
+    signed: BTreeMap<Index, String>,
+    /// A copy of the row, which every step compares.
+    sign_off_premises: Option<Vec<u8>>,
 }
 
 impl DatedIndex {
     pub(super) fn open(pages: Pages) -> Self {
-        Self { checked: pages.read_as(Table::Meta, DAY), pages, today: Date::default() }
+        Self {
+            checked: pages.read_as(Table::Meta, DAY),
+            sign_off_premises: pages.read(Table::Meta, SIGN_OFF_PREMISES),
+            pages,
+            today: Date::default(),
+            stale_sign_offs: BTreeSet::new(),
+            signed: BTreeMap::new(),
+        }
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -66,30 +83,80 @@ impl DatedIndex {
 
     /// The policies whose effective versions a new day or zone may have outdated. The clock can also go back.
     pub(crate) fn take_due(&mut self, zone: &str) -> BTreeSet<String> {
-        let (today, mut due) = (stored(self.today), BTreeSet::new());
+        let today = stored(self.today);
         let checked =
             self.checked.as_ref().filter(|(_, checked)| checked == zone).map(|(day, _)| *day);
         if checked == Some(today) {
-            return due;
+            return BTreeSet::new();
         }
-        self.pages.each(Table::Meta, VALID, |key, row| {
-            let Some(uid) = key.strip_prefix(VALID) else { return false };
-            let is_valid =
-                postcard::from_bytes(row).is_ok_and(|days: Range<StoredDay>| days.contains(&today));
-            if checked.is_none() || !is_valid {
-                due.insert(String::from_utf8_lossy(uid).into_owned());
-            }
-            true
+        let [due, sign_offs] = [VALID, SIGN_OFFS_VALID].map(|prefix| {
+            let mut due = BTreeSet::new();
+            self.pages.each(Table::Meta, prefix, |key, row| {
+                let Some(uid) = key.strip_prefix(prefix) else { return false };
+                let is_valid = postcard::from_bytes(row)
+                    .is_ok_and(|days: Range<StoredDay>| days.contains(&today));
+                if checked.is_none() || !is_valid {
+                    due.insert(String::from_utf8_lossy(uid).into_owned());
+                }
+                true
+            });
+            due
         });
+        self.stale_sign_offs.extend(sign_offs);
         self.pages.put_as(Table::Meta, DAY, self.checked.insert((today, zone.to_owned())));
         due
     }
 
     /// `None` says that the policy's effective version depends on neither the day nor the zone.
     pub(crate) fn set_validity(&mut self, uid: &str, days: Option<&Range<Date>>) {
+        self.set_days(VALID, uid, days);
+    }
+
+    /// `None` says that the policy has no sign-off requests.
+    pub(crate) fn set_sign_off_validity(&mut self, uid: &str, days: Option<&Range<Date>>) {
+        self.set_days(SIGN_OFFS_VALID, uid, days);
+    }
+
+    fn set_days(&mut self, prefix: &[u8], uid: &str, days: Option<&Range<Date>>) {
         let row =
             days.and_then(|days| postcard::to_stdvec(&(stored(days.start)..stored(days.end))).ok());
-        update(&mut self.pages, &[VALID, uid.as_bytes()].concat(), row);
+        update(&mut self.pages, &[prefix, uid.as_bytes()].concat(), row);
+    }
+
+    /// Ignores events that are not policies.
+    pub(crate) fn recheck_sign_offs<'a>(&mut self, uids: impl Iterator<Item = &'a String>) {
+        self.stale_sign_offs
+            .extend(uids.filter(|uid| policy::candidate_id(uid).is_some()).cloned());
+    }
+
+    pub(super) fn recheck_all_sign_offs(&mut self) {
+        self.sign_off_premises = None;
+    }
+
+    /// Ignores statements other than sign-offs and their retractions.
+    pub(super) fn note_sign_off(&mut self, at: Index, statement: &Statement) {
+        if let Statement::SignOff(body)
+        | Statement::SignOffRequests(body, _)
+        | Statement::RetractSignOff(body) = statement
+        {
+            self.signed.insert(at, body.uid.clone());
+        }
+    }
+
+    /// The policies that changed since the last call, and the sign-offs that arrived.
+    pub(crate) fn take_stale_sign_offs(&mut self) -> (BTreeSet<String>, BTreeMap<Index, String>) {
+        (std::mem::take(&mut self.stale_sign_offs), std::mem::take(&mut self.signed))
+    }
+
+    /// Records the facts on which all sign-off requests depend. Returns whether they have changed.
+    pub(crate) fn set_sign_off_premises(&mut self, premises: &impl Serialize) -> bool {
+        let row = postcard::to_stdvec(premises).ok();
+        let is_changed = row != self.sign_off_premises;
+        if is_changed {
+            update(&mut self.pages, SIGN_OFF_PREMISES, row.clone());
+            self.sign_off_premises = row;
+        }
+        is_changed
     }
 
     /// Whether the terms or the standing have changed with the day since the effective version was stored.

@@ -9,7 +9,7 @@ use fasti_base::person::Tag;
 use fasti_calendar::Span;
 use fasti_events::parsed::Event;
 use fasti_events::place::{CALENDAR_UIDS, Place, is_calendar};
-use fasti_policy as policy;
+use fasti_policy::{self as policy, parts};
 use fasti_replication::log::row::Release;
 use jiff::Timestamp;
 
@@ -261,7 +261,7 @@ impl Projection {
     pub(crate) fn events_after(&self, after: &str, limit: usize) -> BTreeSet<String> {
         let mut uids = BTreeSet::new();
         self.each_uid(after, |uid| {
-            if uid != after && !is_calendar(&uid) {
+            if uid != after && is_event(&uid) {
                 uids.insert(uid);
             }
             uids.len() < limit
@@ -354,7 +354,7 @@ impl Projection {
         if policy::candidate_id(uid).is_some() {
             dated::set_draft(&mut self.pages, Tag::of(uid), is_draft, existed);
         }
-        if is_calendar(uid) || exists == existed {
+        if !is_event(uid) || exists == existed {
             return;
         }
         self.count = if exists { self.count + 1 } else { self.count - 1 };
@@ -425,4 +425,9 @@ impl Projection {
         let placed: Placed = self.pages.read_as(Table::Places, &place_key(calendar, name))?;
         Some(placed.uid).filter(|uid| !self.moves.contains_key(uid))
     }
+}
+
+/// Whether a row counts as an event, unlike a calendar's properties or a sign-off request.
+pub(crate) fn is_event(uid: &str) -> bool {
+    !is_calendar(uid) && !parts::is_sign_off(uid)
 }

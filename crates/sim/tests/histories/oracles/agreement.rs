@@ -70,6 +70,7 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
             subject.check_document(entry, findings);
             snapshots.iter().for_each(|snapshot| subject.check_report(snapshot, findings));
             subject.check_labels(snapshot, findings);
+            subject.check_sign_offs(snapshot, findings);
             if !subject.standing().is_empty() && !subject.is_proposal() {
                 subject.check_span(snapshot, findings);
                 subject.check_meetings(world, snapshot, findings);
@@ -90,9 +91,10 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
 fn calendars(world: &mut World, office: Office, snapshot: &Snapshot, findings: &mut Findings) {
     let app = views::occurrences(views::app_calendar(world, Actor(office, User::Rita)).values());
     let feeds = views::occurrences(&views::feeds(world, office));
+    let agenda = &snapshot.agenda.occurrences | &snapshot.agenda.sign_offs;
     for (name, shown) in [("a calendar app", app), ("a feed", feeds)] {
         let subject = format!("Compared with the agenda at {office}, it");
-        findings.compare_sets(fault(name), &subject, &snapshot.agenda.occurrences, &shown);
+        findings.compare_sets(fault(name), &subject, &agenda, &shown);
     }
     copies::check_times(world, office, &snapshot.agenda, findings);
     meetings::check_claims(office, &snapshot.agenda, findings);
@@ -210,6 +212,26 @@ impl Subject {
                 );
             }
         }
+    }
+
+    /// The agenda has each request that the report holds against this office, on its due date.
+    fn check_sign_offs(&self, snapshot: &Snapshot, findings: &mut Findings) {
+        let duty = |duty: &Value| {
+            let label = match text(&duty["state"]) {
+                "open" => "Sign-off due",
+                "overdue" => "Sign-off overdue",
+                "missed" => "Sign-off missed",
+                "signed" | "late" => "Signed off",
+                _ => return None,
+            };
+            Some((day(&duty["due"])?, label))
+        };
+        let duties = items(&snapshot.row(self.id, self.office)["duties"]);
+        let mut expected = Vec::from_iter(duties.iter().filter_map(duty));
+        let mut shown = snapshot.agenda.sign_offs_of(self.id);
+        expected.sort_unstable();
+        shown.sort_unstable();
+        findings.compare(fault("the agenda's sign-offs"), &self.name, expected, shown);
     }
 
     /// Calendars label a policy that binds no office yet, and one on which approvers disagree.
