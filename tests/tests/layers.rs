@@ -126,7 +126,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "doctor inventory",
             "handle",
             "client",
-            "document_keeper duties listing named_documents overdue",
+            "document_keeper duties listing named_documents overdue resources",
             "editing",
             "access",
             "state",

@@ -52,6 +52,7 @@ mod monitoring;
 mod names;
 mod nat;
 mod network;
+mod office_lists;
 mod openapi;
 mod page;
 mod peer_addresses;

@@ -119,6 +119,12 @@ fn an_integration_lists_its_attempts() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn an_office_manages_its_rooms_integrations_and_links() {
+    tell("chromium", "offices", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn the_network_view_shows_links_and_outages() {
     let offices = ["Core", "Denver", "Boston"];
     run_with_nodes(tests("network").args(["--grep-invert", "100 offices"]), &offices);

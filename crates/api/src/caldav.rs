@@ -33,7 +33,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header}
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use fasti_core::UserRole;
-use fasti_core::command::{RemoteUsers, Resources};
+use fasti_core::command::RemoteUsers;
 use fasti_core::{CommandError, DiskError, Who};
 
 use self::data::Wanted;
@@ -248,7 +248,8 @@ async fn answer(
 
 /// Adds the principals that only the core knows.
 async fn load_principals(asked: &mut Asked) -> Result<(), CommandError> {
-    asked.resources = asked.handle.ask(Resources).await?.into();
+    let resources = crate::resources::all(&asked.handle).await?;
+    asked.resources = resources.into_iter().map(|listed| listed.view).collect();
     asked.remote_users = asked.handle.ask(RemoteUsers).await?.into();
     Ok(())
 }

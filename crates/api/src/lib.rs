@@ -45,6 +45,7 @@ mod openapi;
 mod overdue;
 mod page;
 mod readers;
+mod resources;
 mod routes;
 mod server;
 pub mod services;

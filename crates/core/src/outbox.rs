@@ -17,6 +17,7 @@ mod current;
 mod delivered;
 mod delivery;
 mod desired;
+mod failed_tests;
 mod finality;
 mod interest;
 mod line;
@@ -51,6 +52,7 @@ use fasti_replication::replica::Replica;
 
 use self::current::Current;
 pub use self::delivered::confirmed_deliveries;
+pub use self::failed_tests::has_failed_test;
 use self::line::{Line, Slot};
 pub use self::progress::{receipts_since, sync_token};
 pub use self::refresh_tokens::rotated_refresh_token;
@@ -149,6 +151,9 @@ impl Outbox {
             if let Some(line) = outbox.lines.get_mut(&subscription) {
                 line.put(&uid, owed, due);
             }
+        }
+        for (id, line) in &mut outbox.lines {
+            line.failed_test = read(disk, Table::Meta, &progress::FAILED_TEST.key(*id))?;
         }
         outbox.begin_review();
         Ok(outbox)

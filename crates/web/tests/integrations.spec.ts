@@ -25,6 +25,17 @@ const choose = (service: RegExp) => core.page.getByRole('button', { name: servic
 const fill = (label: string, value: string) => core.page.getByLabel(label, { exact: true }).fill(value);
 const remoteEvents = async (url: string) => (await fetch(url, { headers: { authorization: 'Bearer person' } })).text();
 
+/** Saves the edit form, which tests the new credentials. */
+async function reconnect(name: string, change: () => Promise<void>, state: string) {
+  const card = core.page.getByRole('article', { name });
+  await card.getByRole('button', { name: 'Edit' }).click();
+  await change();
+  const tested = core.page.waitForResponse(/\/test$/);
+  await core.choose('Save');
+  await tested;
+  await expect(card.locator('.badge').first()).toHaveText(state);
+}
+
 async function preview() {
   await core.button('Preview sync').click();
   await expect(core.page.getByText('Add to the other calendar: 1')).toBeVisible();
@@ -59,6 +70,8 @@ test('Outlook is previewed without changes, and then gets the policies', async (
   await preview();
   await connect('Outlook');
   expect(await remoteEvents(events)).toContain('Gym hours');
+  await reconnect('Outlook', () => fill('Client secret', 'expired'), 'Test failed');
+  await reconnect('Outlook', () => fill('Client secret', 'secret'), 'Active');
 });
 
 test('Google takes the downloaded key file', async () => {
@@ -77,6 +90,7 @@ test('Google takes the downloaded key file', async () => {
   await look(page, 'google', true);
   await connect('Google');
   expect(await remoteEvents(`${servers.google}/calendar/v3/calendars/${MAILBOX}/events`)).toContain('Gym hours');
+  await reconnect('Google', () => upload(key), 'Active');
 });
 
 test('a CalDAV server takes an ordinary address, user name and password', async () => {
@@ -89,6 +103,8 @@ test('a CalDAV server takes an ordinary address, user name and password', async 
   await preview();
   await connect('Town');
   await expect(core.page.getByRole('article', { name: 'Town' })).not.toContainText(password);
+  await reconnect('Town', () => fill('Password', 'wrong').then(() => look(core.page, 'edit-caldav', true)), 'Test failed');
+  await reconnect('Town', () => fill('Password', decodeURIComponent(password)), 'Active');
 });
 
 test('a feed is followed, and is not mistaken for a webhook', async () => {

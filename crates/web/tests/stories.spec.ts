@@ -397,7 +397,7 @@ test('room availability is shown before saving; a time is found, and the room ch
   await denver.panel.getByRole('button', { name: 'Find a time' }).click();
   await expect(denver.page.getByRole('group', { name: 'Core' }).getByText('Board')).toBeVisible();
   await expect(denver.page.getByRole('button', { name: /^Core is free from 2:00/ })).toBeVisible();
-  await denver.page.getByRole('button', { name: /^Book Room 1, free 2:00/ }).click();
+  await denver.page.getByRole('button', { name: /^Book Room 1 \(Core\), free 2:00/ }).click();
   await expect(denver.panel.getByLabel('Start time')).toHaveValue('14:00');
   await denver.panel.getByRole('button', { name: 'Save', exact: true }).click();
   await expect(denver.event('Interview')).toContainText('Room 1');

@@ -10,6 +10,7 @@ use super::path::Target;
 use super::request::{Asked, Refusal};
 use super::view::{Resource, View};
 use super::xml::{CALDAV, CALENDARSERVER, DAV, Element, Name, Xml};
+use crate::resources::name_with_office;
 
 /// Most properties that lead to further resources, one after another.
 const EXPAND_DEPTH_MAX: usize = 4;
@@ -111,7 +112,7 @@ fn searched(view: &View<'_>, of: &Resource, name: &Name) -> Vec<String> {
     let addresses = || view.addresses_of(of).unwrap_or_default();
     match (name.local.as_str(), &of.target) {
         ("displayname", Target::Principal(name)) => vec![name.clone()],
-        ("displayname", _) => Vec::from_iter(of.bookable().map(|it| it.description.name.clone())),
+        ("displayname", _) => Vec::from_iter(of.bookable().map(name_with_office)),
         ("calendar-user-type", _) => Vec::from_iter(view.value(of, name)),
         ("email-address-set", _) => addresses(),
         _ => addresses().iter().map(|address| format!("mailto:{address}")).collect(),

@@ -18,6 +18,7 @@ use super::token::Token;
 use super::view::{Resource, View, What};
 use super::xml::{APPLE, CALDAV, CALENDARSERVER, DAV, Name, Xml, checked, is_name};
 use crate::listing::text;
+use crate::resources::name_with_office;
 
 /// The member of a calendar's Group with properties that mean nothing here.
 pub(crate) const DEAD: &str = "fasti:properties";
@@ -155,7 +156,7 @@ impl View<'_> {
                 Target::Calendar(id) => {
                     xml.say(fasti_core::names::calendar_title(id, of.calendar()?));
                 }
-                Target::Bookable(_) => xml.say(&of.bookable()?.description.name),
+                Target::Bookable(_) => xml.say(&name_with_office(of.bookable()?)),
                 Target::Home => xml.say("Calendars"),
                 Target::Object(..) => xml.say(of.event()?.member("title")?),
                 _ => return None,

@@ -136,7 +136,7 @@ pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check
 pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
     const ID: &str = "integrations";
     const REMEDY: &str = "Run `fasti subscription show NAME` for the error. After fixing it, run `fasti subscription resume NAME`, \
-                          and `fasti subscription replay NAME` for dead deliveries.";
+                          `fasti subscription test NAME`, and `fasti subscription replay NAME` for dead deliveries.";
     let (mut problems, mut is_error) = (Vec::new(), false);
     for (system, read_error) in subscriptions {
         let (problem, is_failure) = match system.state {

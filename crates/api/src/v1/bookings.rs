@@ -3,7 +3,7 @@
 use axum::Json;
 use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
-    Free, FreeView, NewResource, Object, Once, Outcome, ResourceEdit, ResourceView, Resources,
+    Free, FreeView, NewResource, Object, Once, Outcome, OwnKeys, ResourceEdit, ResourceView,
 };
 use fasti_core::query::{ListBookings, Page};
 use fasti_core::resource::{BUFFER_MAX, CAPACITY_MAX, Description, ResourceKind, Terms};
@@ -18,6 +18,7 @@ use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::{Problem, invalid};
 use crate::http::response::{Created, Rendered};
+use crate::resources::Listed;
 use crate::state::AppState;
 use crate::v1::effects::Mode;
 use crate::v1::events::random_uid;
@@ -152,6 +153,8 @@ pub(crate) struct ResourcesQuery {
 pub(crate) struct Resource {
     #[serde(flatten)]
     resource: ResourceView,
+    /// Whether this office owns it.
+    local: bool,
     /// Its free times, if a range was requested.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<FreeView>")]
@@ -160,6 +163,7 @@ pub(crate) struct Resource {
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct ResourceList {
+    /// This office's first, and then by owner and name.
     resources: Vec<Resource>,
     #[serde(flatten)]
     next: Next,
@@ -213,8 +217,8 @@ pub(crate) async fn resources(
         _ => return Err(Problem::malformed("from and to must be used together")),
     };
     let mut resources = Vec::new();
-    let page = app.handle.list(Resources, paging.range()?).await?;
-    for resource in page.items {
+    let (page, next) = paging.page(crate::resources::all(&app.handle).await?, Listed::key)?;
+    for Listed { view: resource, is_local } in page {
         let free = match range {
             None => None,
             Some((from, to)) => {
@@ -222,9 +226,9 @@ pub(crate) async fn resources(
                 Some(app.handle.ask(Free { resource, from, to }).await?.1)
             }
         };
-        resources.push(Resource { resource, free });
+        resources.push(Resource { resource, local: is_local, free });
     }
-    Ok(Json(ResourceList { resources, next: Next::after_key(page.next) }))
+    Ok(Json(ResourceList { resources, next }))
 }
 
 pub(crate) const ADD: Doc = Doc::new("addResource", "Add a resource").errors(&[404]);
@@ -243,8 +247,13 @@ pub(crate) async fn add(
         description: Description { name: wanted.name, kind, terms },
         owner: owner(wanted.owner)?,
     };
+    let own = app.handle.ask(OwnKeys).await?;
     let resource = app.handle.ask(Once { key, request: new }).await?;
-    Ok(Created(Json(Resource { resource, free: None })))
+    Ok(Created(Json(Resource {
+        local: own.contains(&resource.owner.office),
+        resource,
+        free: None,
+    })))
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editResource", "Edit or transfer a resource")
@@ -267,8 +276,9 @@ pub(crate) async fn edit(
         after: wanted.after_s,
         owner: owner(wanted.owner)?,
     };
+    let own = app.handle.ask(OwnKeys).await?;
     let resource = app.handle.ask(EditResource { resource, edit }).await?;
-    Ok(Json(Resource { resource, free: None }))
+    Ok(Json(Resource { local: own.contains(&resource.owner.office), resource, free: None }))
 }
 
 /// A moment: seconds since 1970.

@@ -7,16 +7,20 @@ mod preview;
 pub(super) mod redact;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    self, EditSubscription, Once, Replay, Replayed, SubscriptionView, Subscriptions, Unsubscribe,
+    self, EditSubscription, Once, Replay, Replayed, SaveTestResult, SubscriptionView,
+    Subscriptions, Unsubscribe,
 };
 use fasti_core::ids::ResourceId;
 use fasti_core::outbox::{
-    Direction, Filter, Format, NewSubscription, Secret, Start, SubscriptionEdit, Target,
+    self, Direction, Filter, Format, NewSubscription, Secret, Start, SubscriptionEdit, SystemState,
+    Target,
 };
+use fasti_core::query::Reader;
 use fasti_core::{CommandError, OfficeId};
 use fasti_webhook::Secret as Key;
 use jiff::Timestamp;
@@ -119,6 +123,9 @@ pub(crate) struct Subscription {
     /// Null for targets other than webhooks and feeds.
     kind: Option<Kind>,
     direction: Direction,
+    /// Whether its last test or check failed, and nothing has succeeded since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    test_failed: bool,
     /// The signing secret. Returned only on creation and rotation.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
@@ -192,7 +199,10 @@ pub(crate) const LIST: Doc = Doc::new("listSubscriptions", "List this node's sub
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<SubscriptionList>, Problem> {
     let page = app.handle.list(Subscriptions, paging.range()?).await?;
-    let subscriptions = page.items.into_iter().map(|view| shown(&app, view)).collect();
+    let mut subscriptions = Vec::new();
+    for view in page.items {
+        subscriptions.push(shown(&app, view).await?);
+    }
     Ok(Json(SubscriptionList { subscriptions, next: Next::after_key(page.next) }))
 }
 
@@ -203,7 +213,11 @@ pub(super) async fn find(app: &AppState, system: String) -> Result<SubscriptionV
 }
 
 /// With how it is reached, which the core doesn't look at.
-fn shown(app: &AppState, mut view: SubscriptionView) -> Subscription {
+async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscription, Problem> {
+    let id = view.id;
+    let read =
+        move |reader: Reader<'_>| Ok::<_, Problem>(outbox::has_failed_test(reader.disk(), id)?);
+    let test_failed = view.state != SystemState::Active && app.handle.read(read).await?;
     let target = Target { url: view.url.clone(), options: view.options.clone() };
     let targets = &app.handle.services().targets;
     view.problem = view.problem.or_else(|| targets.read_problem(view.id));
@@ -211,8 +225,9 @@ fn shown(app: &AppState, mut view: SubscriptionView) -> Subscription {
         view.url = redact::url(&view.url);
         view.problem = view.problem.as_deref().map(redact::problem);
     }
-    Subscription {
+    Ok(Subscription {
         view,
+        test_failed,
         options: targets.describe(&target),
         format: target.format(),
         kind: Kind::of(&target),
@@ -220,7 +235,7 @@ fn shown(app: &AppState, mut view: SubscriptionView) -> Subscription {
         secret: None,
         old_secret_until: None,
         warnings: Vec::new(),
-    }
+    })
 }
 
 pub(crate) const READ: Doc =
@@ -228,7 +243,7 @@ pub(crate) const READ: Doc =
 
 pub(crate) async fn read(app: AppState, Id(system): Id) -> Result<Json<Subscription>, Problem> {
     let view = find(&app, system).await?;
-    Ok(Json(shown(&app, view)))
+    Ok(Json(shown(&app, view).await?))
 }
 
 pub(crate) const ADD: Doc = Doc::new("subscribe", "Subscribe an external system").details(
@@ -250,7 +265,7 @@ pub(crate) async fn add(
     ownership::check(&app, &stored.target)?;
     app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
-    Ok((done, Created(Json(Subscription { secret: text, warnings, ..shown(&app, view) }))))
+    Ok((done, Created(Json(Subscription { secret: text, warnings, ..shown(&app, view).await? }))))
 }
 
 async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription, Problem> {
@@ -514,7 +529,7 @@ pub(crate) async fn edit(
     if sets_target {
         app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     }
-    Ok((done, Json(Subscription { warnings, ..shown(&app, view) })))
+    Ok((done, Json(Subscription { warnings, ..shown(&app, view).await? })))
 }
 
 pub(crate) const REMOVE: Doc =
@@ -542,7 +557,7 @@ pub(crate) async fn rotate(app: AppState, Id(system): Id) -> Result<Json<Subscri
     Ok(Json(Subscription {
         secret: Some(text),
         old_secret_until: Some(until),
-        ..shown(&app, view)
+        ..shown(&app, view).await?
     }))
 }
 
@@ -560,16 +575,25 @@ pub(crate) struct TestResult {
 }
 
 pub(crate) const TEST: Doc = Doc::new("testSubscription", "Send a test message")
-    .details("The message has the type `fasti_test`.")
+    .details("The message has the type `fasti_test`. A failure makes the subscription `failing` until a test or a delivery succeeds.")
     .path(NAME)
     .errors(&[404]);
 
 pub(crate) async fn test(app: AppState, Id(system): Id) -> Result<Json<TestResult>, Problem> {
     let system = ownership::managed(&app, system).await?;
     let subscription = app.handle.ask(command::Target { system }).await?;
-    let result = app.handle.services().targets.test(subscription).await;
+    let result = app.handle.services().targets.test(Arc::clone(&subscription)).await;
     let problem = result.as_ref().err().map(ToString::to_string);
+    save_result(&app, &subscription, problem.clone()).await;
     Ok(Json(TestResult { delivered: result.is_ok(), answer: result.ok(), problem }))
+}
+
+/// The caller gets the result even if the node cannot store it, as with a full disk.
+async fn save_result(app: &AppState, tested: &outbox::Subscription, problem: Option<String>) {
+    let result = SaveTestResult { subscription: tested.id, target: tested.target.clone(), problem };
+    if let Err(error) = app.handle.ask(result).await {
+        tracing::warn!(%error, "the result of a subscription's test was not stored");
+    }
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -595,8 +619,11 @@ pub(crate) const CHECK: Doc =
 pub(crate) async fn check(app: AppState, Id(system): Id) -> Result<Json<CheckResult>, Problem> {
     let system = ownership::managed(&app, system).await?;
     let subscription = app.handle.ask(command::Target { system }).await?;
-    let steps = app.handle.services().targets.check(subscription).await;
-    let passed = steps.iter().all(|(_, result)| result.is_ok());
+    let steps = app.handle.services().targets.check(Arc::clone(&subscription)).await;
+    let failure =
+        steps.iter().find_map(|(_, result)| result.as_ref().err()).map(ToString::to_string);
+    let passed = failure.is_none();
+    save_result(&app, &subscription, failure).await;
     let steps = steps.into_iter().map(|(step, result)| CheckStep {
         step,
         problem: result.err().map(|error| error.to_string()),

@@ -467,6 +467,10 @@ impl Dispatcher<'_> {
                 self.outbox.save_mail_receipt(request.subscription, &request.uid, &request.receipt);
                 Ok(())
             }),
+            Command::SaveTestResult(result) => result.reply(|result| {
+                self.outbox.save_test_result(result);
+                Ok(())
+            }),
             Command::SaveRefreshToken(request) => request.reply(|request| {
                 self.outbox.save_refresh_token(&request.configured, &request.latest);
                 Ok(())

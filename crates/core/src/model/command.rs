@@ -27,6 +27,7 @@ pub use self::slices::{
     BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
     ScanConflicts, SelectConflicts,
 };
+pub use crate::model::SaveTestResult;
 pub use crate::model::bookings::RoomClashes;
 pub use crate::model::collisions::{Collision, CollisionKind, CollisionQuery, PendingCollisions};
 use crate::model::evidence::Evidence;
@@ -197,7 +198,7 @@ commands! {
     /// It is as wanted.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
-        SaveMailReceipt, SaveSyncToken, Unsubscribe, CheckCalendarHold, CheckAdmission;
+        SaveMailReceipt, SaveSyncToken, SaveTestResult, Unsubscribe, CheckCalendarHold, CheckAdmission;
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.

@@ -51,6 +51,15 @@ requests! {
         /// Its latest successor.
         latest: systems::Secret,
     } for Anyone;
+    /// Store the result of a subscription's test.
+    SaveTestResult {
+        /// The subscription.
+        subscription: systems::SubscriptionId,
+        /// The target that was tested.
+        target: systems::Target,
+        /// The error. `None` if the test passed.
+        problem: Option<String>,
+    } for Anyone;
     /// Apply an edit from an external system.
     ImportEdit(ImportEdit) for Office;
     /// How far a policy has come.
@@ -114,7 +123,7 @@ pub struct SubscriptionView {
     pub filter: Filter,
     /// The target's health.
     pub state: SystemState,
-    /// The last error. A success clears it.
+    /// The last error of a delivery or a test. A success clears it.
     pub problem: Option<String>,
     /// The number of deliveries that are queued or being retried.
     pub pending: u64,

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use fasti_base::disk::Table;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::time::{MILLISECOND, Now};
-use fasti_policy::PolicyKind;
 use fasti_policy::write_back::{Base, Salt};
+use fasti_policy::{PolicyKind, parts};
 use fasti_replication::replica::Replica;
 
 use super::row::{Row, key};
@@ -116,6 +116,9 @@ impl Outbox {
                 self.renew(id, &uid, now);
             }
         }
+        if target != before.target {
+            self.set_failed_test(id, None);
+        }
         self.change(id, |it| {
             (it.name, it.target, it.filter) = (name, target, filter);
             if let Some(paused) = edit.paused {
@@ -195,6 +198,7 @@ impl Outbox {
             let facts = current.facts(subscription.as_ref().into());
             (!subscription.filter.approved || facts.approved || facts.gone)
                 && !calendars.projection().is_draft(uid)
+                && !parts::is_sign_off(uid)
                 && !current.is_unadopted(subscription.as_ref().into())
         };
         let Some(current) = self.as_told(cx, &[uid.to_owned()].into()).find(is_allowed) else {
@@ -425,6 +429,7 @@ fn view(line: &Line) -> SubscriptionView {
         &*line.subscription;
     let problem = match pause {
         Some(Pause::Gone(reason)) => reason.clone(),
+        _ if line.problem.is_empty() => line.failed_test.clone().unwrap_or_default(),
         _ => line.problem.clone(),
     };
     SubscriptionView {

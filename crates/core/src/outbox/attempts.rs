@@ -179,6 +179,9 @@ impl Outbox {
             Outcome::Confirmed { receipt, .. } | Outcome::Skipped { receipt } => {
                 line.breaker.succeeded();
                 line.problem.clear();
+                if confirmed.is_some() {
+                    self.set_failed_test(id, None);
+                }
                 Row::update(&mut self.pages, id, &uid, |row| {
                     row.cursor = cursor.or(row.cursor);
                     row.mailing.complete(version);
@@ -236,7 +239,7 @@ fn gives_up(owed: &Owed, now: Now) -> bool {
     now.wall.saturating_sub(owed.since) >= GIVE_UP_AFTER
 }
 
-fn shortened(mut text: String) -> String {
+pub(super) fn shortened(mut text: String) -> String {
     text.truncate(text.floor_char_boundary(PROBLEM_BYTES_MAX));
     text
 }

@@ -57,6 +57,8 @@ pub(super) struct Line {
     pub(super) rests_until: Instant,
     /// What went wrong last, until something goes well.
     pub(super) problem: String,
+    /// See [`super::progress::FAILED_TEST`].
+    pub(super) failed_test: Option<String>,
     /// Since the node started: attempts that were confirmed, and that failed.
     pub(super) confirmed: u64,
     pub(super) failed: u64,
@@ -73,6 +75,7 @@ impl Line {
             breaker: Breaker::default(),
             rests_until: Instant::default(),
             problem: String::new(),
+            failed_test: None,
             confirmed: 0,
             failed: 0,
         }

@@ -25,6 +25,8 @@ pub(super) const FILTERED_SINCE: Progress<i64> = Progress("s", PhantomData);
 pub(super) const RECEIPTS_SINCE: Progress<i64> = Progress("t", PhantomData);
 /// The range of entries that the node fetched after a restore. The end is [`Index::MAX`] until it has caught up.
 pub(super) const CATCH_UP: Progress<(Index, Index)> = Progress("u", PhantomData);
+/// The error of the last test, until the system is shown to work.
+pub(super) const FAILED_TEST: Progress<String> = Progress("f", PhantomData);
 /// See [`sync_token`].
 pub(super) const SYNC_TOKEN: Progress<String> = Progress("k", PhantomData);
 

@@ -13,11 +13,13 @@ use crate::model::systems::{Agreed, SubscriptionId};
 
 impl Outbox {
     pub(crate) fn imported(&mut self, edit: ImportEdit, heads: Vec<EntryHash>) {
+        self.note_read(edit.subscription);
         let agreed = Agreed { heads, receipt: edit.receipt };
         self.agree(edit.subscription, &edit.uid, &agreed, Origin::Original);
     }
 
     pub(crate) fn save_sync_token(&mut self, id: SubscriptionId, token: String) {
+        self.note_read(id);
         if self.lines.contains_key(&id) {
             super::progress::SYNC_TOKEN.set(&mut self.pages, id, &token);
         }

@@ -20,7 +20,7 @@ impl Line {
         match self.subscription.pause {
             Some(Pause::Asked) => SystemState::Paused,
             Some(Pause::Gone(_)) => SystemState::Gone,
-            None if self.breaker.is_open() => SystemState::Failing,
+            None if self.breaker.is_open() || self.failed_test.is_some() => SystemState::Failing,
             None => SystemState::Active,
         }
     }

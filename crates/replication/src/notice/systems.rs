@@ -77,7 +77,7 @@ impl Filter {
 pub enum SystemState {
     /// Deliveries are being sent.
     Active,
-    /// Every attempt fails.
+    /// Every attempt fails, or the last test failed.
     Failing,
     /// An operator paused delivery.
     Paused,

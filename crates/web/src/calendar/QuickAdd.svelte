@@ -5,6 +5,7 @@
   import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
+  import { roomLabel } from '../lib/rooms';
   import { t } from '../lib/texts';
   import { atDay, localNow, readersZone } from '../lib/time';
   import type { Resource } from '../lib/types';
@@ -40,7 +41,7 @@
   const truth = (it: Resource) => (it.free && form ? truthOf(it, bookings.value ?? [], spanOf(form), undefined) : null);
   const room = $derived(
     said?.anyRoom
-      ? (rooms.value ?? []).find((it) => it.kind === 'room' && truth(it)?.isFree)
+      ? (rooms.value ?? []).find((it) => it.local && it.kind === 'room' && truth(it)?.isFree)
       : (rooms.value ?? directory.rooms).find((it) => it.id === said?.room),
   );
 
@@ -57,7 +58,7 @@
       repeat.frequency === 'never' || repeat.frequency === 'other' ? ''
       : repeat.interval > 1 ? `${t.event.every} ${repeat.interval} ${t.event.units[repeat.frequency]}` : t.event[repeat.frequency];
     const free = room && truth(room);
-    const where = room ? `${room.name}${free ? `: ${free.text}` : ''}` : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
+    const where = room ? `${roomLabel(room)}${free ? `: ${free.text}` : ''}` : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
     const when = describeTimes(inZone(form, readersZone, form.zone)) + (said.zone ? ` ${zoneName(said.zone)}` : '');
     const days = repeat.nth ? describeNth(repeat.nth, repeat.days[0]!) : repeat.days.map(weekdayName).join(', ');
     return [form.title, when, often, days, repeat.until && `${t.event.until} ${atDay(repeat.until)}`, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');

@@ -4,6 +4,7 @@
   import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
+  import { roomLabel } from '../lib/rooms';
   import { t } from '../lib/texts';
   import { atDay, atHour, dayAfter, isDay, localAt, readersZone, rezoned, unwall, wall } from '../lib/time';
   import type { Booking, CalendarEvent, Resource } from '../lib/types';
@@ -11,6 +12,7 @@
   import { around, clashesOf, gapsOf, rangeOf, truthOf } from './free';
   import type { Span } from './moving';
   import { daysOfSeries } from './recurrence';
+  import RoomOptions from './RoomOptions.svelte';
 
   interface Props {
     room: string;
@@ -31,12 +33,9 @@
   const range = $derived(span && around(span));
   const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
   const bookings = readBookings(() => range);
-  const choices = $derived(
-    (rooms.value ?? directory.rooms)
-      .map((it) => ({ it, truth: span && rooms.value ? truthOf(it, bookings.value ?? [], span, uid) : null }))
-      .sort((a, b) => Number(b.truth?.isFree ?? 0) - Number(a.truth?.isFree ?? 0) || a.it.name.localeCompare(b.it.name)),
-  );
-  const chosen = $derived(choices.find(({ it }) => it.id === room));
+  const choices = $derived(rooms.value ?? directory.rooms);
+  const truths = $derived(Object.fromEntries(span ? (rooms.value ?? []).map((it) => [it.id, truthOf(it, bookings.value ?? [], span, uid)]) : []));
+  const chosen = $derived(choices.filter((it) => it.id === room).map((it) => ({ name: roomLabel(it), truth: truths[it.id] }))[0]);
 
   /** The node lists a room's free times for a year at most. */
   const CHECKED_DAYS = 360;
@@ -62,19 +61,18 @@
 <div class="pair">
   <label for="{id}-room">{t.event.room}</label>
   <select id="{id}-room" bind:value={room}>
-    <option value="">{t.event.noRoom}</option>
-    {#each choices as { it, truth } (it.id)}<option value={it.id}>{it.name}{truth && it.id !== room ? ` — ${truth.text}` : ''}</option>{/each}
+    <RoomOptions rooms={choices} chosen={room} {truths} />
   </select>
 </div>
 {#if chosen?.truth && !chosen.truth.isFree}
   {@const next = chosen.truth.next}
   <p class="note warn" role="status">
-    {chosen.it.name}: {chosen.truth.taken}
+    {chosen.name}: {chosen.truth.taken}
     {#if next && pick}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(next.slice(0, 10) === span?.start.slice(0, 10) ? atHour(next) : `${atDay(next)} ${atHour(next)}`)}</button>{/if}
   </p>
 {/if}
 {#if chosen && clashes.length > 0}
-  <p class="note warn" role="status">{t.review.clashes(chosen.it.name, clashes.slice(0, LISTED_MAX).join('; ') + (clashes.length > LISTED_MAX ? ` (${t.calendar.more(clashes.length - LISTED_MAX)})` : ''))}</p>
+  <p class="note warn" role="status">{t.review.clashes(chosen.name, clashes.slice(0, LISTED_MAX).join('; ') + (clashes.length > LISTED_MAX ? ` (${t.calendar.more(clashes.length - LISTED_MAX)})` : ''))}</p>
 {:else if chosen?.truth?.isFree || isOne}
   <p class="below quiet">{[chosen?.truth?.isFree && chosen.truth.text, series?.repeat.frequency === 'other' && t.review.onlyThisDate, isOne && t.event.roomOfOne].filter(Boolean).join(' · ')}</p>
 {/if}

@@ -5,6 +5,7 @@
   import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
+  import { byOffice, roomLabel } from '../lib/rooms';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
@@ -67,18 +68,17 @@
     }),
   );
   const common = $derived(people.length > 0 && !schedules.value ? [] : gapsBetween(ofPeople.flatMap(({ taken }) => taken).sort((a, b) => a.start.localeCompare(b.start)), from, to));
-  const ofRooms = $derived(
-    (rooms.value ?? []).map((room): Lane => {
-      const taken = (bookings.value ?? []).filter((it) => it.resource === room.id && (it.state === 'settled' || it.state === 'tentative'));
-      return {
-        id: room.id,
-        name: room.name,
-        gaps: both(gapsOf(room), common),
-        describe: (from, to) => t.rooms.free(room.name, from, to),
-        taken: taken.map((it) => ({ title: `${it.title} · ${it.name}`, start: localAt(it.start), end: localAt(it.end), booking: it, isTentative: it.state === 'tentative' })),
-      };
-    }),
-  );
+  function laneOf(room: Resource): Lane {
+    const taken = (bookings.value ?? []).filter((it) => it.resource === room.id && (it.state === 'settled' || it.state === 'tentative'));
+    return {
+      id: room.id,
+      name: room.name,
+      gaps: both(gapsOf(room), common),
+      describe: (from, to) => t.rooms.free(roomLabel(room), from, to),
+      taken: taken.map((it) => ({ title: `${it.title} · ${it.name}`, start: localAt(it.start), end: localAt(it.end), booking: it, isTentative: it.state === 'tentative' })),
+    };
+  }
+  const ofRooms = $derived(byOffice(rooms.value ?? []).map((group) => ({ ...group, lanes: group.rooms.map(laneOf) })));
   const wanted = $derived((rooms.value ?? []).find((it) => it.id === room));
   const ofOffices = $derived(
     (agenda.value ? directory.offices : []).map((office): Lane => {
@@ -88,7 +88,7 @@
     }),
   );
   const together: Lane[] = $derived(ofPeople.length > 0 ? [{ id: null, name: t.meeting.everyone, gaps: wanted ? both(common, gapsOf(wanted)) : common, taken: [], describe: t.meeting.allFree }] : []);
-  const bookable = $derived([...together, ...ofRooms, ...ofOffices]);
+  const bookable = $derived([...together, ...ofRooms.flatMap(({ lanes }) => lanes), ...ofOffices]);
 
   const begin = $derived(wall(day) + FIRST * HOUR);
   const end = $derived(wall(day) + LAST * HOUR);
@@ -132,9 +132,13 @@
 {#if rooms.value?.length === 0 && open}<p class="empty">{t.rooms.none}</p>{/if}
 <div class="rooms" hidden={bookable.length === 0} {@attach scrolls}>
   <div class="line head" aria-hidden="true"><span></span><div class="track">{#each hours as hour (hour)}<span style={place(wall(day) + hour * HOUR, wall(day) + (hour + 1) * HOUR)}>{hourName(hour)}</span>{/each}</div></div>
-  {@render lines([...ofPeople, ...together, ...ofRooms])}
+  {@render lines([...ofPeople, ...together])}
+  {#each ofRooms as { id, office, lanes } (id)}
+    <p class="line office"><span class="name">{t.rooms.at(office)}</span></p>
+    {@render lines(lanes)}
+  {/each}
   {#if ofOffices.length > 0}
-    <p class="line quiet">{wanted ? t.rooms.officesAnd(wanted.name) : t.rooms.offices}</p>
+    <p class="line quiet">{wanted ? t.rooms.officesAnd(roomLabel(wanted)) : t.rooms.offices}</p>
     {@render lines(ofOffices)}
   {/if}
 </div>

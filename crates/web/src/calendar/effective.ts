@@ -22,6 +22,9 @@ export const isPart = (uid: string): boolean => uid.startsWith(PART_PREFIX);
 
 export const isPolicyMeeting = (uid: string): boolean => isPart(uid) && uid.includes('-meeting');
 
+/** Whether a UID belongs to one of this office's sign-off requests. The web calendar shows those as flags, not as events. */
+export const isSignOff = (uid: string): boolean => isPart(uid) && uid.includes('-sign-off-');
+
 /** The ID of the policy that sets a meeting or deadline. */
 export const parentOf = (event: CalendarEvent): string | undefined => event['fasti:partOf']?.policy;
 

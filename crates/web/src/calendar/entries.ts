@@ -7,7 +7,7 @@ import { t } from '../lib/texts';
 import { DAY, atDay, atHour, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
 import { ownResponse, type Response } from './attendees';
-import { contentOf, isPart, isPolicy, isPolicyMeeting, labelOf, roomLabelOn } from './effective';
+import { contentOf, isPart, isPolicy, isPolicyMeeting, isSignOff, labelOf, roomLabelOn } from './effective';
 import { isWholeDays, type Span } from './moving';
 import { isSeries } from './recurrence';
 
@@ -73,7 +73,12 @@ export const marksOf = (entry: Entry) => [...collisionsOf(entry), isRecurring(en
 
 /** Its rooms, and whether it has them. */
 export const whereOf = ({ bookings }: Pick<Entry, 'bookings'>): string =>
-  bookings.map(({ state, resource_name: room }) => (state === 'displaced' ? t.event.roomTaken(room) : state === 'tentative' ? t.event.roomAsked(room) : room)).join(', ');
+  bookings
+    .map(({ state, resource, resource_name }) => {
+      const room = directory.roomName(resource) || resource_name;
+      return state === 'displaced' ? t.event.roomTaken(room) : state === 'tentative' ? t.event.roomAsked(room) : room;
+    })
+    .join(', ');
 
 /** All that its place, colour and marks say, in words. */
 export function told(it: Entry): string {
@@ -114,7 +119,7 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[]): SavedEntry
     if (others) others.push(booking);
     else bookings.set(key, [booking]);
   }
-  return occurrences.filter((it) => !isPolicySpan(it.master)).map((occurrence) => {
+  return occurrences.filter((it) => !isPolicySpan(it.master) && !isSignOff(it.uid)).map((occurrence) => {
     const { event } = occurrence;
     const id = idOf(occurrence);
     const booked = bookings.get(id) ?? [];

@@ -55,7 +55,7 @@ export interface Understood {
   zone?: string;
   repeat?: Partial<Form['repeat']>;
   room?: string;
-  /** Whichever is free. */
+  /** Whichever of this office's rooms is free. */
   anyRoom?: boolean;
   calendar?: string;
 }

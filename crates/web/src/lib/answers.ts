@@ -3775,6 +3775,8 @@ export interface components {
             owner: components["schemas"]["Owner"];
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
+            /** @description Whether this office owns it. */
+            local: boolean;
             /** @description Its free times, if a range was requested. */
             free?: components["schemas"]["Free"][];
         };
@@ -3789,6 +3791,7 @@ export interface components {
         ResourceKind: "room" | "person" | "vehicle";
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         ResourceList: {
+            /** @description This office's first, and then by owner and name. */
             resources: components["schemas"]["Resource"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
@@ -4193,7 +4196,7 @@ export interface components {
             room: components["schemas"]["Id"] | null;
             /** @description The target's health. */
             state: components["schemas"]["SystemState"];
-            /** @description The last error. A success clears it. */
+            /** @description The last error of a delivery or a test. A success clears it. */
             problem: string | null;
             /**
              * Format: int64
@@ -4233,6 +4236,8 @@ export interface components {
             /** @description Null for targets other than webhooks and feeds. */
             kind: components["schemas"]["SubscriptionKind"] | null;
             direction: components["schemas"]["Direction"];
+            /** @description Whether its last test or check failed, and nothing has succeeded since. */
+            test_failed?: boolean;
             /** @description The signing secret. Returned only on creation and rotation. */
             secret?: string;
             /**
@@ -4321,7 +4326,7 @@ export interface components {
          * @description The health of an external system.
          *
          *     - `active`: Deliveries are being sent.
-         *     - `failing`: Every attempt fails.
+         *     - `failing`: Every attempt fails, or the last test failed.
          *     - `paused`: An operator paused delivery.
          *     - `gone`: The system reported that it no longer exists.
          * @enum {string}

@@ -3,6 +3,7 @@
 import type { Me } from './answers';
 import { palette } from './colours';
 import { reading, type Read } from './read.svelte';
+import { roomLabel } from './rooms';
 import { login } from './session.svelte';
 import { t } from './texts';
 import type { CalendarInfo, Resource, Status } from './types';
@@ -51,7 +52,8 @@ class Directory {
 
   colourOf = $derived(palette(this.calendars));
   calendarName = (id: string) => this.calendars.find((it) => it.id === id)?.title ?? (id === POLICIES ? t.policies.title : id);
-  roomName = (id: string) => this.rooms.find((it) => it.id === id)?.name ?? '';
+  #roomNames = $derived.by(() => new Map(this.rooms.map((room) => [room.id, roomLabel(room)])));
+  roomName = (id: string) => this.#roomNames.get(id) ?? '';
   officeName = (id: string | undefined) => this.offices.find((it) => it.office === id)?.name ?? '';
 }
 

@@ -1,6 +1,7 @@
 <!-- Edits a policy's recurring meeting, and previews the wording that approvers will read. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import RoomOptions from '../calendar/RoomOptions.svelte';
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
   import { atWall, firstDayOfWeek, isDay, readersZone } from '../lib/time';
@@ -69,8 +70,7 @@
         <div class="wide">
           <label for="{id}-room">{t.event.room}</label>
           <select id="{id}-room" bind:value={meeting.room}>
-            <option value="">{t.event.noRoom}</option>
-            {#each directory.rooms as room (room.id)}<option value={room.id}>{room.name}</option>{/each}
+            <RoomOptions rooms={directory.rooms} chosen={meeting.room} />
           </select>
         </div>
       {/if}

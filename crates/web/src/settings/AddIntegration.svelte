@@ -1,7 +1,7 @@
 <!-- Guided setup of an integration: choose a service, follow its steps, preview the first sync, and connect. -->
 <script lang="ts">
   import type { SyncPreview } from '../lib/answers';
-  import { ask, explain, post, segment } from '../lib/api';
+  import { ask, explain, post } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { t } from './texts';
@@ -19,11 +19,16 @@
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
   let added = $state.raw<Subscription | null>(null);
-  let testResult = $state('');
+  /** Null once a later test has outdated it. */
+  let testResult = $state<string | null>('');
   /** A preview counts only for the request that it was made for. */
   let previewed = $state.raw<{ request: string; plan: SyncPreview } | null>(null);
   const plan = $derived(service && previewed?.request === JSON.stringify(requestOf(service, setup)) ? previewed.plan : null);
   const needsPreview = $derived(service !== null && isSynced(service) && !plan);
+
+  export function noteTest(subscription: string) {
+    if (added?.id === subscription) testResult = null;
+  }
 
   function choose(chosen: Service) {
     [service, problem, added] = [chosen, null, null];
@@ -47,7 +52,7 @@
         return;
       }
       const created = await post<Subscription>('/v1/subscriptions', request);
-      const path = `/v1/subscriptions/${segment(created.name)}`;
+      const path = `/v1/subscriptions/${created.id}`;
       added = { ...created, secret: service === 'webhook' ? created.secret : undefined };
       [service, setup, previewed, testResult] = [null, emptySetup(), null, ''];
       // Removing a calendar or a feed would not undo what it has synced.
@@ -153,7 +158,7 @@
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 <div role="status">
   {#if added}
-    <p>{testResult || t.setup.connecting}</p>
+    {#if testResult !== null}<p>{testResult || t.setup.connecting}</p>{/if}
     {#if added.secret}<p>{t.systems.signed}</p><ToCopy name={t.systems.secret} text={added.secret} />{/if}
   {/if}
 </div>

@@ -8,6 +8,7 @@
   import { t } from './texts';
   import ToCopy from '../lib/ToCopy.svelte';
   import DeviceSetup from './DeviceSetup.svelte';
+  import FeedLink from './FeedLink.svelte';
   import { confirmRemoval } from './removal';
 
   type Password = { id: string; label: string; added: number };
@@ -117,6 +118,7 @@
 {#if me}
   <p><label><input type="checkbox" checked={me.sync_only_mine} onchange={({ currentTarget }) => syncOnlyMine(currentTarget)} /> {t.apps.onlyMine}</label></p>
 {/if}
+{#if login.isUser || login.isOperator}<FeedLink />{/if}
 {#if hidden.length > 0}
   <section class="card" aria-labelledby="hidden-title">
     <h2 id="hidden-title">{t.apps.hidden}</h2>

@@ -10,6 +10,7 @@
   import type { Status, Subscription } from '../lib/types';
   import AddIntegration from './AddIntegration.svelte';
   import Attempts from './Attempts.svelte';
+  import EditIntegration from './EditIntegration.svelte';
   import Owed from './Owed.svelte';
   import Replay from './Replay.svelte';
   import { confirmRemoval } from './removal';
@@ -26,6 +27,8 @@
   const elsewhere = $derived((status.value?.systems ?? []).filter((it) => it.office !== status.value?.office));
 
   let isAdding = $state(false);
+  let adding = $state<ReturnType<typeof AddIntegration>>();
+  let edited = $state.raw<Subscription | null>(null);
   let replayed = $state<Subscription | null>(null);
 
   /** Does something to a system, and says what became of it. */
@@ -52,13 +55,14 @@
   const test = (system: Subscription) =>
     act(async () => {
       const { problem } = await post<{ problem?: string }>(`${to(system)}/test`);
+      adding?.noteTest(system.id);
       if (problem) throw new Error(`${system.name}: ${problem}`);
     }, t.systems.answered(system.name));
 
   const remove = (system: Subscription) => confirmRemoval(system.name, to(system));
 
-  const waiting = ({ pending, dead }: { pending: number; dead: number }) =>
-    [pending > 0 ? t.systems.pending(pending) : '', dead > 0 ? t.systems.dead(dead) : ''].filter((it) => it !== '').join(', ') || t.systems.settled;
+  const waiting = ({ state, pending, dead }: Pick<Subscription, 'state' | 'pending' | 'dead'>) =>
+    [pending > 0 ? t.systems.pending(pending) : '', dead > 0 ? t.systems.dead(dead) : ''].filter((it) => it !== '').join(', ') || (state === 'failing' ? t.systems.noneQueued : t.systems.settled);
 </script>
 
 <header class="bar">
@@ -67,7 +71,7 @@
 </header>
 <!-- No dialog: a click beside it would take the secret, which is not shown again. -->
 {#if isAdding}
-  <section class="card" aria-label={t.systems.add}><AddIntegration /></section>
+  <section class="card" aria-label={t.systems.add}><AddIntegration bind:this={adding} /></section>
 {/if}
 {#if systems.problem}<p class="problem" role="alert">{systems.problem}</p>{/if}
 {#if systems.value?.length === 0}<p class="empty">{t.systems.none}</p>{/if}
@@ -75,8 +79,8 @@
   <article class="card" aria-labelledby={system.id}>
     <header class="bar">
       <h2 id={system.id}>{system.name}</h2>
-      <State state={system.state} />
-      {#if login.isOperator && (system.state !== 'active' || system.pending > 0)}
+      <State state={system.test_failed && !isOff(system) ? 'testFailed' : system.state} />
+      {#if login.isOperator && (isOff(system) || system.pending > 0 || (system.state === 'failing' && !system.test_failed))}
         <button type="button" class="primary" onclick={() => resume(system)}>{isOff(system) ? t.systems.resume : t.needs.deliver}</button>
       {/if}
     </header>
@@ -84,6 +88,7 @@
     {#if system.problem}<p class="url">{system.problem}</p>{/if}
     {#if login.isOperator}
       <div class="buttons">
+        <button type="button" class="small" onclick={() => (edited = system)}>{t.event.edit}</button>
         <button type="button" class="small" onclick={() => (replayed = system)}>{t.systems.again}</button>
         <button type="button" class="small" onclick={() => test(system)}>{t.systems.test}</button>
         {#if !isOff(system)}<button type="button" class="small" onclick={() => pause(system)}>{t.systems.pause}</button>{/if}
@@ -93,7 +98,7 @@
     {#if system.pending + system.dead > 0}
       <h3>{waiting(system)}</h3>
       <Owed {system} />
-    {:else}<p>{waiting(system)}</p>{/if}
+    {:else if !system.problem}<p>{t.systems.settled}</p>{/if}
     <Attempts subscription={system.id} />
   </article>
 {/each}
@@ -118,4 +123,5 @@
     </div>
   </section>
 {/if}
+{#if edited}<EditIntegration system={edited} saved={(system, isReconnected) => isReconnected && void test(system)} close={() => (edited = null)} />{/if}
 {#if replayed}<Replay system={replayed} done={() => (replayed = null)} />{/if}

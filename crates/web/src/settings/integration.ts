@@ -1,7 +1,7 @@
-// Turns the setup form of an integration into a subscription request.
+// Turns the setup form of an integration into a subscription request, and a subscription back into that form.
 
 import { isObject } from '../lib/patch';
-import type { JsonObject } from '../lib/types';
+import type { JsonObject, Subscription } from '../lib/types';
 
 export const SERVICES = ['outlook', 'google', 'caldav', 'feed', 'webhook'] as const;
 export type Service = (typeof SERVICES)[number];
@@ -49,6 +49,11 @@ export async function parseGoogleKey(file: File): Promise<GoogleKey | null> {
 /** Empty fields are left out of the request. */
 const given = (text: string) => text.trim() || undefined;
 
+function caldavUrl({ url, account, secret }: Setup): string {
+  const credentials = account.trim() && `${encodeURIComponent(account.trim())}:${encodeURIComponent(secret)}@`;
+  return url.trim().replace(/^(?:http|caldav)(s?):\/\//i, (_, secure: string) => `caldav${secure.toLowerCase()}://${credentials}`);
+}
+
 export function requestOf(service: Service, setup: Setup): JsonObject {
   const [name, url, account] = [setup.name.trim(), setup.url.trim(), setup.account.trim()];
   const calendars = setup.calendar === '' ? [] : [setup.calendar];
@@ -61,17 +66,46 @@ export function requestOf(service: Service, setup: Setup): JsonObject {
     }
     case 'google':
       return synced(`google://${account}`, { oauth: setup.key, api: given(setup.api) });
-    case 'caldav': {
-      const credentials = `${encodeURIComponent(account)}:${encodeURIComponent(setup.secret)}@`;
-      const target = url.replace(/^(?:http|caldav)(s?):\/\//i, (_, secure: string) => `caldav${secure.toLowerCase()}://${credentials}`);
-      return synced(target, { name: given(setup.remoteName), address: given(setup.owner) });
-    }
+    case 'caldav':
+      return synced(caldavUrl(setup), { name: given(setup.remoteName), address: given(setup.owner) });
     case 'feed':
       return { name, callback_url: url, kind: 'feed' };
     case 'webhook':
       // Without a kind, the node checks that the URL is not a calendar feed, which must not be sent events.
       return { name, callback_url: url, calendars, approved: setup.isApprovedOnly, start: setup.includesExisting ? 'beginning' : 'now', options: { effective: !setup.isWorkingCopy } };
   }
+}
+
+const SCHEMES: Record<string, Service> = { microsoft: 'outlook', google: 'google', caldav: 'caldav', caldavs: 'caldav' };
+
+/** Null for a target that the web UI does not set up, such as a broker. */
+export const serviceOf = ({ kind, url }: Subscription): Service | null => kind ?? SCHEMES[url.split(':')[0]!.toLowerCase()] ?? null;
+
+/** The form for editing. The node returns no credentials, so those fields are empty. */
+export function setupOf(system: Subscription): Setup {
+  const { name, url, calendars, direction, approved, options } = system;
+  const isWorkingCopy = !approved && !(isObject(options) && options.effective === true);
+  const setup = { ...emptySetup(), name, url, calendar: calendars.join('/'), direction, isApprovedOnly: approved, isWorkingCopy };
+  const [, secure, user = '', rest] = /^caldav(s?):\/\/(?:([^/]*)@)?(.*)$/i.exec(url) ?? [];
+  // Unlike `decodeURIComponent`, this accepts a stray percent sign.
+  const account = new URLSearchParams(`user=${user.replace(/[+&]/g, encodeURIComponent)}`).get('user')!;
+  return rest === undefined ? setup : { ...setup, url: `http${secure}://${rest}`, account };
+}
+
+/** The edit that has only what the user changed, so that hidden parts of the URL and all other options are kept. */
+export function changesOf(system: Subscription, setup: Setup): JsonObject {
+  const [service, before] = [serviceOf(system), setupOf(system)];
+  const differs = (...fields: (keyof Setup)[]) => fields.some((field) => setup[field] !== before[field]);
+  const changes: JsonObject = {};
+  if (differs('name')) changes.name = setup.name.trim();
+  if (service === 'caldav' && differs('url', 'account', 'secret')) changes.callback_url = caldavUrl(setup);
+  else if (differs('url')) changes.callback_url = setup.url.trim();
+  if (service === 'outlook' && differs('secret')) changes.set_options = { 'oauth/client_secret': setup.secret.trim() };
+  if (differs('key')) changes.set_options = { oauth: setup.key };
+  if (differs('direction')) changes.direction = setup.direction;
+  if (differs('calendar')) changes.calendars = setup.calendar === '' ? [] : [setup.calendar];
+  if (differs('isApprovedOnly', 'isWorkingCopy')) Object.assign(changes, { approved: setup.isApprovedOnly, set_options: { effective: !setup.isWorkingCopy } });
+  return changes;
 }
 
 /** Gives the application access to one mailbox only, as docs/calendar-sync.md describes. */

@@ -86,6 +86,27 @@ export default {
       error: 'Error',
     },
   },
+  editing: {
+    hidden: 'Passwords and query parameters are hidden. If you change the URL, enter them again.',
+    keep: 'Leave this empty to keep the current one.',
+    enterAgain: 'Enter the password again for the new address or user.',
+    sameSecret: 'The signing secret stays the same.',
+  },
+  feedLink: {
+    title: 'Outlook and Google Calendar',
+    name: 'Subscription link',
+    own: 'Subscribe to a read-only copy of your events and your office’s policies and sign-off dates.',
+    policies: 'Subscribe to a read-only copy of this office’s policies and sign-off dates.',
+    reach: 'Outlook and Google must be able to reach this server from the internet, and can take a day to show changes.',
+    secret: 'Anyone with this link can read the calendar. You won’t see it again.',
+    outlook: 'Outlook: choose Add calendar > Subscribe from web, and paste the link.',
+    google: 'Google Calendar: choose Other calendars > From URL, and paste the link.',
+    active: 'You have a link.',
+    created: (time: string) => `Link created ${time}`,
+    create: 'Create link',
+    replace: 'Replace link',
+    stops: 'Calendars that use the current link will stop updating.',
+  },
   devices: {
     iphone: {
       open: 'Open Settings > Apps > Calendar > Calendar Accounts.',

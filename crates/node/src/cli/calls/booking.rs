@@ -1,5 +1,6 @@
 //! `fasti booking`
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
@@ -21,7 +22,7 @@ pub(crate) fn call(client: &Client, call: BookingCall, json: bool) -> anyhow::Re
         BookingCall::Cancel { uid } => {
             let path = format!("/v1/bookings/{}", path_segment(&uid));
             let (answer, _) = client.ask("DELETE", &path, None, None)?;
-            booked(&answer, &Zone::or_here(None), json)
+            booked(client, &answer, &Zone::or_here(None), json)
         }
     }
 }
@@ -40,15 +41,15 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
         (None, None) => {}
     }
     let answer = client.post("/v1/bookings", &body)?;
-    booked(&answer, &zone, json)
+    booked(client, &answer, &zone, json)
 }
 
-fn booked(answer: &Value, zone: &Zone, json: bool) -> anyhow::Result<String> {
+fn booked(client: &Client, answer: &Value, zone: &Zone, json: bool) -> anyhow::Result<String> {
     if json {
         return Ok(pretty(answer));
     }
     warnings(answer);
-    Ok(bookings(&read::<Vec<_>>(&answer["bookings"])?, zone))
+    bookings(client, &read::<Vec<_>>(&answer["bookings"])?, zone)
 }
 
 fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<String> {
@@ -69,7 +70,8 @@ fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<Stri
     if json {
         return Ok(pretty(&json!({ "bookings": all, "more": page["more"] })));
     }
-    let mut out = if all.is_empty() { "no bookings\n".into() } else { bookings(&all, &zone) };
+    let mut out =
+        if all.is_empty() { "no bookings\n".into() } else { bookings(client, &all, &zone)? };
     // A node that runs release 0.1 has no further pages.
     if page["more"] == true {
         out.push_str("more bookings exist; narrow the list with --from and --to\n");
@@ -77,12 +79,25 @@ fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<Stri
     Ok(out)
 }
 
+/// The names of the offices that own other offices' resources, by resource ID.
+fn other_owners(client: &Client) -> anyhow::Result<BTreeMap<String, String>> {
+    let list = client.get("/v1/resources")?;
+    let all = list["resources"].as_array().into_iter().flatten();
+    let owner = |resource: &Value| {
+        Some((resource["id"].as_str()?.to_owned(), resource["owner"]["name"].as_str()?.to_owned()))
+    };
+    Ok(all.filter(|resource| resource["local"] == false).filter_map(owner).collect())
+}
+
 /// Bookings, and what is to be known of those that don't hold.
-fn bookings(all: &[BookingView], zone: &Zone) -> String {
-    let here = zone.rules();
+fn bookings(client: &Client, all: &[BookingView], zone: &Zone) -> anyhow::Result<String> {
+    let (here, owners) = (zone.rules(), other_owners(client)?);
     let row = |it: &BookingView| {
         [
-            cell(&it.resource_name),
+            match owners.get(&it.resource.to_string()) {
+                Some(office) => cell(format!("{} ({office})", it.resource_name)),
+                None => cell(&it.resource_name),
+            },
             cell(span(&it.start, &it.end, &here)),
             cell(&it.title),
             cell(&it.name),
@@ -106,7 +121,7 @@ fn bookings(all: &[BookingView], zone: &Zone) -> String {
         }
     }
     let _ = writeln!(out, "{DIM}times in {}{DIM:#}", zone.as_str());
-    out
+    Ok(out)
 }
 
 fn state(it: &BookingView) -> Cell {

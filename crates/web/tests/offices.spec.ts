@@ -1,0 +1,133 @@
+// Rooms by office, editing an integration, subscription links, and sign-offs in calendars.
+
+import { createHmac } from 'node:crypto';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, test } from '@playwright/test';
+import { look } from './look';
+import { Office, dayFromToday, event, nodes } from './office';
+
+let core: Office;
+let denver: Office;
+
+test.beforeEach(async ({ browser }) => {
+  [core, denver] = [await Office.open(browser, nodes()[0]!), await Office.open(browser, nodes()[1]!)];
+  await denver.logIn();
+});
+test.afterEach(() => Promise.all([core.close(), denver.close()]));
+
+test('rooms are listed by office, and a free room is one of ours', async () => {
+  const { page } = denver;
+  for (const name of ['Back Bay', 'Hall']) await core.post('/v1/resources', { name });
+  for (const name of ['Hall', 'Summit']) await denver.post('/v1/resources', { name });
+  await expect.poll(async () => (await denver.get('/v1/resources')).resources).toHaveLength(4);
+  const rooms = async (title: string) => (await denver.get('/v1/bookings')).bookings.filter((it: any) => it.title === title).map((it: any) => it.resource);
+  const [hall, summit, backBay] = (await denver.get('/v1/resources')).resources.map(({ id }: any) => id);
+  await denver.post('/v1/bookings', { resource: summit, event: event('Board', 1, '14:00') });
+
+  await denver.calendar('Day', dayFromToday(1));
+  for (const [line, room] of [['Chess tomorrow 10am in Hall', hall], ['Planning tomorrow 10am in a free room', summit], ['Visit tomorrow 1pm in Back Bay', backBay]]) {
+    await denver.add(line);
+    await expect.poll(() => rooms(line.split(' ')[0])).toEqual([room]);
+  }
+  await expect(denver.event('Visit')).toContainText('Back Bay (Core)');
+  await page.getByLabel('Add an event').fill('Lunch tomorrow 10am in a free room');
+  await denver.button('No rooms available at this office').click();
+  const choice = denver.panel.getByLabel('Room', { exact: true });
+  await expect(choice.locator('optgroup[label="Denver"]:first-of-type option')).toHaveText([/^Hall — booked/, /^Summit — booked/]);
+  await expect(choice.locator('optgroup[label="Core"] option')).toHaveText(['Back Bay — available', 'Hall — available']);
+  await choice.selectOption(backBay);
+  await expect(choice.locator('option:checked')).toHaveText('Back Bay (Core)');
+  await look(page, 'room-choice');
+
+  await denver.go(`rooms/${dayFromToday(1)}`);
+  await expect(page.locator('.rooms .name')).toHaveText(['At Denver', 'Hall', 'Summit', 'At Core', 'Back Bay', 'Hall']);
+  await look(page, 'rooms-by-office', true);
+});
+
+test('a mistyped webhook shows its failed test, and keeps its secret when it is corrected', async () => {
+  const { page } = denver;
+  const accepted: { signed: string; signature: string }[] = [];
+  const receiver = createServer((request, response) => {
+    let body = '';
+    request.on('data', (chunk) => (body += chunk)).on('end', () => {
+      const { method, url, headers } = request;
+      if (method !== 'POST' || url !== '/hook?key=1') return void response.writeHead(404).end();
+      accepted.push({ signed: `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`, signature: String(headers['webhook-signature']) });
+      response.end();
+    });
+  });
+  await new Promise<void>((done) => receiver.listen(0, '127.0.0.1', done));
+  try {
+    const origin = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+    await denver.go('systems');
+    await denver.button('Add integration').click();
+    await page.getByRole('button', { name: /^Webhook/ }).click();
+    await page.getByLabel('URL').fill(`${origin}/hok?key=1`);
+    await page.getByLabel('Name', { exact: true }).fill('CRM');
+    await denver.button('Connect').click();
+    const secret = await page.locator('code.secret').innerText();
+    const card = page.getByRole('article', { name: 'CRM' });
+    await expect(card).toContainText(/Test failed.*404/s);
+    await expect(card).not.toContainText(/Active|Up to date/);
+    await denver.go('network');
+    await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/CRM Failing.*404/s);
+
+    await denver.go('systems');
+    await look(page, 'test-failed');
+    await card.getByRole('button', { name: 'Edit' }).click();
+    await look(page, 'edit-integration', true);
+    await page.getByLabel('URL').fill('nonsense');
+    await denver.choose('Save');
+    await expect(page.getByRole('dialog').getByRole('alert')).toContainText('https://');
+    await page.getByLabel('URL').fill(`${origin}/hook?key=1`);
+    await denver.choose('Save');
+    await denver.dismiss('CRM is connected.');
+    await expect(card).toContainText(/Active.*Up to date/s);
+    // Standard Webhooks, "Signature scheme"
+    const { signed, signature } = accepted[0]!;
+    expect(signature).toBe(`v1,${createHmac('sha256', Buffer.from(secret.slice('whsec_'.length), 'base64')).update(signed).digest('base64')}`);
+
+    // The form cannot show the query, which must survive other changes.
+    await card.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('Name', { exact: true }).fill('CRM 2');
+    await page.getByLabel('Fasti calendar').selectOption('Policies');
+    await denver.choose('Save');
+    await page.getByRole('article', { name: 'CRM 2' }).getByRole('button', { name: 'Test' }).click();
+    await denver.dismiss('CRM 2 is connected.');
+    expect(await denver.get('/v1/subscriptions/CRM%202')).toMatchObject({ calendars: ['policies'], options: { effective: true } });
+  } finally {
+    receiver.close();
+  }
+});
+
+test('a subscription link has the sign-offs, which the web calendar shows once', async () => {
+  const due = dayFromToday(2);
+  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'MEALS', title: 'Meals', start_date: dayFromToday(9), 'fasti:implement_by': due } });
+  const dana = await denver.user('Dana', 'staff');
+  for (const view of ['Day', 'List'] as const) {
+    await dana.calendar(view, due);
+    await expect(dana.shown.getByText('Sign-off due: Meals')).toHaveCount(1);
+  }
+  for (const session of [denver, dana]) {
+    const link = session.page.getByRole('region', { name: 'Outlook and Google Calendar' }).locator('code');
+    await session.go('apps');
+    await session.button('Create link').click();
+    let url = await link.innerText();
+    expect(await (await fetch(url)).text()).toContain('SUMMARY:Sign-off due: Meals');
+    if (session === dana) {
+      await look(dana.page, 'subscription-link', true);
+      await dana.page.reload();
+      await dana.button('Replace link').click();
+      await dana.choose('Replace link');
+      await link.waitFor();
+      expect((await fetch(url)).status).toBe(404);
+      url = await link.innerText();
+    }
+    await session.button('Revoke').click();
+    await session.choose('Remove');
+    await expect(link).toBeHidden();
+    expect((await fetch(url)).status).toBe(404);
+  }
+  await dana.close();
+});
