@@ -4,6 +4,7 @@ import { createHmac } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from '@playwright/test';
+import type { Booking, Resource } from '../src/lib/answers';
 import { look } from './look';
 import { Office, dayFromToday, event, nodes } from './office';
 
@@ -18,11 +19,14 @@ test.afterEach(() => Promise.all([core.close(), denver.close()]));
 
 test('rooms are listed by office, and a free room is one of ours', async () => {
   const { page } = denver;
+  // Only offices that are cut off can give two rooms one name.
+  await core.cut(denver);
   for (const name of ['Back Bay', 'Hall']) await core.post('/v1/resources', { name });
   for (const name of ['Hall', 'Summit']) await denver.post('/v1/resources', { name });
-  await expect.poll(async () => (await denver.get('/v1/resources')).resources).toHaveLength(4);
-  const rooms = async (title: string) => (await denver.get('/v1/bookings')).bookings.filter((it: any) => it.title === title).map((it: any) => it.resource);
-  const [hall, summit, backBay] = (await denver.get('/v1/resources')).resources.map(({ id }: any) => id);
+  await core.cut();
+  await expect.poll(async () => (await denver.get('/v1/resources')).resources, { timeout: 40_000 }).toHaveLength(4);
+  const rooms = async (title: string) => (await denver.get('/v1/bookings')).bookings.filter((it: Booking) => it.title === title).map((it: Booking) => it.resource);
+  const [hall, summit, backBay] = (await denver.get('/v1/resources')).resources.map(({ id }: Resource) => id);
   await denver.post('/v1/bookings', { resource: summit, event: event('Board', 1, '14:00') });
 
   await denver.calendar('Day', dayFromToday(1));

@@ -46,7 +46,7 @@
   }
 </script>
 
-<section class="card feed" aria-labelledby="feed-title">
+<section class="card" aria-labelledby="feed-title">
   <h2 id="feed-title">{t.feedLink.title}</h2>
   <p>{login.isUser ? t.feedLink.own : t.feedLink.policies} {t.feedLink.reach}</p>
   <div role="status">
