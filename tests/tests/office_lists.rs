@@ -83,12 +83,14 @@ fn sign_offs_reach_the_agenda_feeds_and_apps_of_their_own_office() {
     cluster.wait_until_equal().unwrap();
     assert!(feed(&cluster.nodes[0]).contains("SUMMARY:Sign-off due: Meals"));
 
+    // The app has already dropped the event, and must get it back.
+    let third = sync(denver, second.element("d:sync-token").unwrap());
+    assert_eq!(third.element("d:getetag"), second.element("d:getetag"));
+
     cluster.nodes[1].stop().unwrap();
     cluster.nodes[1].start().unwrap();
-    assert_eq!(
-        sync(&cluster.nodes[1], second.element("d:sync-token").unwrap()).count("<d:response>"),
-        0
-    );
+    let token = third.element("d:sync-token").unwrap();
+    assert_eq!(sync(&cluster.nodes[1], token).count("<d:response>"), 0);
 }
 
 #[test]

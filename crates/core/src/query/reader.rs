@@ -21,7 +21,6 @@ pub use documents::DocumentReference;
 use fasti_base::disk::{Disk, DiskError, Table, Viewer, decoded, key_text, read};
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_calendar::{Agenda, AgendaItem, Kind, Series, Span, Zone};
-use fasti_events::place::is_calendar;
 use fasti_events::privacy::Privacy;
 use fasti_events::schedule::Schedule;
 use jiff::Timestamp;
@@ -455,7 +454,7 @@ impl Reader<'_> {
     /// was edited meanwhile.
     pub fn last_changed_by(&self, change: &Appended) -> Result<Vec<EventView>, DiskError> {
         let mut events = Vec::new();
-        for uid in change.uids.iter().filter(|uid| !is_calendar(uid)) {
+        for uid in change.uids.iter().filter(|uid| is_event(uid)) {
             let stored = self.stored(uid)?.filter(|it| it.number == change.number);
             let Some(stored) = stored else { continue };
             events.extend(self.view(uid, stored, Version::Working)?.map(EventView::read));
