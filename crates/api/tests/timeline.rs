@@ -579,3 +579,51 @@ fn reports_call_a_policy_without_approval_published() {
         assert!(report.contains(expected), "{report}");
     }
 }
+
+#[test]
+fn undoing_an_approval_restores_the_terms_before_it() {
+    for (is_approved, has_rejection) in [(false, false), (false, true), (true, false), (true, true)]
+    {
+        let node = start();
+        let propose =
+            |limit| publish(&node, "A", json!({ "limit": limit, "fasti:review": "proposal" }));
+        publish(&node, "A", json!({ "start_date": "2020-01-01", "limit": 50 }));
+        if is_approved {
+            decide(&node, "A/approve");
+        }
+        if has_rejection {
+            propose(900);
+            send(&node, "POST /v1/policies/A/reject", &json!({ "reason": "Too much" }));
+        }
+        propose(75);
+        let approver = add_user(&node, "approver");
+        let headers = [("authorization", approver.as_str())];
+        assert_eq!(common::ask(&node, "POST /v1/policies/A/approve", &headers, "").status, 200);
+        // The undo must not put this later edit in force.
+        publish(&node, "A", json!({ "title": "Unreviewed" }));
+
+        let undo = json!({ "person": "approver", "since": "2020-01-01T00:00:00Z" });
+        let undone = send(&node, "POST /v1/undo", &undo).json();
+        let case = format!("approved: {is_approved}, rejection: {has_rejection}, {undone}");
+        let policy = get(&node, "/v1/policies/A").json();
+        assert_eq!(policy["terms"]["standing"], "in_force", "{case}");
+        assert_eq!(policy["terms"]["payload"]["limit"], 50, "{case}");
+        assert_ne!(policy["terms"]["payload"]["title"], "Unreviewed", "{case}");
+        assert_eq!(column(&policy["pending_changes"], "name"), json!(["limit", "title"]), "{case}");
+    }
+}
+
+#[test]
+fn an_earlier_end_names_the_deadlines_that_it_passes() {
+    let node = start();
+    let deadlines = json!({ "Apply": "2090-03-15", "Report": "2090-03-31", "Audit": "2091-02-01" });
+    let terms = json!({ "start_date": "2090-01-01", "end_date": "2090-12-31", "fasti:deadlines": deadlines });
+    assert_eq!(publish(&node, "A", terms)["warnings"], Value::Null);
+    assert_eq!(
+        publish(&node, "A", json!({ "end_date": "2090-03-15" }))["warnings"],
+        json!([
+            "the deadline \"Report\" on 2090-03-31 still applies, although the policy ends on 2090-03-15; remove it if it should end too"
+        ])
+    );
+    assert_eq!(publish(&node, "A", json!({ "end_date": "2090-03-20" }))["warnings"], Value::Null);
+}

@@ -88,6 +88,7 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
     warnings.extend(on_delay(previous.first, timeline.first, after));
     if previous.last != timeline.last {
         warnings.extend(all.keys().find_map(|day| after_last_day(&timeline, *day)));
+        warnings.extend(on_earlier_end(previous.last, timeline.last, [before, after]));
     }
     let changes_stay =
         edits.keys().any(|path| locate(path).is_some_and(|(_, name)| name == SUSPENDED.name));
@@ -173,6 +174,21 @@ fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
         .find(is_passed)
         .map(|day| format!("the amendment from {day} now applies from the first day, {new}"));
     due.into_iter().chain(amendment).collect()
+}
+
+/// Names the deadlines that the last day passes in moving from `old` to `new`. `sides` is the working copy before and after.
+fn on_earlier_end(old: Option<Date>, new: Option<Date>, sides: [&Object; 2]) -> Vec<String> {
+    let Some(new) = new else { return Vec::new() };
+    let [existing, mut deadlines] = sides.map(parts::deadlines);
+    deadlines.retain(|deadline @ (_, day)| {
+        existing.contains(deadline) && *day > new && old.is_none_or(|old| *day <= old)
+    });
+    let warning = |(name, day)| {
+        format!(
+            "the deadline {name:?} on {day} still applies, although the policy ends on {new}; remove it if it should end too"
+        )
+    };
+    deadlines.into_iter().map(warning).collect()
 }
 
 /// Names the first later amendment whose text or documents keep a change that a removed one made. From level 4, the

@@ -86,6 +86,7 @@ impl Duty {
         let link = match kind {
             DutyKind::Repair => "/#/systems".into(),
             DutyKind::Resolve => format!("/#/today/{}", path_segment(subject)),
+            DutyKind::Approve => format!("/#/policies/{}/review", path_segment(subject)),
             _ => format!("/#/policies/{}", path_segment(subject)),
         };
         Self {

@@ -228,6 +228,10 @@ pub struct DatedPolicy {
     /// has them. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub collisions: Vec<String>,
+    /// The current name of the office that created it, which can suspend it like an approver office. Absent in a list of policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub created_by: Option<String>,
 }
 
 /// A term that has another value in the working copy, for display.

@@ -234,6 +234,8 @@ export interface components {
              *     has them. Absent if there are none.
              */
             collisions?: string[];
+            /** @description The current name of the office that created it, which can suspend it like an approver office. Absent in a list of policies. */
+            created_by?: string;
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -3239,6 +3241,8 @@ export interface components {
              *     has them. Absent if there are none.
              */
             collisions?: string[];
+            /** @description The current name of the office that created it, which can suspend it like an approver office. Absent in a list of policies. */
+            created_by?: string;
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {

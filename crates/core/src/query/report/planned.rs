@@ -81,7 +81,10 @@ impl ReadPlan {
                 let is_shown = matches!(self.scope, ReadScope::One(_))
                     && !calendars.private().contains(&record.uid);
                 let reasons = if is_shown { views::reasons::current(&record) } else { Vec::new() };
-                DatedPolicy { reasons, ..views::terms::dated(record, &self.actor, &office, day) }
+                let creator = is_shown.then(|| record.scope.creator(&record.uid)).flatten();
+                let created_by = creator.map(|office| log.current_name(&office.first_key()));
+                let policy = views::terms::dated(record, &self.actor, &office, day);
+                DatedPolicy { reasons, created_by, ..policy }
             })
         })
     }

@@ -78,6 +78,7 @@ pub(crate) fn dated(
         changed_since_proposal,
         reasons: Vec::new(),
         collisions: Vec::new(),
+        created_by: None,
     }
 }
 

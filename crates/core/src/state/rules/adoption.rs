@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::ids::OfficeIdentity;
 use fasti_base::person::is_author;
 use fasti_events::event::{self, Flat};
 use fasti_policy::days::{self, Authority};
@@ -108,6 +109,11 @@ impl<'a> Scope<'a> {
         edits.retain(|at| self.log.graph().node(*at).kind == EDIT && self.counts(*at));
         edits.sort_by_cached_key(|at| self.rank(*at));
         edits
+    }
+
+    /// The office that wrote the first edit.
+    pub(crate) fn creator(self, uid: &str) -> Option<OfficeIdentity> {
+        self.edits(uid).first().map(|at| self.log.origin_of(*at))
     }
 
     /// The proposals and decisions.

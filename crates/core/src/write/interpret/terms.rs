@@ -122,11 +122,7 @@ pub(super) fn check_stay(
     if !edits.keys().any(is_stay) || log.has_role(Role::Approver) {
         return Ok(());
     }
-    match adoption::Scope::now(log, calendars)
-        .edits(target.uid())
-        .first()
-        .map(|at| log.origin_of(*at))
-    {
+    match adoption::Scope::now(log, calendars).creator(target.uid()) {
         Some(creator) if creator != log.origin() => Err(CommandError::NotAllowed(format!(
             "only {}, which created this policy, or an approver office can begin or end a stay",
             log.current_name(&creator.first_key())

@@ -8,8 +8,10 @@ use fasti_base::error::CommandError;
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::Role;
 
-use crate::state::approvals::{Approval, Approve, Policy, REJECTIONS, What, Withdraw, version};
-use crate::state::rules::adoption::{Basis, matching};
+use crate::state::approvals::{
+    Approval, Approve, Policy, REJECTIONS, What, Withdraw, content, version,
+};
+use crate::state::rules::adoption::{Basis, Scope, approvals_in, matching};
 use crate::state::rules::permissions::check_approver;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::endings::{self, Kind, Loss};
@@ -110,7 +112,14 @@ fn reverse_decisions(
         without.add(tx.log().graph(), said.clone(), *at);
     }
     let (current, earlier, uid) = (approved(tx, policy), approved(tx, &without), uid.to_owned());
-    match earlier.first() {
+    let replaced_publication = || {
+        let first = approvals_in(policy).min().filter(|_| !current.is_empty())?;
+        if approvals_in(&without).next().is_some() {
+            return None;
+        }
+        published_before(tx, &uid, first, is_selected).filter(|content| !current.contains(content))
+    };
+    match earlier.first().cloned().or_else(replaced_publication) {
         None if current.is_empty() => {
             Err(refusal("the policy stays superseded until it is approved"))
         }
@@ -119,20 +128,38 @@ fn reverse_decisions(
             effect: "no other approval stands, so calendars show the policy as canceled".into(),
         })),
         Some(_) if current == earlier => Ok(None),
-        Some(_) if earlier.len() > 1 || without.approvals().count() < without.decisions.len() => {
+        Some(_)
+            if earlier.len() > 1
+                || !earlier.is_empty() && without.approvals().count() < without.decisions.len() =>
+        {
             Err(refusal(
                 "the approval settled a dispute; approve another version or withdraw the policy",
             ))
         }
         Some(content) => Ok(Some(Reversal {
-            statement: Approval::Approve(Approve {
-                uid,
-                content: content.clone(),
-                supersedes: Vec::new(),
-            }),
-            effect: format!("the earlier approved version {} is in force again", version(content)),
+            effect: format!(
+                "the earlier {} version {} is in force again",
+                if earlier.is_empty() { "published" } else { "approved" },
+                version(&content)
+            ),
+            statement: Approval::Approve(Approve { uid, content, supersedes: Vec::new() }),
         })),
     }
+}
+
+/// The published version that a first approval replaced with a pending change, unless the undo also reverts part of it.
+fn published_before(
+    tx: &Transaction<'_>,
+    uid: &str,
+    approval: Index,
+    is_selected: &dyn Fn(Index) -> bool,
+) -> Option<Vec<u8>> {
+    let now = tx.policy(uid);
+    let includes = |at: Index| at != approval && now.scope.precedes(at, approval);
+    let before = PolicyRecord::at(Scope { includes: &includes, ..now.scope }, uid, now.today);
+    let is_intact =
+        before.basis == Basis::Published && !before.published_edits().into_iter().any(is_selected);
+    before.protected().filter(|_| is_intact).map(content)
 }
 
 /// The contents of the current approvals.
