@@ -168,6 +168,18 @@ fn changes_are_reviewed_and_meetings_moved() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_policy_is_changed_approved_and_reverted() {
+    run_fast_tests("change", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_changes_and_reverts() {
+    tell("chromium", "change", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_of_reviewers() {
     tell("chromium", "review", &["Core", "Denver"]);
 }

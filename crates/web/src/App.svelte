@@ -68,6 +68,13 @@
     const isNew = status !== undefined && status.members.length <= 1 && localStorage.getItem('fasti-started') === null;
     if (isNew && login.isOperator && location.hash.length <= 2) route.replace('start');
   });
+  // An approver with open requests starts on Today. Later requests do not take the calendar away.
+  let hasLanded = false;
+  $effect(() => {
+    if (hasLanded || !login.isKnown || !waiting.isKnown) return;
+    hasLanded = true;
+    if (waiting.hasRequests && route.parts.length === 0) route.replace('today');
+  });
 
   // How far a new office is with the calendar, until all of it is there; and whether the clock has been set.
   const clock = $derived(status?.clock?.stops ? status.clock : null);

@@ -118,14 +118,16 @@ test('every view of a busy office meets the rules', async ({ browser }) => {
   for (const view of VIEWS) {
     await core.go(view);
     await expect(page.locator('main')).toContainText(SHOWS[view] ?? '');
-    if (view === 'policies/YSP-2029') await expect(page.getByRole('button', { name: 'Sign off' })).toBeVisible();
+    if (view === 'policies/YSP-2029') await expect(page.getByRole('link', { name: 'Review and sign off' })).toBeVisible();
     await check(view);
   }
-  await core.go('policies/YSP-2029');
+  await core.review('YSP-2029');
+  await check('review');
   await page.getByRole('button', { name: 'Reject…' }).click();
   await check('reject');
   await page.keyboard.press('Escape');
-  await page.getByRole('button', { name: 'Correct' }).click();
+  await core.go('policies/YSP-2029');
+  await page.getByRole('button', { name: 'Change', exact: true }).click();
   await expect(page.getByLabel('Name of deadline 1')).toHaveValue('Applications due');
   await check('policy-form');
   await page.getByRole('button', { name: 'Cancel' }).click();

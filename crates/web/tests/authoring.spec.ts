@@ -20,7 +20,7 @@ test.afterEach(() => Promise.all([core, denver, author, approver].map((office) =
 
 const termsOn = (id: string, day: string, office = 'Denver') => denver.get(`/v1/policies/${id}/terms?on=${day}&office=${office}`);
 const prose = (office: Office) => office.page.locator('article .prose');
-const review = () => approver.page.locator('section.changes');
+const review = () => approver.page.locator('div.changes');
 
 async function publish(policy_id: string, fields = {}) {
   await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id, start_date: '2020-01-01', description: TEXT, ...fields } });
@@ -41,21 +41,22 @@ async function openReview(id: string) {
   const { version } = await denver.get(`/v1/policies/${id}`);
   await expect.poll(async () => (await (await core.api.get(`/v1/policies/${id}`)).json()).proposed?.at(-1)?.version).toBe(version);
   await approver.go('policies');
-  await approver.go(`policies/${id}`);
+  await approver.review(id);
 }
 
 async function approve(id: string) {
   await openReview(id);
-  await approver.page.getByRole('button', { name: /^Approve( all)?$/ }).click();
-  await approver.choose('Approve');
-  await expect(approver.page.getByRole('heading', { name: 'Approvals' })).toBeFocused();
-  await expect(author.page.locator('section.changes')).toBeHidden();
+  await approver.approveShown();
+  await expect(author.page.locator('div.changes, .callout:has-text("approval")')).toBeHidden();
 }
 
 async function amend(from: string, limits: Record<number, number>) {
-  await author.button('Amend').click();
-  await author.page.getByLabel('Changes apply from').fill(from);
+  await author.button('Change').waitFor();
+  await author.go(`policies/${author.page.url().split('/')[5]}/${from}`);
+  await author.button('Change').click();
   await setLimits(author, limits);
+  await author.page.getByLabel('From a date').check();
+  await expect(author.page.getByLabel('Changes apply from')).toHaveValue(from);
 }
 
 test('a long draft is approved, amended three times, and read by day and by version', async () => {
@@ -69,7 +70,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await page.getByLabel('Text').fill('To do');
   await look(page, 'policy-new', true);
   await author.button('Save draft').click();
-  await author.button('Discard draft').click();
+  await author.more('Discard draft');
   await expect.poll(() => denver.get('/v1/report/overview')).not.toHaveProperty('drafts');
   await author.button('Restore draft').click();
   await author.go('policies');
@@ -87,6 +88,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await amend('2021-01-01', { 28: 75 });
   await page.getByLabel('Sign-off due').fill('2080-01-15');
   await submit();
+  await openReview('TRAVEL');
   await expect(review().locator('.of-text p')).toHaveText([/^Section 28Limit 28 is \$5075\./]);
   await expect(review()).toContainText('Boston, Core, and Denver must sign off by Jan 15, 2080.');
   await reader.go('policies/TRAVEL');
@@ -97,7 +99,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
 
   await amend('2080-01-01', { 2: 90, 3: 90 });
   await submit();
-  await author.button('Edit pending change').click();
+  await author.button('Edit').click();
   await page.getByLabel('Changes apply from').fill('2020-06-01');
   await author.button('Save and request approval').click();
   await expect(page.getByRole('alert').first()).toContainText('cannot move');
@@ -111,7 +113,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await openReview('TRAVEL');
   await look(approver.page, 'policy-review', true);
   await approver.button('Reject…').click();
-  await approver.page.getByLabel('Reason').fill('Limit 1 is too high');
+  await approver.page.getByRole('dialog').getByLabel('Reason').fill('Limit 1 is too high');
   await approver.button('Reject').click();
   await author.button('Revise').click();
   await expect(page.getByLabel('Changes apply from')).toHaveValue('2085-01-01');
@@ -126,6 +128,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await reader.page.getByRole('list', { name: 'Timeline' }).getByRole('link').first().click();
   await reader.page.reload();
   await expect(prose(reader)).toContainText('Limit 28 is $50');
+  await reader.page.getByRole('link', { name: 'History' }).click();
   await expect(reader.page.getByRole('region', { name: 'Versions' }).getByRole('link')).toHaveText(['Version 4', 'Version 3', 'Version 2', 'Version 1']);
   await reader.page.getByRole('link', { name: 'Version 3' }).click();
   await expect(prose(reader)).toContainText(/Limit 1 is \$50.*Limit 2 is \$90/s);
@@ -137,9 +140,10 @@ test('two authors’ paragraphs merge, and only the same paragraph needs a choic
   await publish('SHARED', { description: `${TEXT}\n\n- Limit 31 is $50\n- Limit 32 is $50` });
   await denver.logIn();
   await denver.go('policies/SHARED');
-  for (const office of [author, denver]) await office.button('Correct').click();
+  for (const office of [author, denver]) await office.button('Change').click();
   await setLimits(author, { 1: 11, 5: 11, 31: 11 });
   await setLimits(denver, { 2: 22, 5: 22, 32: 22 });
+  for (const office of [author, denver]) await office.asCorrection();
   await submit(denver);
   await author.button('Save and request approval').click();
   await expect(author.page.locator('.clash label')).toHaveText([/Keep mine Limit 5 is \$11/, /Keep theirs Limit 5 is \$22/]);
@@ -152,7 +156,7 @@ test('two authors’ paragraphs merge, and only the same paragraph needs a choic
 test('a policy is suspended, resumed and replaced', async () => {
   const { page } = author;
   await publish('OLD', { description: '# Fees\n\n| Kind | Fee |\n|-|-|\n| Adult | $5 |' });
-  await author.button('Suspend…').click();
+  await author.more('Suspend…');
   await page.getByLabel('From', { exact: true }).fill('2021-01-01');
   await page.getByLabel('Selected offices').check();
   await page.getByLabel('Denver', { exact: true }).check();
@@ -160,12 +164,12 @@ test('a policy is suspended, resumed and replaced', async () => {
   await submit();
   await approve('OLD');
   expect([await termsOn('OLD', '2021-01-01'), await termsOn('OLD', '2021-01-01', 'Core')]).toMatchObject([{ standing: 'suspended' }, { standing: 'in_force' }]);
-  await author.button('Resume…').click();
+  await author.more('Resume…');
   await page.getByLabel('From', { exact: true }).fill('2022-01-01');
   await submit();
   await approve('OLD');
 
-  await author.button('Replace…').click();
+  await author.more('Replace…');
   await page.getByLabel('Number').fill('NEW');
   await page.getByLabel('Effective date').fill('2090-01-01');
   await submit();
@@ -176,12 +180,15 @@ test('a policy is suspended, resumed and replaced', async () => {
   await page.getByRole('link', { name: 'OLD', exact: true }).click();
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
   await expect(periods).toHaveText([/to Dec 31, 2020/, /Suspended/, /In effect/, /From Jan 1, 2090.*Replaced.*NEW/s]);
+  await author.button('More').click();
+  await author.button('Replace…').waitFor();
   await expect(author.button('Request approval')).toBeHidden();
+  await page.keyboard.press('Escape');
   await expect(author.notice('is pending')).toHaveCount(0);
   await look(page, 'policy-periods', true);
 
   await periods.nth(1).getByRole('link').click();
-  await author.button('Remove amendment').click();
+  await author.more('Remove amendment…');
   await author.choose('Remove amendment');
   await expect(page.locator('.difference')).toHaveText([/Suspended at Jan 1, 2021 to Dec 31, 2021\s+Denver → none/, /Status Denver · Jan 1, 2021 to Dec 31, 2021\s+Suspended → In effect/]);
 });
@@ -189,14 +196,15 @@ test('a policy is suspended, resumed and replaced', async () => {
 test('the review predicts each office’s due date, and the table shows what is owed', async () => {
   const { page } = author;
   await publish('OWED', { description: 'Lock the gazebo.', 'fasti:offices': ['Denver'], 'fasti:implement_by': dayFromToday(-5) });
-  await author.button('Correct').click();
+  await author.button('Change').click();
   await page.getByLabel('Boston', { exact: true }).check();
+  await author.asCorrection();
   await author.button('Save and request approval').click();
   await expect(page.getByRole('dialog')).toContainText('on past days');
   await author.choose('Continue anyway');
-  await page.locator('section.changes').waitFor();
+  await page.locator('div.changes').waitFor();
   await openReview('OWED');
-  await expect(review().locator('p', { hasText: 'must sign off' })).toHaveText([/^\s*Boston .*terms\s*$/s, /Denver .*Already overdue/s]);
+  await expect(review().locator('p', { hasText: 'must sign off' })).toHaveText([/^\s*Boston must sign off by [^.]*\.\s*$/, /Denver .*Already overdue/s]);
   const { sign_offs } = await core.get('/v1/policies/OWED/review');
   await approve('OWED');
   expect((await core.get('/v1/report?policy=OWED')).policies[0].compliance.offices).toMatchObject(sign_offs.map(({ name, due }: { name: string; due: string }) => ({ name, duties: [{ due }] })));
@@ -233,22 +241,25 @@ test('each rejected amendment is revised by itself, and so is a discarded one', 
   await author.button('Revise: Amendment of Jun 1, 2080').click();
   await expect(page.getByLabel('Text', { exact: true })).toHaveValue(text('0.10', 'twice'));
   await submit();
+  await author.go('policies/BOTH');
   await expect(page.getByRole('button', { name: 'Revise' })).toHaveText(['Revise: Amendment of Apr 1, 2080']);
 
   await denver.logIn();
-  await denver.go('policies/BOTH');
+  await denver.review('BOTH');
   await denver.button('Discard change').click();
   await denver.choose('Discard change');
-  await expect(denver.page.getByRole('region', { name: 'Approvals' }).locator('.badge')).toHaveText(['In effect', 'Published']);
-  await expect(denver.page.getByText('Waiting for an approver')).toBeHidden();
+  await expect(denver.page.getByRole('article').locator('.badge')).toHaveText(['In effect']);
+  await expect(denver.page.getByRole('region', { name: 'Approvals' })).toContainText('Published without approval');
+  await expect(denver.page.getByText('awaits approval')).toBeHidden();
   await denver.go('policies');
-  await expect(denver.page.getByRole('row', { name: 'BOTH' }).locator('.badge')).toHaveText(['In effect', 'Published']);
+  await expect(denver.page.getByRole('row', { name: 'BOTH' }).locator('.badge')).toHaveText(['In effect']);
   await author.go('today');
   await page.getByRole('article').filter({ hasText: 'discarded your proposed change' }).getByRole('link').click();
   await page.locator('article .rejection').first().waitFor();
   await look(page, 'policy-discarded', true);
   await author.button('Revise').click();
   await submit();
+  await author.go('policies/BOTH');
   await author.button('Revise: Amendment of Apr 1, 2080').click();
   await submit();
   await approve('BOTH');
@@ -270,9 +281,9 @@ test('an earlier amendment carries its text and documents into a later one, and 
   await expect.poll(inMarch).toMatchObject({ description: withLimits({ 1: 180, 2: 70 }), 'fasti:documents': [{ name: 'form.txt', size: 8 }, annex] });
 
   await page.getByLabel('Terms on').fill('2080-01-15');
-  await author.button('Remove amendment').click();
+  await author.more('Remove amendment…');
   await author.choose('Remove amendment');
-  await expect(page.locator('section.changes')).toBeVisible();
+  await expect(page.locator('div.changes')).toBeVisible();
   await approve('CARRY');
   await expect.poll(inMarch).toMatchObject(march);
 });
@@ -282,11 +293,12 @@ test('a later amendment keeps its own text through edits of a pending one, with 
   const text = (how: string, meals: string, end = '') => `Book ${how}.\n\nFly coach.\n\n${meals}\n\nKeep receipts.${end}`;
   const march = (how: string) => text(how, 'Meals: $80.', '\n\nPrefer rail.');
   await publish('KEEP', { description: text('early', 'Meals: $50.'), 'fasti:amendments': { '2080-03-01': { description: march('early') } } });
-  await amend('2080-02-01', {});
+  await author.button('Change').click();
   await page.getByLabel('Text', { exact: true }).fill(text('late', 'Meals: $80.', '\n\nNo alcohol.'));
+  await page.getByLabel('Changes apply from').fill('2080-02-01');
   await submit();
   await expect(author.notice('was not carried')).toContainText(/Mar 1, 2080.*“No alcohol.”/);
-  await author.button('Edit pending change').click();
+  await author.button('Edit').click();
   await page.getByLabel('Text', { exact: true }).fill(text('online', 'No alcohol.\n\nMeals: $60.'));
   await submit();
   await expect(author.notice('was not carried')).toContainText('“No alcohol.”, “Meals: $60.”');
@@ -294,9 +306,9 @@ test('a later amendment keeps its own text through edits of a pending one, with 
   expect((await termsOn('KEEP', '2080-03-01')).payload.description).toBe(march('online'));
 
   await page.getByLabel('Terms on').fill('2080-02-01');
-  await author.button('Remove amendment').click();
+  await author.more('Remove amendment…');
   await author.choose('Remove amendment');
-  await expect(page.locator('section.changes')).toBeVisible();
+  await expect(page.locator('div.changes')).toBeVisible();
   await openReview('KEEP');
   await core.post('/v1/policies/KEEP/reject', { reason: 'Not yet' });
   await author.button('Revise').click();
@@ -323,7 +335,7 @@ test('a new policy’s input outlasts a reload until it is saved', async () => {
   await expect(page.getByText('unsaved policy')).toBeVisible();
   await author.button('New policy').click();
   await author.button('Save draft').click();
-  await author.button('Discard draft').waitFor();
+  await author.button('Edit').waitFor();
   await page.reload();
   await author.go('policies');
   await author.button('New policy').click();
@@ -334,8 +346,9 @@ test('a correction of the original terms adds no amendment, and follows an earli
   const { page } = author;
   await publish('FIRST', { 'fasti:amendments': { '2021-01-01': { description: withLimits({ 2: 70 }) } } });
   await page.getByLabel('Terms on').fill('2020-06-01');
-  await author.button('Correct').click();
+  await author.button('Change').click();
   await setLimits(author, { 1: 51 });
+  await author.asCorrection();
   await Promise.all([page.waitForResponse(/v1\/documents/), page.getByLabel('Attach file').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('Form') })]);
   await submit();
   await expect(author.notice('overrides')).toBeHidden();
@@ -343,7 +356,7 @@ test('a correction of the original terms adds no amendment, and follows an earli
   await approve('FIRST');
 
   await page.getByLabel('Terms on').fill('2020-06-01');
-  await author.button('Correct').click();
+  await author.button('Change').click();
   await page.getByLabel('Effective date').fill('2019-01-01');
   await submit();
   await approve('FIRST');

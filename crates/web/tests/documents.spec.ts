@@ -41,7 +41,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await look(page, 'policy-upload', true);
   await dan.button('Publish').click();
   await dan.choose('Publish now');
-  await dan.button('Request approval').click();
+  await dan.more('Request approval');
   await expect(page.getByRole('dialog')).toContainText('out of force');
   await dan.choose('Continue anyway');
 
@@ -52,14 +52,15 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', first);
   await kim.button('Approve').click();
   await kim.choose('Approve');
-  await expect(page.getByText('Approved', { exact: true })).toBeVisible();
+  await expect(page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
 
-  await dan.button('Correct').click();
+  await dan.button('Change').click();
   await dan.button('Remove: rules.pdf').click();
   await attach(dan, 'rules.pdf', second);
   await expect(dan.button('Remove: rules.pdf')).toBeVisible();
+  await dan.asCorrection();
   await dan.button('Save and request approval').click();
-  const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
+  const changes = kim.page.getByRole('region', { name: 'Changes', exact: true });
   await expect(changes.locator('ins')).toHaveText('rules.pdf (3 MB), with new content');
   await arrived(2);
   await expectDownload(changes.locator('del').getByRole('button'), 'rules.pdf', first);
@@ -69,8 +70,10 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await kim.button('Approve').click();
   await kim.choose('Approve');
   await expect(changes).toBeHidden();
+  await kim.page.getByRole('link', { name: 'Open policy' }).click();
   await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', second);
 
+  await kim.page.getByRole('link', { name: 'History' }).click();
   await kim.page.getByRole('link', { name: 'Version 1' }).click();
   await expect(kim.page.locator('article .note')).toContainText('Version 1');
   await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', first);
@@ -78,7 +81,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   // Release 0.2 attached documents inline.
   const inline = randomBytes(100_000);
   await core.patch('policy-POOL', { links: { old: { title: 'old.pdf', href: `data:application/pdf;base64,${inline.toString('base64')}` } } });
-  await kim.go('policies/POOL');
+  await kim.review('POOL');
   await expectDownload(changes.locator('ins').getByRole('button'), 'old.pdf', inline);
 
   await kim.page.goto('about:blank');
@@ -94,9 +97,10 @@ test('an HTML document is saved as a file, and never shown as a page', async ({ 
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'FORM', start_date: dayFromToday(0) } });
   await core.logIn();
   await core.go('policies/FORM');
-  await core.button('Correct').click();
+  await core.button('Change').click();
   await attach(core, 'form.html', html);
   await expect(core.button('Remove: form.html')).toBeVisible();
+  await core.asCorrection();
   await core.button('Save and request approval').click();
   const [download] = await Promise.all([page.waitForEvent('download'), core.button('form.html (1 kB)').first().click()]);
   expect(readFileSync(await download.path())).toEqual(html);

@@ -81,28 +81,29 @@ test('a duty signs its own request, and views tell current terms from future one
   await page.getByRole('article', { name: 'Travel' }).filter({ hasText: 'amendment' }).getByRole('link').click();
   await expect(page.getByLabel('Terms to sign off')).toHaveValue(from);
   await expect(page.locator('.prose')).toContainText('$75');
-  await expect(page.locator('article .badge')).toHaveText(['In effect', 'Upcoming', 'Upcoming']);
+  await expect(page.locator('article .badge')).toHaveText(['In effect', 'Upcoming']);
+  await expect(page.locator('.periods .badge')).toHaveText(['In effect', 'Upcoming']);
   await look(page, 'sign-off-request', true);
   await core.button('Sign off').click();
   await core.choose('Sign off');
   await expect(page.locator('.duty .badge')).toHaveText(['Overdue', 'Signed off']);
-  await expect(page.locator('aside .total')).toHaveText([/^Original terms.*: 0 of/, /^Amendment.*: 1 of/]);
+  await expect(page.locator('aside .total')).toHaveText([/^As first issued.*: 0 of/, /^Amendment.*: 1 of/]);
 
   await core.go('report/now/TRAVEL');
   await expect(page.locator('.periods .of-text p')).toHaveText(['HotelsUp to $5075.']);
-  await expect(page.locator('.duty').first()).toContainText('Original terms · Due Feb 1, 2020');
+  await expect(page.locator('.duty').first()).toContainText('As first issued · Due Feb 1, 2020');
   await expect(page.locator('.evidence, .sheet > .facts').filter({ hasText: 'Sign-off due' })).toHaveCount(0);
   await look(page, 'report-timeline');
   await core.calendar('Week');
   await expect(core.shown.locator('.in-force')).toContainText('Travel');
   await look(page, 'in-effect');
   await core.go('policies/TRAVEL');
-  await core.button('Replace…').click();
+  await core.more('Replace…');
   await expect(page.getByText('amendments that begin later')).toBeVisible();
   await page.getByLabel('Effective date').fill(from);
   await expect(page.getByText('amendments that begin later')).toBeHidden();
   await page.keyboard.press('Escape');
-  await core.button('Correct').click();
+  await core.button('Change').click();
   await expect(page.getByText('25 MiB')).toBeVisible();
 });
 
@@ -134,6 +135,6 @@ test('an author gets a discarded draft back, and staff manage only their own eve
   await sam.enter('Title', 'Stand-up');
   await expect.poll(async () => (await core.get('/v1/search?words=Stand-up')).events).toHaveLength(1);
   await sam.go('policies/MEALS');
-  await expect(sam.page.getByRole('button', { name: /^(Amend|Correct|Retract sign-off)/ })).toHaveCount(0);
+  await expect(sam.page.getByRole('button', { name: /^(Change|More|Retract sign-off)/ })).toHaveCount(0);
   await sam.close();
 });

@@ -13,13 +13,13 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await page.goto('/');
   await core.logInAs('Kim', 'approver');
 
-  await core.go('policies/FIRST');
+  await core.review('FIRST');
   await page.getByRole('button', { name: 'Decline' }).click();
   await core.choose('Decline');
   await expect(page.getByText('Withdrawn', { exact: true })).toBeVisible();
   expect((await core.get('/v1/events/policy-FIRST?version=effective')).status).toBe('cancelled');
 
-  await core.go('policies/SECOND');
+  await core.review('SECOND');
   const drop = page.getByRole('button', { name: 'Discard change' });
   await expect(drop).toBeVisible();
   await expect(page.getByRole('button', { name: /Reject|Sign off/ })).toHaveCount(0);
@@ -27,13 +27,13 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await page.getByRole('dialog').getByRole('button', { name: 'Discard change' }).click();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('SECOND');
 
-  await page.getByRole('button', { name: 'Propose a change' }).click();
+  await core.button('Change').click();
   await expect(page.getByText('activate feature level 2')).toBeVisible();
   await expect(page.getByLabel('Recurring meeting')).toHaveCount(0);
   await page.getByLabel('Text').fill('Still editable.');
   await page.getByLabel('Attach file').setInputFiles({ name: 'form.txt', mimeType: 'text/plain', buffer: Buffer.from('Name:') });
   await core.button('Remove: form.txt').waitFor();
   await page.getByRole('button', { name: 'Save and request approval' }).click();
-  await expect(page.getByRole('region', { name: 'Changes since approval' })).toContainText(/form.txt.*Still editable/s);
+  await expect(page.getByRole('region', { name: 'Changes', exact: true })).toContainText(/form.txt.*Still editable/s);
   await core.close();
 });

@@ -264,8 +264,9 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
   const { page } = core;
   await publish('DOGS', { description: 'On a leash.' });
   await core.go('policies/DOGS');
-  await page.getByRole('button', { name: 'Correct' }).click();
+  await page.getByRole('button', { name: 'Change', exact: true }).click();
   await page.getByLabel('Text').fill('On a short leash.');
+  await core.asCorrection();
   await core.patch('policy-DOGS', { title: 'Dogs in parks' });
   await page.reload();
   await page.getByRole('button', { name: 'Save and request approval' }).click();
@@ -293,6 +294,7 @@ test('an approver previews everything that a signature covers, can cancel, and s
   await expect(page.getByLabel('Add an event')).toHaveValue('');
 
   await core.go('policies/FEES');
+  await core.more('Review for approval');
   for (const part of ['Fees stay.', 'Fees double.', '250,000', 'East side alone', 'when we say so']) await expect(page.locator('article')).toContainText(part);
   const sign = page.getByRole('button', { name: 'Approve', exact: true });
   await sign.click();

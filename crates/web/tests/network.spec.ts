@@ -7,7 +7,12 @@ import { Office, dayFromToday, nodes } from './office';
 test('an office sees its links, a failing system, a policy’s progress and its own isolation', async ({ browser }) => {
   const [core, denver, boston] = (await Promise.all(nodes().map((node) => Office.open(browser, node)))) as [Office, Office, Office];
   const { page } = core;
-  const cells = (name: string) => page.getByRole('row', { name: new RegExp(`^${name}`) }).getByRole('cell');
+  const card = (name: string) => page.locator('.cards').getByRole('button', { name: new RegExp(`^${name}`) });
+  async function expectFacts(name: string, facts: RegExp) {
+    await card(name).click();
+    await expect(page.getByRole('region', { name, exact: true })).toHaveText(facts);
+    await card(name).click();
+  }
   const syncState = page.getByRole('banner').locator('.sync .full');
   const scripts: string[] = [];
   page.on('request', (request) => void (request.resourceType() === 'script' && scripts.push(request.url())));
@@ -16,17 +21,18 @@ test('an office sees its links, a failing system, a policy’s progress and its 
   expect(scripts.join()).not.toContain('network.js');
 
   await page.getByRole('link', { name: 'Network', exact: true }).click();
-  await expect(cells('Denver')).toHaveText(['Up to date', 'None', 'All offices']);
+  await expectFacts('Denver', /Denver Up to date\s*Linked with: All offices$/);
+  await expect(page.getByRole('table')).toHaveCount(0);
   await expect(page.getByRole('button', { name: /Publish|Disconnect|Reconnect/ })).toHaveCount(0);
 
   await core.cut(boston);
-  await expect(cells('Boston')).toHaveText([/Up to date\s*Reached through other offices/, 'None', 'Unknown']);
+  await expectFacts('Boston', /Up to date\s*Reached through other offices\s*Linked with: Unknown$/);
   await denver.cut(boston);
   await core.post('/v1/subscriptions', { name: 'CRM', callback_url: `${process.env.FASTI_CLOSED_ORIGIN}/hook`, kind: 'webhook' });
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'GYM', title: 'Gym hours', start_date: dayFromToday(0) } });
   await page.getByLabel('Watch a policy').selectOption({ label: 'Gym hours' });
-  await expect(cells('Denver')).toHaveText(['Online', 'Received', 'None', 'Core']);
-  await expect(cells('Boston')).toHaveText([/Offline\s*Last contact: /, 'No receipt yet', 'None', 'Unknown']);
+  await expectFacts('Denver', /Denver Received\s*Linked with: Core$/);
+  await expectFacts('Boston', /Offline\s*Last contact: .*No receipt yet\s*Linked with: Unknown$/);
   await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/Core · CRM Retrying.*refused.*Boston Offline/s);
   await expect(syncState).toHaveText('In sync with 1 of 2 others');
   await look(page, 'network-troubled', true);
@@ -43,7 +49,7 @@ test('an office sees its links, a failing system, a policy’s progress and its 
   await look(boston.page, 'network-isolated');
 
   await Promise.all([core.cut(), denver.cut()]);
-  await expect(cells('Boston').nth(1)).toHaveText('Received', { timeout: 40_000 });
+  await expect(card('Boston')).toContainText('Received', { timeout: 40_000 });
   await expect(boston.page.getByText(/^No contact with other offices/)).toBeHidden();
   await Promise.all([core.close(), denver.close(), boston.close()]);
 });

@@ -220,6 +220,31 @@ export class Office {
     await this.page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
   }
 
+  /** Chooses from the menu of a policy's page. */
+  async more(name: string) {
+    await this.button('More').click();
+    await this.button(name).click();
+  }
+
+  /** Answers "From when?" in a policy's form. */
+  async asCorrection() {
+    await this.page.getByLabel('As a correction').check();
+  }
+
+  /** Opens a policy's request from its page. */
+  async review(policy: string) {
+    await this.go(`policies/${policy}`);
+    await this.page.getByRole('link', { name: 'Review', exact: true }).click();
+    await this.page.getByRole('region', { name: 'Decision' }).waitFor();
+  }
+
+  /** Approves the whole request on the review page. */
+  async approveShown() {
+    await this.page.getByRole('button', { name: /^Approve( all)?$/ }).click();
+    await this.choose('Approve');
+    await expect(this.page.getByRole('heading', { name: 'Approved' })).toBeFocused();
+  }
+
   async undo(notice: string) {
     await this.notice(notice).getByRole('button', { name: 'Undo', exact: true }).click();
   }

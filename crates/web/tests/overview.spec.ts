@@ -29,7 +29,8 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await denver.post('/v1/policies/SAFE/sign-off', {});
   await core.go('policies');
   await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Boston', 'Core', 'Denver']);
-  await expect(cells(/Safety/)).toHaveText(['Overdue Received', 'Overdue Received', 'Signed off late Confirmed by integrations']);
+  await expect(cells(/Safety/)).toHaveText(['Overdue', 'Overdue', 'Signed off late']);
+  await expect(cells(/Safety/).last().getByRole('button')).toHaveAttribute('title', 'Denver: Signed off late, Confirmed by integrations');
 
   await Promise.all([core.cut(boston), denver.cut(boston)]);
   await core.post('/v1/publish', publication('PARK', { title: '=Parks, "new"', start_date: dayFromToday(20), 'fasti:offices': ['Boston', 'Core'] }));
@@ -77,9 +78,9 @@ test('web addresses in a policy are links, and other schemes stay text', async (
   const description = 'Read https://example.org/a_(b)?c=1. (Also https://example.org/d) but not javascript:alert(1)';
   await core.post('/v1/publish', publication('LINKS', { description, form: 'https://example.org/form' }));
   await core.go('policies/LINKS');
-  const links = core.page.locator('article :is(.parts, .prose)').getByRole('link');
-  await expect(links).toHaveText(['https://example.org/form', 'https://example.org/a_(b)?c=1', 'https://example.org/d']);
-  await expect(links.nth(1)).toHaveAttribute('href', 'https://example.org/a_(b)?c=1');
+  const links = core.page.locator('.parts, .prose').getByRole('link');
+  await expect(links).toHaveText(['https://example.org/a_(b)?c=1', 'https://example.org/d', 'https://example.org/form']);
+  await expect(links.first()).toHaveAttribute('href', 'https://example.org/a_(b)?c=1');
   await expect(core.page.getByRole('article')).toContainText(description);
 });
 

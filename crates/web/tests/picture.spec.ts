@@ -39,7 +39,7 @@ test('the demo’s week', async ({ browser }) => {
   await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off, Confirmed by integrations' })).toHaveCount(4);
   await expect(core.page.getByRole('rowheader')).toHaveCount(8);
   if (folder) await core.page.screenshot({ path: `${folder}/policies.png` });
-  await core.go('policies/PARK');
+  await core.review('PARK');
   await expect(core.page.locator('.of-text').locator('del, ins')).toHaveText(['9', '11']);
   await expect(core.button('Approve')).toBeEnabled();
   await core.calendar('Week', dayFromToday(1));

@@ -30,7 +30,7 @@ const publish = (policy_id: string, fields = {}, office = core) =>
 const policyAt = (office: Office, id: string) => expect.poll(async () => (await office.api.get(`/v1/policies/${id}`)).json());
 const workingCopy = (uid: string) => expect.poll(() => core.get(`/v1/events/${uid}`));
 const button = (office: Office, name: string) => office.page.getByRole('button', { name, exact: true });
-const changesAt = (office: Office) => office.page.getByRole('region', { name: /Changes since approval|Change pending/ });
+const changesAt = (office: Office) => office.page.locator('div.changes');
 /** Events, flags and links in the calendar. */
 const shownAt = (office: Office, title: RegExp) => office.shown.locator('a, [data-entry]').filter({ hasText: title });
 const detail = (office: Office, name: string) => office.page.locator('.parts div', { has: office.page.getByText(name, { exact: true }) }).locator('dd');
@@ -74,7 +74,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await page.getByLabel('Denver', { exact: true }).check();
   await button(denver, 'Publish').click();
   await denver.choose('Publish now');
-  await button(denver, 'Request approval').click();
+  await denver.more('Request approval');
   await policyAt(core, 'CAMPS').toMatchObject({
     state: 'proposed',
     content: { 'fasti:policy': { offices: [{ name: 'Denver' }], meetings: [{ ...MEETING, room: { name: 'Gym' } }], deadlines: { 'Forms due': '2031-03-05' }, implementBy: '2031-03-15' } },
@@ -84,7 +84,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await expect(meeting).toHaveAccessibleName(/^\[Proposed\] Camps, Mon, Mar 3, 9:00.AM – 10:00.AM/);
 
   const kim = await core.user('Kim', 'approver');
-  await kim.go('policies/CAMPS');
+  await kim.review('CAMPS');
   await expect(kim.page.locator('.parts dt')).toHaveText(['Applies to', 'Recurring meeting', 'Room', 'Deadline: Forms due', 'Sign-off due']);
   await expect(kim.page.locator('.parts dd')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Gym', 'Mar 5, 2031', 'Mar 15, 2031']);
   await button(kim, 'Approve').click();
@@ -101,11 +101,12 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await denver.event('Forms due: Camps').click();
   await expect(page).toHaveURL(/policies\/CAMPS$/);
 
-  await button(denver, 'Correct').click();
+  await button(denver, 'Change').click();
   await page.getByLabel('Start time').fill('11:30');
   await page.getByLabel('Length (minutes)').fill('90');
   await page.getByLabel('All offices').check();
   await button(denver, 'Remove deadline 1').click();
+  await expect(page.getByLabel('As a correction'), 'the policy has not begun').toBeChecked();
   await button(denver, 'Save and request approval').click();
   await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Does not apply', 'Does not apply', 'Not required · Due Mar 15, 2031']);
   await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In effect', 'Ended', 'Open · Due Mar 15, 2031']);
@@ -155,7 +156,7 @@ test('a policy shows one text, even if its payload has an older one', { tag: '@s
   await core.go('policies/MEALS');
   await expect(core.page.getByRole('article')).toContainText('$50');
   await expect(core.page.getByRole('article')).not.toContainText('$25');
-  await button(core, 'Correct').click();
+  await button(core, 'Change').click();
   await core.page.getByLabel('Text', { exact: true }).fill('Meals up to $75');
   await core.page.locator('.policy-form .primary').click();
   await expect(changesAt(core).locator('del, ins')).toHaveText(['50', '75']);
@@ -179,12 +180,14 @@ test('rules are described in words, and the form keeps one that it cannot edit',
   }
   const save = async () => {
     await button(core, 'Save and request approval').click();
+    await changesAt(core).waitFor();
+    await core.go('policies/RULES');
   };
-  await button(core, 'Correct').click();
+  await button(core, 'Change').click();
   await core.page.getByLabel('Start time').fill('10:00');
   await save();
   await workingCopy('policy-RULES').toMatchObject({ 'fasti:policy': { meetings: [{ time: '10:00', rule: 'FREQ=MONTHLY;BYMONTHDAY=15;COUNT=3', except: ['2031-04-15'] }] } });
-  await button(core, 'Correct').click();
+  await button(core, 'Change').click();
   await core.page.getByLabel('Repeat', { exact: true }).selectOption('Monthly');
   await core.page.getByLabel('Week of the month').selectOption('second');
   await core.page.getByLabel('Day of the week').selectOption('Tuesday');
@@ -203,7 +206,7 @@ test('rules are described in words, and the form keeps one that it cannot edit',
     await expect(reader.page.locator('.parts')).toContainText(words!);
     await reader.close();
   }
-  await button(core, 'Correct').click();
+  await button(core, 'Change').click();
   await core.page.getByLabel('Recurring meeting').uncheck();
   await save();
   await workingCopy('policy-RULES').not.toHaveProperty(['fasti:policy', 'meetings']);
@@ -269,7 +272,7 @@ test('dragging or deleting an approved series is a pending change that can be un
     await expect(block).toHaveAccessibleName(/9:00.AM – 10:00.AM.*Change pending/);
   };
   await drag(2);
-  await denver.go('policies/DRILL');
+  await denver.review('DRILL');
   await expect(changesAt(denver).locator('ins')).toHaveText([/^Jun 2, 2031, 11:00.AM$/]);
   await core.dismiss('Your change to “Drill”');
   await drag(3);
@@ -293,6 +296,7 @@ test('dragging or deleting an approved series is a pending change that can be un
   await workingCopy(uid).toMatchObject({ title: 'Fire drill', description: 'Meet inside.' });
 
   await button(core, 'Delete').click();
+  await denver.review('DRILL');
   await expect(changesAt(denver)).toContainText('Pending cancellation by Core');
   await expect(block).toBeVisible();
   await core.undo('The cancellation of “Drill” is pending approval.');
@@ -347,17 +351,17 @@ test('approvers reject a proposal and a pending change with a reason', async () 
   const [kim, dan] = [await core.user('Lee', 'approver'), await denver.user('Dan', 'editor')];
   const reject = async (reason: string) => {
     await button(kim, 'Reject…').click();
-    await kim.page.getByLabel('Reason').fill(' ');
+    await kim.page.getByRole('dialog').getByLabel('Reason').fill(' ');
     await button(kim, 'Reject').click();
-    await expect(kim.page.getByLabel('Reason')).toHaveJSProperty('validationMessage', 'Enter a reason.');
-    await kim.page.getByLabel('Reason').fill(reason);
+    await expect(kim.page.getByRole('dialog').getByLabel('Reason')).toHaveJSProperty('validationMessage', 'Enter a reason.');
+    await kim.page.getByRole('dialog').getByLabel('Reason').fill(reason);
     await button(kim, 'Reject').click();
   };
   await publish('PARKS', { start_date: '2031-09-01', end_date: '2031-09-30', 'fasti:meeting': MEETING }, denver);
   await denver.post('/v1/policies/PARKS/propose', {});
   await denver.calendar('Week', '2031-09-01');
   await expect(denver.event('PARKS')).toBeVisible();
-  await Promise.all([kim.go('policies/PARKS'), dan.go('policies/PARKS')]);
+  await Promise.all([kim.review('PARKS'), dan.go('policies/PARKS')]);
   await expect(button(kim, 'Reject…')).toBeVisible();
   await expect(kim.page.getByRole('button', { name: /Decline|Withdraw/ })).toHaveCount(0);
   await reject('<b>No</b> budget');
@@ -366,12 +370,12 @@ test('approvers reject a proposal and a pending change with a reason', async () 
   await expect(shownAt(denver, /PARKS/)).toHaveCount(0);
 
   await core.approve('PARKS');
-  await expect(dan.page.getByText('Approved', { exact: true })).toBeVisible();
-  await button(dan, 'Correct').click();
+  await expect(dan.page.getByText(/✓ Core \(Ann.*\) approved it/)).toBeVisible();
+  await button(dan, 'Change').click();
   await dan.page.getByLabel('Title').fill('Gardens');
   await button(dan, 'Save and request approval').click();
-  await expect(changesAt(kim)).toContainText('Pending change by Denver (Dan)');
-  await expect(kim.page.getByText('Denver (Dan) requested approval').first()).toBeVisible();
+  await expect(kim.page.getByText('A change by Denver (Dan) awaits approval.')).toBeVisible();
+  await policyAt(core, 'PARKS').toMatchObject({ proposed: [{ by: [{ person: 'Dan' }] }] });
   await button(kim, 'I’ve reviewed the update').click();
   await reject('Keep the name');
   await expect(dan.page.locator('.rejection')).toContainText(/Change rejected by Core \(Lee\).*Keep the name/);
@@ -385,7 +389,7 @@ test('approvers reject a proposal and a pending change with a reason', async () 
 test('withdrawing a request never ends an approval, and withdrawing the policy cancels it', async () => {
   await publish('POOL', { start_date: '2031-11-03', end_date: '2031-11-30', 'fasti:meeting': MEETING });
   await core.post('/v1/policies/POOL/propose', {});
-  await core.go('policies/POOL');
+  await core.review('POOL');
   await button(core, 'Withdraw request').click();
   await core.approve('POOL');
   await core.choose('Withdraw request');
@@ -394,14 +398,16 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
 
   await core.patch('policy-POOL', { title: 'Pools' });
   await core.post('/v1/policies/POOL/propose', {});
+  await core.review('POOL');
   await expect(changesAt(core)).toContainText('Pools');
-  await expect(core.page.getByRole('button', { name: /^Withdraw/ })).toHaveText(['Withdraw request', 'Withdraw policy']);
+  await expect(core.page.getByRole('button', { name: /^Withdraw/ })).toHaveText(['Withdraw request']);
   await button(core, 'Withdraw request').click();
   await core.choose('Withdraw request');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
   await denver.calendar('Week', '2031-11-03');
   await expect(denver.event('POOL')).toBeVisible();
-  await button(core, 'Withdraw policy').click();
+  await core.go('policies/POOL');
+  await core.more('Withdraw policy…');
   await core.choose('Withdraw policy');
   await expect(shownAt(denver, /pool/i)).toHaveCount(0);
 });
@@ -413,6 +419,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await denver.go('policies/SAFETY');
   const card = denver.page.getByRole('region', { name: 'Sign-off' });
   await expect(card).toContainText(/0 of 3\s*Overdue Boston, Core, Denver.*Due May 1, 2024/);
+  await denver.page.getByRole('link', { name: 'Review and sign off' }).click();
   await denver.page.getByLabel('Note').fill('Staff <i>trained</i>');
   await button(denver, 'Sign off').click();
   await denver.choose('Sign off');
@@ -432,6 +439,7 @@ test('an office signs off, and the report lists evidence by version and office',
   await expect(cells(/Safety, revised/, 'Core')).toHaveCount(0);
   await expect(cells(/: SAFETY/, 'Denver')).toHaveText([TIME, /no record/, /[AP]M\s+Staff <i>trained<\/i>/]);
   await expect(cells(/: SAFETY/, 'Core')).toHaveText([TIME, /no record/, /no record/]);
+  await core.page.getByText('Files for auditors').click();
   const proof = await core.api.get((await core.page.getByRole('link', { name: 'Proof of receipt' }).getAttribute('href'))!);
   expect([proof.status(), proof.headers()['content-type']]).toEqual([200, 'application/octet-stream']);
 });
@@ -456,13 +464,17 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await expect(detail(denver, 'Weekly')).toHaveText('844');
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
   await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Upcoming\s+Weekly: 1128/]);
+  await page.getByRole('link', { name: 'Review and sign off' }).click();
   await button(denver, 'Sign off').click();
   await denver.choose('Sign off');
 
   // A correction awaits approval, changes only the current period, and keeps the sign-off.
-  await button(denver, 'Correct').click();
+  await button(denver, 'Retract sign-off').waitFor();
+  await denver.go('policies/WAGE');
+  await button(denver, 'Change').click();
   await expect(page.getByLabel('Text', { exact: true })).toHaveValue('New rul.');
   await page.getByLabel('Text', { exact: true }).fill('New rule.');
+  await denver.asCorrection();
   await save();
   await expect(changesAt(denver).locator('del, ins')).toHaveText(['rul', 'rule']);
   expect(await termsOn('2024-07-01')).toMatchObject({ description: 'New rul.' });
@@ -470,8 +482,9 @@ test('the page, the form and the table follow amendments and stays', async () =>
   expect([await termsOn('2024-06-30'), await termsOn('2024-07-01')]).toMatchObject([{ description: 'Old rule.' }, { description: 'New rule.' }]);
 
   const { today } = await core.get('/v1/policy-settings');
-  await button(denver, 'Correct').click();
+  await button(denver, 'Change').click();
   await page.getByLabel('Start time').fill('10:00');
+  await page.getByLabel('From a date').check();
   await expect(page.getByLabel('Changes apply from')).toHaveValue(today);
   await save();
   await expect(changesAt(denver)).toContainText(/Recurring meeting From \w+ \d+, \d+\s+Mondays, 9 to 10.* → Mondays, 10 to 11.AM Mountain Time/);

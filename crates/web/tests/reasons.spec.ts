@@ -26,21 +26,22 @@ test('an author and an approver say why, and the history has both reasons', asyn
   await publish('WHY', { description: 'Meals are paid up to $50.' }, { time: '2024-03-01T17:00:00Z' });
   const [ann, kim] = [await core.user('Ann'), await core.user('Kim', 'approver')];
   await ann.go('policies/WHY');
-  await ann.button('Amend').click();
-  await ann.page.getByLabel('Changes apply from').fill('2080-01-01');
+  await ann.button('Change').click();
   await ann.page.getByLabel('Text', { exact: true }).fill('Meals are paid up to $60.');
+  await ann.page.getByLabel('Changes apply from').fill('2080-01-01');
   await ann.page.getByLabel('Reason (optional)').fill('Prices rose <b>again</b>');
   await check(ann, 'reason-form');
   await ann.button('Save and request approval').click();
-  await ann.page.locator('section.changes').waitFor();
+  await ann.page.locator('div.changes').waitFor();
 
-  await kim.go('policies/WHY');
-  await expect(kim.page.locator('section.changes blockquote')).toHaveText(['Prices rose <b>again</b>']);
+  await kim.review('WHY');
+  await expect(kim.page.getByRole('region', { name: 'Reason' }).locator('blockquote')).toHaveText(['Prices rose <b>again</b>']);
   await check(kim, 'reason-review');
   await kim.button('Approve').click();
   await kim.page.getByLabel('Reason (optional)').fill('Within the budget');
   await check(kim, 'reason-dialog', true);
   await kim.choose('Approve');
+  await kim.page.getByRole('link', { name: 'Open policy' }).click();
   await expect(kim.page.getByRole('list', { name: 'Reasons' })).toHaveText(/^Core \(Kim\) approved it.*Within the budget$/);
 
   await kim.page.getByRole('link', { name: 'History' }).click();
@@ -106,10 +107,10 @@ test('the node takes a removed amendment out of a pending one in the same paragr
   await update(core, 'GONE', { 'fasti:from': '2080-03-01', description: text(60, 70), 'fasti:review': 'proposal' });
   await core.logIn();
   await core.go('policies/GONE/2080-02-01');
-  await core.button('Remove amendment').click();
+  await core.more('Remove amendment…');
   await core.page.getByLabel('Reason (optional)').fill('Never funded');
   await core.choose('Remove amendment');
-  await expect(core.page.locator('section.changes blockquote')).toHaveText(['Never funded']);
+  await expect(core.page.getByRole('region', { name: 'Reason' }).locator('blockquote')).toHaveText(['Never funded']);
   expect((await core.get('/v1/events/policy-GONE'))['fasti:policy'].amendments['2080-03-01'].description).toBe(text(50, 70));
   await expect(core.notice('was not carried')).toBeHidden();
 });

@@ -33,14 +33,14 @@ test('an approver sees the changes since their review, and those made while they
   const kim = await core.user('Kim', 'approver');
   const { page } = kim;
   await publish('DRAFT', { title: 'Travel', description: rules(50, 190), 'fasti:review': 'proposal' });
-  await kim.go('policies/DRAFT');
+  await kim.review('DRAFT');
   await kim.button('Reject…').click();
-  await page.getByLabel('Reason').fill('Meals cost more than that');
+  await page.getByRole('dialog').getByLabel('Reason').fill('Meals cost more than that');
   await kim.button('Reject').click();
-  await page.locator('.rejection').waitFor();
+  await page.getByRole('heading', { name: 'Rejected' }).waitFor();
   await kim.go('today');
   await update('DRAFT', { description: rules(60, 190), 'fasti:review': 'proposal' });
-  await kim.go('policies/DRAFT');
+  await kim.review('DRAFT');
   const since = page.locator('details', { hasText: 'Changes since your last review' });
   await expect(since.locator('del')).toHaveText(['50']);
   await expect(since.locator('ins')).toHaveText(['60']);
@@ -50,10 +50,10 @@ test('an approver sees the changes since their review, and those made while they
   await expect(kim.button('Approve')).toBeDisabled();
   await picture(kim, 'review-since');
   await kim.button('I’ve reviewed the update').click();
-  await kim.button('Approve').click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   await expect(since).toBeHidden();
 
+  await page.getByRole('link', { name: 'Open policy' }).click();
   await page.getByRole('link', { name: 'History' }).click();
   const edits = page.getByRole('list', { name: 'History' }).getByRole('listitem').filter({ hasText: 'edited it' });
   for (const [index, expected] of [['190', '900'], ['50', '60']].entries()) {
@@ -67,8 +67,8 @@ test('an approver sees the changes since their review, and those made while they
   await picture(kim, 'review-history', true);
 
   await publish('NEXT', { title: 'Travel', start_date: '2020-01-01', description: rules(60, 200), 'fasti:review': 'proposal', 'fasti:replaces': 'DRAFT' });
-  await kim.go('policies/NEXT');
-  await expect(marks(page.locator('section.changes'))).toHaveText(['900', '200']);
+  await kim.review('NEXT');
+  await expect(marks(page.locator('div.changes'))).toHaveText(['900', '200']);
   await kim.close();
 });
 
@@ -78,20 +78,20 @@ test('two authors’ amendments are decided separately', async () => {
   const [maria, ben, lee] = [await core.user('Maria'), await core.user('Ben'), await core.user('Lee', 'approver')];
   for (const [author, from, old, wanted] of [[maria, '2080-01-01', '$50', '$60'], [ben, '2080-06-01', '$190', '$400']] as const) {
     await author.go('policies/RATES');
-    await author.button('Amend').click();
-    await author.page.getByLabel('Changes apply from').fill(from);
+    await author.button('Change').click();
     const text = author.page.getByLabel('Text', { exact: true });
     await text.fill((await text.inputValue()).replace(old, () => wanted));
+    await author.page.getByLabel('Changes apply from').fill(from);
     await author.button('Save and request approval').click();
-    await author.page.locator('section.changes').waitFor();
+    await author.page.locator('div.changes').waitFor();
   }
-  await lee.go('policies/RATES');
+  await lee.review('RATES');
   const [january, june] = [lee.page.getByRole('group', { name: /Jan 1, 2080/ }), lee.page.getByRole('group', { name: /Jun 1, 2080/ })];
   await expect(marks(january)).toHaveText(['50', '60']);
   await expect(june).toContainText('Ben');
   await picture(lee, 'review-separate', true);
   await june.getByRole('button', { name: 'Reject this change…' }).click();
-  await lee.page.getByLabel('Reason').fill('$400 a night is too much');
+  await lee.page.getByRole('dialog').getByLabel('Reason').fill('$400 a night is too much');
   await lee.button('Reject').click();
   await expect(june).toBeHidden();
   await expect.poll(async () => (await core.get('/v1/duties?user=Ben')).duties).toMatchObject([{ kind: 'revise' }]);
@@ -101,7 +101,7 @@ test('two authors’ amendments are decided separately', async () => {
   await lee.button('I’ve reviewed the update').click();
   await january.getByRole('button', { name: 'Approve this change' }).click();
   await lee.choose('Approve');
-  await expect(lee.page.locator('section.changes .difference')).toHaveText([/Deadline: Audit\s+Mar 1, 2080/]);
+  await expect(lee.page.locator('div.changes .difference')).toHaveText([/Deadline: Audit\s+Mar 1, 2080/]);
   const terms = await termsOn('RATES', '2080-06-01');
   expect([terms.description, terms['fasti:deadlines']]).toEqual([rules(60, 190), undefined]);
   await Promise.all([maria, ben, lee].map((office) => office.close()));
@@ -111,7 +111,7 @@ test('surprising effects need a confirmation before a save and a decision', asyn
   await publish('LATE', { 'fasti:implement_by': '2020-06-01' });
   const [dan, sue] = [await core.user('Dan'), await core.user('Sue', 'approver')];
   await dan.go('policies/LATE');
-  await dan.button('Correct').click();
+  await dan.button('Change').click();
   await dan.page.getByLabel('Sign-off due').fill('2080-06-01');
   await dan.button('Save and request approval').click();
   await expect(dan.page.getByRole('dialog')).toContainText(/clears a late, overdue or missed mark.*overdue since Jun 1, 2020 → open until Jun 1, 2080/);
@@ -120,9 +120,9 @@ test('surprising effects need a confirmation before a save and a decision', asyn
   expect(await core.get('/v1/policies/LATE')).toMatchObject({ changed: false });
   await dan.button('Save and request approval').click();
   await dan.choose('Continue anyway');
-  await dan.page.locator('section.changes').waitFor();
-  await sue.go('policies/LATE');
-  await expect(marks(sue.page.locator('section.changes'))).toHaveText(['Jun 1, 2020', 'Jun 1, 2080', 'Overdue · Due Jun 1, 2020', 'Open · Due Jun 1, 2080']);
+  await dan.page.locator('div.changes').waitFor();
+  await sue.review('LATE');
+  await expect(marks(sue.page.locator('div.changes'))).toHaveText(['Jun 1, 2020', 'Jun 1, 2080', 'Overdue · Due Jun 1, 2020', 'Open · Due Jun 1, 2080']);
   await sue.button('Approve').click();
   await expect(sue.page.getByRole('dialog')).toContainText('clears a late, overdue or missed mark');
   await Promise.all([dan.close(), sue.close()]);
@@ -133,7 +133,7 @@ test('an undo with a surprising effect needs a confirmation', { tag: '@slow' }, 
   await core.approve('UNDO');
   await update('UNDO', { 'fasti:implement_by': '2080-06-01' });
   const eve = await core.user('Eve');
-  await eve.go('policies/UNDO');
+  await eve.review('UNDO');
   await eve.button('Discard change').click();
   await eve.choose('Discard change');
   await eve.undo('The approved version was restored');
@@ -161,7 +161,7 @@ test('an approved event that is not a policy shows the changes between its versi
   await expect(marks(page.locator('.rejection'))).toHaveText(['20', '90']);
   await page.getByRole('link', { name: 'History' }).click();
   await expect(page.getByRole('list', { name: 'History' }).getByRole('listitem').filter({ hasText: 'edited it' })).toHaveText([/Text$/, /Text$/]);
-  await page.getByRole('link', { name: 'Version 2' }).click();
+  await page.getByRole('region', { name: 'Versions' }).getByRole('link', { name: 'Version 2' }).click();
   await page.getByText('Changes since version 1').click();
   await expect(marks(page.getByRole('article'))).toHaveText(['10', '20']);
 });
@@ -232,8 +232,8 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await denver.calendar('Week', '2080-01-08');
   await drag(2, 'This event');
   await denver.notice('is pending approval').waitFor();
-  await denver.go('policies/MEET');
-  await expect(page.locator('section.changes .difference')).toHaveText([/Meeting of Jan 8, 2080\s+Usual time → Jan 8, 2080, 11:00.AM/]);
+  await denver.review('MEET');
+  await expect(page.locator('div.changes .difference')).toHaveText([/Meeting of Jan 8, 2080\s+Usual time → Jan 8, 2080, 11:00.AM/]);
   await approve();
   await denver.calendar('Week', '2080-01-08');
   await expect(meeting).toHaveAccessibleName(/11:00.AM/);
@@ -397,8 +397,9 @@ test('conflicting texts show to their authors and the approver, and either versi
   await denver.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'SPLIT', description: rules(70, 190).replace('cheapest', 'fastest') } });
   await core.cut();
 
+  await expect.poll(() => textAt(core), { timeout: 40_000 }).toContain('fastest');
   const noor = await core.user('Noor', 'approver');
-  await noor.go('policies/SPLIT');
+  await noor.review('SPLIT');
   const conflict = noor.page.getByRole('region', { name: /has conflicting texts/ });
   await expect(conflict).toContainText(/The edit by (Core|Denver).* is not included/, { timeout: 40_000 });
   await picture(noor, 'policy-conflict');

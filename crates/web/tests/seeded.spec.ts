@@ -108,7 +108,7 @@ for (const seed of SEEDS) {
       async approve() {
         await propose();
         await tab.go('today');
-        await page.locator(`.need a[href$="${policy}"]`).getByText('Review', { exact: true }).click();
+        await page.locator(`.need a[href$="${policy}/review"]`).getByText('Review', { exact: true }).click();
         await tab.button('Approve').click();
         await tab.choose('Approve');
         await expect.poll(() => tab.get(`/v1/policies/${policy}`)).toMatchObject({ changed: false });

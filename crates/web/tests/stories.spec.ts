@@ -470,8 +470,9 @@ test('a policy is published with its text, read by its approver, signed, changed
   await page.getByRole('button', { name: 'Publish' }).click();
   await denver.choose('Publish now');
   await expect(page.locator('.document article')).toContainText('Half of the equipment is paid.');
-  await page.getByRole('button', { name: 'Request approval', exact: true }).click();
+  await denver.more('Request approval');
   await denver.choose('Continue anyway');
+  await denver.review('YSP-2027');
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
   await expect(page.getByText('Waiting for an approver at Core')).toBeVisible();
   await expect(page.getByRole('button', { name: 'Approve', exact: true })).toBeHidden();
@@ -489,10 +490,11 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect(page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
   await expect(page.getByText('2 of 2 offices')).toBeVisible();
 
-  await page.getByRole('button', { name: 'Correct' }).click();
+  await page.getByRole('button', { name: 'Change', exact: true }).click();
   await page.getByLabel('Text').fill('Two thirds of the equipment is paid.');
+  await denver.asCorrection();
   await page.getByRole('button', { name: 'Save and request approval' }).click();
-  const changes = kim.page.getByRole('region', { name: 'Changes since approval' });
+  const changes = kim.page.getByRole('region', { name: 'Changes', exact: true });
   await expect(changes.locator('del')).toContainText(['Half']);
   await expect(changes.locator('ins')).toContainText(['Two']);
   await kim.page.getByRole('button', { name: 'I’ve reviewed the update' }).click();
@@ -504,12 +506,15 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect.poll(() => denver.get('/v1/policies/YSP-2027')).toMatchObject({ state: 'approved', changed: false });
   await denver.patch('policy-YSP-2027', { description: 'Nothing is paid.' });
   await expect(changes).toContainText('Nothing');
-  await expect(page.locator('.changes')).toContainText('Nothing');
+  await denver.go('policies/YSP-2027');
+  await page.getByText('A change by Denver awaits approval.').waitFor();
   await expect(page.locator('.document .text')).toHaveText('Two thirds of the equipment is paid.');
+  await denver.review('YSP-2027');
+  await expect(page.locator('.changes')).toContainText('Nothing');
   await page.getByRole('button', { name: 'Discard change' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Discard change' }).click();
   await expect(changes).toBeHidden();
-  await expect(kim.page.getByText('Approved', { exact: true })).toBeVisible();
+  await expect(kim.page.getByText(/✓ Core \(Kim\) approved it/)).toBeVisible();
   await kim.close();
 
   await core.go('report');

@@ -23,7 +23,7 @@
   import Demo from './Demo.svelte';
   import Mark from './Mark.svelte';
   import OfficeFacts from './OfficeFacts.svelte';
-  import { hasProblem, officesOf } from './offices';
+  import { describeLinks, hasProblem, officesOf } from './offices';
   import OfficeTable from './OfficeTable.svelte';
   import PolicyChoice from './PolicyChoice.svelte';
   import Ring from './Ring.svelte';
@@ -97,7 +97,7 @@
       </section>
       {#if status.demo && login.isOperator}<Demo target={office ?? offices.at(-1)!} {watch} />{/if}
       <div class="about">
-        {#if office}<section class="card" aria-label={office.name}><OfficeFacts {office} /></section>{/if}
+        {#if office}<section class="card" aria-label={office.name}><OfficeFacts {office} />{#if office.holds !== undefined && office.tone !== 'good' && office.tone !== 'waiting'}<p class="quiet">{office.holds ? words.received : words.noReceipt}</p>{/if}<p class="quiet">{words.links}: {describeLinks(office, offices)}</p></section>{/if}
         <section class="card" aria-labelledby="network-problems">
           <h2 id="network-problems">{words.problems}</h2>
           {#each problems.slice(0, PROBLEMS_MAX) as troubled (troubled.id)}
@@ -110,6 +110,6 @@
         </section>
       </div>
     </div>
-    <OfficeTable {offices} policy={reach?.title} />
+    {#if Drawing === Ring && width > 0}<OfficeTable {offices} policy={reach?.title} />{/if}
   {/if}
 </div>

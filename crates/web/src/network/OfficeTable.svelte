@@ -1,20 +1,13 @@
-<!-- Everything that the map shows, as a table, with the troubled offices at the top. -->
+<!-- The offices of a large network, whose map has no room for their states. The troubled ones are at the top. -->
 <script lang="ts">
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { words } from '../texts/network';
   import Mark from './Mark.svelte';
-  import { hasProblem, type OfficeView } from './offices';
+  import { describeLinks, hasProblem, type OfficeView } from './offices';
 
   let { offices, policy }: { offices: OfficeView[]; policy: string | undefined } = $props();
-  const names = $derived(new Map(offices.map(({ id, name }) => [id, name])));
   const rows = $derived(offices.toSorted((a, b) => Number(b.isSelf) - Number(a.isSelf) || Number(hasProblem(b)) - Number(hasProblem(a))));
-
-  function linksOf({ id, peers }: OfficeView): string {
-    if (!peers) return t.sync.unknown;
-    const linked = peers.flatMap((peer) => names.get(peer) ?? []).sort();
-    return linked.length === 0 ? words.none : offices.every((other) => other.id === id || peers.includes(other.id)) ? words.allLinks : linked.join(', ');
-  }
 </script>
 
 <div class="scroll" {@attach scrolls}>
@@ -42,7 +35,7 @@
               <span class="line"><Mark {tone} /> {name}: {state}</span><span class="reason">{reason}</span>
             {:else}<span class="quiet">{words.none}</span>{/each}
           </td>
-          <td>{linksOf(office)}</td>
+          <td>{describeLinks(office, offices)}</td>
         </tr>
       {/each}
     </tbody>

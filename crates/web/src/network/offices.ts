@@ -118,3 +118,9 @@ export function linksOf(offices: OfficeView[]): Link[] {
 }
 
 export const hasProblem = (office: OfficeView) => office.tone === 'bad' || office.systems.some(({ tone }) => tone === 'bad');
+
+export function describeLinks({ id, peers }: OfficeView, offices: OfficeView[]): string {
+  if (!peers) return t.sync.unknown;
+  const linked = offices.filter((other) => peers.includes(other.id)).map(({ name }) => name).sort();
+  return linked.length === 0 ? words.none : offices.every((other) => other.id === id || peers.includes(other.id)) ? words.allLinks : linked.join(', ');
+}

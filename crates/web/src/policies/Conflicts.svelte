@@ -15,7 +15,8 @@
   import { attempt, pathOf } from './requests';
   import TextConflict from './TextConflict.svelte';
 
-  let { policy, edit }: { policy: Policy; edit: (draft: Draft) => void } = $props();
+  /** `resolved` is called after the user has resolved one. */
+  let { policy, edit, resolved }: { policy: Policy; edit: (draft: Draft) => void; resolved?: () => Promise<void> } = $props();
 
   const load = async (_: string, signal: AbortSignal) => JSON.stringify(await conflictsOf(policy.uid, signal));
   const read = reading(() => `${pathOf(policy)}#conflicts`, (all: Conflict[]) => all, undefined, undefined, load);
@@ -26,14 +27,14 @@
   /** Reopens the other author's edit. Saving merges it into the current text, and asks about paragraphs that both changed. */
   function combine(text: string, description: string) {
     const event = { ...forms.loaded!.draftOf(policy).seen.event, description };
-    edit({ seen: { event }, form: { ...formOf(event), text } });
+    edit({ seen: { event }, form: { ...formOf(event), text }, isAmendment: false });
   }
 
   async function decide({ label, act, hasReason, preview }: Choice) {
     // If the dry run fails, the decision reports the same error.
     const warnings = await preview?.().catch(() => []);
     const answer = act && (await confirm({ title: policy.title, text: t.today.deciding(label), warnings, action: t.frame.confirm, hasReason }));
-    if (act && answer) await attempt(() => act(answer.reason), t.today.decided);
+    if (act && answer && (await attempt(() => act(answer.reason), t.today.decided))) await resolved?.();
   }
 </script>
 

@@ -1,4 +1,4 @@
-<!-- Edits a draft, or writes a correction or an amendment. -->
+<!-- Edits a draft, or changes an adopted policy. If terms changed, it asks from when. -->
 <script lang="ts">
   import { isPolicy } from '../calendar/effective';
   import { explain, inTurn } from '../lib/api';
@@ -13,25 +13,22 @@
   import { formOf } from './form';
   import type { Clash, Side } from './merge';
   import PolicyFields from './PolicyFields.svelte';
-  import { canAmend, draftOf, firstDayOf, save, type Draft } from './proposal';
+  import { canAmend, draftOf, firstDayOf, needsDay, save, type Draft } from './proposal';
   import { isStale } from './requests';
 
-  let { policy, draft = $bindable(), saved, cancel }: { policy: Policy; draft: Draft; saved: () => Promise<void>; cancel: () => void } = $props();
+  let { policy, draft = $bindable(), saved, cancel }: { policy: Policy; draft: Draft; saved: (isRequest: boolean) => Promise<void>; cancel: () => void } = $props();
   const id = $props.id();
 
-  const isDated = $derived(canAmend(policy) && !isUnadopted(policy));
-  const hasOtherTerms = $derived(!isSame(formOf(draft.seen.event), draftOf(policy, draft.amendment ?? draft.from).form));
+  const asksDay = $derived(canAmend(policy) && !isUnadopted(policy) && needsDay(draft));
+  const day = $derived(draft.amendment ?? firstDayOf(draft));
+  const hasOtherTerms = $derived(isDay(day) && !isSame(formOf(draft.seen.event), draftOf(policy, day).form));
   let clashes = $state.raw<Clash[]>([]);
   const choices = $state<Record<string, Side>>({});
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
 
-  /** An untouched form shows that day's terms. Otherwise, saving merges the edits into them. */
-  function setDay(from: string) {
-    draft.from = from;
-    if (draft.amendment || (from !== '' && !isDay(from)) || !isSame(draft.form, formOf(draft.seen.event))) return;
-    const { seen, form } = draftOf(policy, from);
-    [draft.seen, draft.form] = [seen, form];
+  function amendFrom(from: string | undefined) {
+    [draft.isAmendment, draft.from] = [true, from];
   }
 
   async function submit(event: SubmitEvent) {
@@ -41,7 +38,7 @@
     try {
       clashes = await inTurn(() => save(current, wanted, choices, submits));
       if (clashes.length > 0) return;
-      await saved();
+      await saved(submits);
       notices.tell((submits ? t.policies.proposed : t.authoring.saved)(wanted.form.title));
     } catch (error) {
       if (!(error instanceof Declined)) problem = isStale(error) ? t.policies.stale : explain(error);
@@ -51,29 +48,42 @@
   }
 </script>
 
-<p class="quiet">{policy.policy}</p>
-<h1 id="title">{isUnadopted(policy) ? t.authoring.editing : !isDated ? t.policies.change : draft.isAmendment ? t.authoring.amending : t.authoring.correcting}</h1>
-{#if !isUnadopted(policy) && (isDated || policy.approved.length > 0)}<p class="quiet">{t.policies.staysInForce} {policy.changed ? t.authoring.joins : ''}</p>{/if}
-<form class="policy-form" inert={isBusy} onsubmit={submit} {@attach (form) => form.querySelector('input')?.focus()}>
-  {#if isDated}
-    <label>{t.timeline.appliesFrom} <input type="date" required={draft.isAmendment} aria-describedby="{id}-from" bind:value={() => firstDayOf(draft, policy), setDay} /></label>
-    <p id="{id}-from" class="quiet">{draft.isAmendment ? t.authoring.amends : t.authoring.corrects} {t.authoring.undated}</p>
-    {#if hasOtherTerms && !isBusy}<p class="note">{t.authoring.otherTerms}</p>{/if}
-  {/if}
-  <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
-  <ReasonField bind:reason={draft.reason} />
-  {#if !isBusy && (problem || clashes.length > 0)}<p class="problem" role="alert" tabindex="-1" {@attach (alert) => alert.focus()}>{problem ?? t.authoring.clash}</p>{/if}
-  {#each clashes as clash, index (clash.key)}
-    <fieldset class="clash">
-      <legend>{clash.name}</legend>
-      {#each ['mine', 'theirs'] as const as side (side)}
-        <label><input type="radio" name="{id}-{index}" checked={choices[clash.key] === side} onchange={() => (choices[clash.key] = side)} /> <strong>{t.authoring[side]}</strong> <span>{clash[side]}</span></label>
-      {/each}
-    </fieldset>
-  {/each}
-  <div class="buttons">
-    {#if canAmend(policy) && isUnadopted(policy) && policy.proposed.length === 0}<button id="{id}-draft">{t.authoring.saveDraft}</button>{/if}
-    <button class="primary">{t.policies.send}</button>
-    <button type="button" onclick={cancel}>{t.policies.cancel}</button>
-  </div>
-</form>
+<div class="editor">
+  <h1 id="title">{isUnadopted(policy) ? t.authoring.editing : t.authoring.changing}</h1>
+  {#if !isUnadopted(policy) && (canAmend(policy) || policy.approved.length > 0)}<p class="quiet">{t.policies.staysInForce} {policy.changed ? t.authoring.joins : ''}</p>{/if}
+  <form class="policy-form" inert={isBusy} onsubmit={submit} {@attach (form) => form.querySelector('input')?.focus()}>
+    <PolicyFields bind:form={draft.form} hasTerms={isPolicy(policy.content)} isAdopted={!isUnadopted(policy)} />
+    {#if asksDay}
+      <fieldset class="from-when">
+        <legend>{t.authoring.fromWhen}</legend>
+        <div class="choices">
+          {#if !draft.amendment}<label><input type="radio" name="{id}-when" required aria-describedby="{id}-amends" checked={draft.isAmendment === true} onchange={() => amendFrom(draft.from || policy.terms?.on)} /> {t.authoring.fromDate}</label>{/if}
+          <input type="date" aria-label={t.timeline.appliesFrom} required={draft.isAmendment} bind:value={() => draft.from, amendFrom} />
+          <span id="{id}-amends" class="quiet">{t.authoring.amends}</span>
+        </div>
+        {#if !draft.amendment}
+          <div class="choices">
+            <label><input type="radio" name="{id}-when" required aria-describedby="{id}-corrects" checked={draft.isAmendment === false} onchange={() => (draft.isAmendment = false)} /> {t.authoring.asCorrection}</label>
+            <span id="{id}-corrects" class="quiet">{t.authoring.corrects}</span>
+          </div>
+        {/if}
+        {#if hasOtherTerms && !isBusy}<p class="note">{t.authoring.otherTerms}</p>{/if}
+      </fieldset>
+    {/if}
+    <ReasonField bind:reason={draft.reason} />
+    {#if !isBusy && (problem || clashes.length > 0)}<p class="problem" role="alert" tabindex="-1" {@attach (alert) => alert.focus()}>{problem ?? t.authoring.clash}</p>{/if}
+    {#each clashes as clash, index (clash.key)}
+      <fieldset class="clash">
+        <legend>{clash.name}</legend>
+        {#each ['mine', 'theirs'] as const as side (side)}
+          <label><input type="radio" name="{id}-{index}" checked={choices[clash.key] === side} onchange={() => (choices[clash.key] = side)} /> <strong>{t.authoring[side]}</strong> <span>{clash[side]}</span></label>
+        {/each}
+      </fieldset>
+    {/each}
+    <div class="buttons">
+      {#if canAmend(policy) && isUnadopted(policy) && policy.proposed.length === 0}<button id="{id}-draft">{t.authoring.saveDraft}</button>{/if}
+      <button class="primary">{t.policies.send}</button>
+      <button type="button" onclick={cancel}>{t.policies.cancel}</button>
+    </div>
+  </form>
+</div>

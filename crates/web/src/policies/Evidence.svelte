@@ -12,7 +12,7 @@
   import { signer } from '../views/said';
   import { requestName } from './differences';
   import type { Row, Viewpoint } from './overview.svelte';
-  import { describeProgress, numberedOf, stagesOf } from './progress';
+  import { describeProgress, numberedOf, stagesOf, versionName } from './progress';
 
   let { row, offices, viewpoint, close }: { row: Row; offices: OverviewOffice[]; viewpoint: Viewpoint; close: () => void } = $props();
 
@@ -25,7 +25,7 @@
 
 <Dialog title={row.title} {close}>
   {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
-  {#if version}<p class="quiet">{row.policy} · {t.reading.version(version.number)} · {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(version.by), atMoment(version.by.time))}</p>{/if}
+  {#if version}<p class="quiet">{row.policy} · {versionName(version)} · {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(version.by), atMoment(version.by.time))}</p>{/if}
   {#each offices as { office, name } (office)}
     {@const evidence = version?.offices.find((other) => other.office === office)}
     {@const duties = report.value?.compliance?.offices.find((other) => other.office === office)}

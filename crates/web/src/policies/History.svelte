@@ -5,7 +5,8 @@
   import type { EventHistory, HistoryEntry } from '../lib/answers';
   import { get, segment, withQuery } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
-  import { href, route } from '../lib/route.svelte';
+  import { reading } from '../lib/read.svelte';
+  import { route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
   import type { Policy } from '../lib/types';
@@ -14,13 +15,15 @@
   import Changes from './Changes.svelte';
   import { effectName } from './differences';
   import { isRevert } from './pending';
-  import type { Numbered } from './progress';
+  import { versionName, type Numbered } from './progress';
+  import Versions from './Versions.svelte';
 
-  /** `newest` is the first page of the history. */
-  let { policy, versions, newest }: { policy: Policy; versions: Numbered[]; newest: EventHistory | undefined } = $props();
+  let { policy, versions }: { policy: Policy; versions: Numbered[] } = $props();
   const id = $props.id();
 
   const PREDECESSOR = 'predecessor';
+  const read = reading(() => withQuery(`/v1/events/${segment(policy.uid)}/history`, { limit: 100 }), (page: EventHistory) => page);
+  const newest = $derived(read.value);
   let older = $state.raw<EventHistory>();
   const cursor = $derived((older ?? newest)?.next);
   const entries = $derived(uniqueBy([...(older?.edits ?? []), ...(newest?.edits ?? [])], 'entry').filter((entry, index, all) => !isRevert(entry, all[index + 1])).reverse());
@@ -32,7 +35,7 @@
   }
 
   const replaces = $derived(policy.content['fasti:policy']?.replaces);
-  const numbered = $derived(versions.map(({ number }) => ({ value: String(number), label: t.reading.version(number) })).reverse());
+  const numbered = $derived(versions.map((version) => ({ value: String(version.number), label: versionName(version) })).reverse());
   const choices = $derived([
     ...(policy.changed || versions.length === 0 ? [{ value: 'working', label: t.review.working }] : []),
     ...numbered,
@@ -57,35 +60,39 @@
   >{#if entry.reason}<span class="why">{entry.reason}</span>{/if}
 {/snippet}
 
-<p class="quiet">{policy.policy}</p>
-<h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{policy.title}</h1>
-<p class="days">{t.policies.history} <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
-{#if isPolicy(policy.content)}
-  <section class="review" aria-labelledby={id}>
-    <header><h2 {id}>{t.review.compare}</h2></header>
-    <div class="sides">
-      <label for="{id}-from">{t.review.older}</label>
-      <select id="{id}-from" bind:value={() => from, (value) => compare(value, to)}>
-        <option value="">{t.review.choose}</option>
-        {@render options()}
-        {#if typeof replaces === 'string'}<option value={PREDECESSOR}>{replaces}</option>{/if}
-      </select>
-      <label for="{id}-to">{t.review.newer}</label>
-      <select id="{id}-to" bind:value={() => to, (value) => compare(from || value, value)}>{@render options()}</select>
-    </div>
-    {#key `${from} ${to}`}{#if from}<Changes {policy} query={from === PREDECESSOR ? { against: String(replaces), to } : { from, to }} />{/if}{/key}
-  </section>
-{/if}
-<ol class="history" aria-label={t.policies.history}>
-  {#each entries as entry (entry.entry)}
-    <li data-decision={entry.decision}>
-      {#if isPolicy(policy.content)}
-        <details ontoggle={() => opened.add(entry.entry)}>
-          <summary>{@render line(entry)}</summary>
-          {#if opened.has(entry.entry)}<div class="review"><Changes {policy} query={{ entry: entry.entry }} /></div>{/if}
-        </details>
-      {:else}{@render line(entry)}{/if}
-    </li>
-  {/each}
-</ol>
-{#if cursor}<button type="button" onclick={() => loadOlder().catch(notices.fail)}>{t.review.showOlder}</button>{/if}
+<div class="document">
+  <article aria-labelledby="title">
+    <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{policy.title}</h1>
+    <p class="days">{t.policies.history}</p>
+    {#if isPolicy(policy.content)}
+      <section class="review" aria-labelledby={id}>
+        <header><h2 {id}>{t.review.compare}</h2></header>
+        <div class="sides">
+          <label for="{id}-from">{t.review.older}</label>
+          <select id="{id}-from" bind:value={() => from, (value) => compare(value, to)}>
+            <option value="">{t.review.choose}</option>
+            {@render options()}
+            {#if typeof replaces === 'string'}<option value={PREDECESSOR}>{replaces}</option>{/if}
+          </select>
+          <label for="{id}-to">{t.review.newer}</label>
+          <select id="{id}-to" bind:value={() => to, (value) => compare(from || value, value)}>{@render options()}</select>
+        </div>
+        {#key `${from} ${to}`}{#if from}<Changes {policy} query={from === PREDECESSOR ? { against: String(replaces), to } : { from, to }} />{/if}{/key}
+      </section>
+    {/if}
+    <ol class="history" aria-label={t.policies.history}>
+      {#each entries as entry (entry.entry)}
+        <li data-decision={entry.decision}>
+          {#if isPolicy(policy.content)}
+            <details ontoggle={() => opened.add(entry.entry)}>
+              <summary>{@render line(entry)}</summary>
+              {#if opened.has(entry.entry)}<div class="review"><Changes {policy} query={{ entry: entry.entry }} /></div>{/if}
+            </details>
+          {:else}{@render line(entry)}{/if}
+        </li>
+      {/each}
+    </ol>
+    {#if cursor}<button type="button" onclick={() => loadOlder().catch(notices.fail)}>{t.review.showOlder}</button>{/if}
+  </article>
+  {#if versions.length > 0}<aside><Versions {policy} {versions} shown={undefined} /></aside>{/if}
+</div>

@@ -15,6 +15,8 @@
 
   const LABELED_OFFICES_MAX = 6;
   const NAMES_MAX = 4;
+  /** These need no attention, so they do not accompany a warning. The evidence has them. */
+  const RECEIPTS = [t.overview.stages.received, t.overview.stages.confirmed];
   const isDense = $derived(offices.length > LABELED_OFFICES_MAX);
   const linkOf = ({ policy }: Row) => (viewpoint.isAsKnown ? href('report', viewpoint.day, policy) : href('policies', policy, ...(viewpoint.day ? [viewpoint.day] : [])));
 
@@ -55,7 +57,7 @@
                 {@const isSymbol = isDense || (isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing))}
                 <td>
                   <button type="button" data-stage={stage} class:symbol={isSymbol} tabindex={place === 0 ? 0 : -1} title="{column.name}: {words.join(', ')}" onkeydown={walk} onclick={() => (opened = { policy: row.policy, offices: [column] })}
-                    >{#if isSymbol}<span class="hidden">{words.join(', ')}</span>{:else}{words[0]} <span class="quiet">{words.slice(1).join(', ')}</span>{/if}</button>
+                    >{#if isSymbol}<span class="hidden">{words.join(', ')}</span>{:else}{words[0]} <span class="quiet">{words.slice(1).filter((word) => !RECEIPTS.includes(word)).join(', ')}</span>{/if}</button>
                 </td>
               {/each}
             </tr>

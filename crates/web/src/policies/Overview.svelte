@@ -5,7 +5,7 @@
   import { atWall, isDay, localNow } from '../lib/time';
   import OfficeTable from './OfficeTable.svelte';
   import { readOverview } from './overview.svelte';
-  import { FILTERS, byUrgency, csvOf, matches } from './progress';
+  import { FILTERS, byUrgency, downloadCsv, matches } from './progress';
   import Timeline from './Timeline.svelte';
 
   let { isTimeline }: { isTimeline: boolean } = $props();
@@ -52,22 +52,17 @@
   const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office)) })));
   const rows = $derived(groups.find(({ filter }) => filter === chosen.filter)!.rows);
   const caption = $derived([t.overview.count(rows.length, atWall(day, true)), isAsKnown && t.review.asKnown, chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
-
-  function download() {
-    const url = URL.createObjectURL(new Blob([csvOf(rows, columns)], { type: 'text/csv' }));
-    Object.assign(document.createElement('a'), { href: url, download: `fasti-policies-${day}.csv` }).click();
-    setTimeout(() => URL.revokeObjectURL(url), 60_000);
-  }
+  const isEmpty = $derived(overview.isComplete && !picked && overview.rows.length + overview.drafts.length === 0);
 </script>
 
-<div class="tiles screen" role="group" aria-label={t.systems.state}>
+<div class="tiles screen" hidden={isEmpty} role="group" aria-label={t.systems.state}>
   {#each groups as { filter, rows } (filter)}
     <button type="button" class:alarm={filter === 'overdue' && rows.length > 0} aria-pressed={filter === chosen.filter} onclick={() => choose({ filter })}>
       <strong>{overview.isComplete || overview.rows.length > 0 ? (rows.length + (filter === 'pending' ? draftsIn(filter).length : 0)).toLocaleString() : '–'}</strong> {t.overview.filters[filter]}
     </button>
   {/each}
 </div>
-<div class="filters screen">
+<div class="filters screen" hidden={isEmpty}>
   <input type="search" aria-label={t.policies.find} placeholder={t.policies.find} maxlength="60" bind:value={() => chosen.words, (words) => choose({ words })} />
   <select aria-label={t.network.office} value={chosen.office} onchange={({ currentTarget }) => choose({ office: currentTarget.value })}>
     <option value="">{t.terms.allOffices}</option>
@@ -81,7 +76,7 @@
   <span class="end">
     {#if !overview.isLive}<button type="button" onclick={() => (overview.refresh(), search.refresh())}>{t.overview.refresh}</button>{/if}
     <button type="button" disabled={!isComplete} onclick={() => print()}>{t.report.print}</button>
-    <button type="button" disabled={!isComplete} onclick={download}>{t.overview.export}</button>
+    <button type="button" disabled={!isComplete} onclick={() => downloadCsv(rows, columns, day)}>{t.overview.export}</button>
   </span>
 </div>
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
@@ -95,7 +90,7 @@
     </ul>
   </section>
 {/if}
-<p class="quiet" role="status">{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
+<p class="quiet" role="status" hidden={isEmpty}>{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
 {#if rows.length > 0}
   {#key `${chosen.words} ${chosen.filter} ${chosen.office} ${day}`}
     {#if isTimeline}<Timeline {rows} {day} />{:else}<OfficeTable {rows} offices={columns} {viewpoint} />{/if}

@@ -29,7 +29,7 @@
 
 {#if periods.some(({ amendments, standing }) => amendments.length > 0 || (periods.length > 1 && standing !== 'in_force' && standing !== 'ended' && standing !== 'draft'))}
   <h2 {id}>{t.policies.timeline}</h2>
-  <ol class="periods" aria-labelledby={id} {@attach (list) => list.scrollTo(list.querySelector<HTMLElement>('[aria-current]')?.offsetLeft ?? 0, 0)}>
+  <ol class="periods" aria-labelledby={id} {@attach (list) => list.scrollTo(0, list.querySelector<HTMLElement>('[aria-current]')?.offsetTop ?? 0)}>
     {#each periods as period, index (period.from)}
       {@const { from, until, standing, superseded_by } = period}
       {@const isNow = from <= day && day <= (until ?? day)}

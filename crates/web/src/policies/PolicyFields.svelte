@@ -3,6 +3,7 @@
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
   import AudienceFields from './AudienceFields.svelte';
+  import CustomFields from './CustomFields.svelte';
   import DeadlineFields from './DeadlineFields.svelte';
   import DocumentFields from './DocumentFields.svelte';
   import type { Form } from './form';
@@ -30,29 +31,40 @@
   }
 </script>
 
-<label for="{id}-title">{t.policies.name}</label>
-<input id="{id}-title" bind:value={form.title} required autocomplete="off" />
-{#if hasTerms}
-  <div class="when">
-    <label>{t.policies.first} <input type="date" bind:value={form.first} required /></label>
-    <label>{t.policies.last} <input type="date" min={form.first} bind:value={form.last} /></label>
+<div class="policy-fields">
+  <div>
+    <label for="{id}-title">{t.policies.name}</label>
+    <input id="{id}-title" bind:value={form.title} required autocomplete="off" />
+    {#if hasTerms}
+      <div class="when">
+        <label>{t.policies.first} <input type="date" bind:value={form.first} required /></label>
+        <label>{t.policies.last} <input type="date" min={form.first} bind:value={form.last} /></label>
+      </div>
+    {/if}
+    <label for="{id}-text">{t.policies.text}</label>
+    <textarea id="{id}-text" class="source" rows="8" aria-describedby="{id}-markdown" hidden={isPreview} onpaste={paste} bind:value={form.text}></textarea>
+    {#if isPreview}<div class="card"><Prose text={form.text} level={3} /></div>{/if}
+    <div class="choices">
+      <button type="button" class="small" aria-pressed={isPreview} onclick={() => (isPreview = !isPreview)}>{t.authoring.preview}</button>
+      <span id="{id}-markdown" class="quiet">{t.authoring.markdown}</span>
+    </div>
+    <DocumentFields bind:documents={form.documents} bind:files={form.files} byHash={hasTerms && directory.hasLevel3} />
   </div>
-{/if}
-<label for="{id}-text">{t.policies.text}</label>
-<textarea id="{id}-text" class="source" rows="12" aria-describedby="{id}-markdown" hidden={isPreview} onpaste={paste} bind:value={form.text}></textarea>
-{#if isPreview}<div class="card"><Prose text={form.text} level={3} /></div>{/if}
-<div class="choices">
-  <button type="button" class="small" aria-pressed={isPreview} onclick={() => (isPreview = !isPreview)}>{t.authoring.preview}</button>
-  <span id="{id}-markdown" class="quiet">{t.authoring.markdown}</span>
+  {#if hasTerms}
+    <div>
+      {#if directory.hasLevel2}
+        <AudienceFields bind:offices={form.offices} />
+        <MeetingFields bind:meeting={form.meeting} first={form.first} />
+        <DeadlineFields bind:deadlines={form.deadlines} />
+      {/if}
+      <CustomFields bind:fields={form.custom} />
+      {#if directory.hasLevel2}
+        <label>{t.terms.due} <input type="date" aria-describedby="{id}-due" bind:value={form.due} /></label>
+        <p id="{id}-due" class="quiet">{isAdopted ? t.authoring.dueAgain : t.authoring.dueFirst}</p>
+        {#if directory.hasLevel3 && !isAdopted}<label>{t.authoring.replaces} <input placeholder={t.policies.number} autocomplete="off" bind:value={form.replaces} /></label>{/if}
+      {:else if directory.status.value}
+        <p class="quiet">{t.terms.needsUpgrade}</p>
+      {/if}
+    </div>
+  {/if}
 </div>
-<DocumentFields bind:documents={form.documents} bind:files={form.files} byHash={hasTerms && directory.hasLevel3} />
-{#if hasTerms && directory.hasLevel2}
-  <AudienceFields bind:offices={form.offices} />
-  <MeetingFields bind:meeting={form.meeting} first={form.first} />
-  <DeadlineFields bind:deadlines={form.deadlines} />
-  <label>{t.terms.due} <input type="date" aria-describedby="{id}-due" bind:value={form.due} /></label>
-  <p id="{id}-due" class="quiet">{isAdopted ? t.authoring.dueAgain : t.authoring.dueFirst}</p>
-  {#if directory.hasLevel3 && !isAdopted}<label>{t.authoring.replaces} <input placeholder={t.policies.number} autocomplete="off" bind:value={form.replaces} /></label>{/if}
-{:else if hasTerms && directory.status.value}
-  <p class="quiet">{t.terms.needsUpgrade}</p>
-{/if}

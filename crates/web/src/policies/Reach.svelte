@@ -16,7 +16,7 @@
   {@const offices = status.value.policy.offices.filter((it) => appliesTo(adopted, it.office))}
   {@const systems = offices.flatMap((it) => it.systems)}
   {@const lacks = [...offices.filter((it) => !it.holds).map((it) => it.name), ...offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}
-  <section class="card" aria-labelledby="reach">
+  <section aria-labelledby="reach">
     <h2 id="reach">{t.policies.reach}</h2>
     <p role="status">{t.policies.heldBy(offices.filter((it) => it.holds).length, offices.length)}{systems.length > 0 ? ` · ${t.policies.confirmedBy(systems.filter((it) => it.status === 'confirmed').length, systems.length)}` : ''}</p>
     {#if lacks.length > 0}<p>{t.policies.notYet(lacks.join(', '))}</p>{/if}

@@ -2,20 +2,22 @@
 <script lang="ts">
   import { withQuery } from '../lib/api';
   import Linked from '../lib/Linked.svelte';
+  import { notices } from '../lib/notices.svelte';
   import { printing } from '../lib/printing.svelte';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
-  import { atMoment, endOf, isDay, readersZone } from '../lib/time';
+  import { atMoment, endOf, isDay, localNow, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { signer } from '../views/said';
   import { amendmentsOf } from './amendments';
   import { differencesOf } from './differences';
   import Differences from './Differences.svelte';
   import Duties from './Duties.svelte';
+  import { loadOverview } from './overview.svelte';
   import Periods from './Periods.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { requestsOf } from './progress';
+  import { downloadCsv, requestsOf } from './progress';
   import Prose from './Prose.svelte';
   import Reasons from './Reasons.svelte';
   import Rejections from './Rejections.svelte';
@@ -34,6 +36,13 @@
   let isApprovedOnly = $state(false);
   const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
   const download = (format: string) => withQuery('/v1/report', { ...query, format });
+
+  /** The table by office, for the report's policies and day. */
+  async function exportCsv() {
+    const ids = new Set(listed.map(({ policy }) => policy));
+    const { rows, offices } = await loadOverview({ day: asOf, isAsKnown: asOf !== '' });
+    downloadCsv(rows.filter(({ policy }) => ids.has(policy)), offices, asOf || localNow().slice(0, 10));
+  }
 
   const content = (it: PolicyReport) => it.approved[0]?.content ?? it.content;
   const titleOf = (report: PolicyReport) => report.compliance?.title ?? content(report).title ?? report.title;
@@ -63,11 +72,17 @@
   <input id="as-of" type="date" value={asOf} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && show(value, policy)} />
   <label><input type="checkbox" bind:checked={isApprovedOnly} /> {t.systems.approved}</label>
   <button type="button" onclick={() => print()}>{t.report.print}</button>
-  <a href={download('csv')} download="fasti-report.csv">CSV</a>
-  <a href={download('html')} target="_blank" rel="noopener">HTML</a>
-  <a href={download('bundle')} download="fasti-report.bundle">{t.report.bundle}</a>
-  {#if policy}<a href={download('receipts')} download="fasti-report.receipts">{t.evidence.proof}</a>{/if}
+  <button type="button" disabled={report.askedAt === 0} onclick={() => exportCsv().catch(notices.fail)}>{t.overview.export}</button>
 </div>
+<details class="audit-files screen">
+  <summary>{t.report.files}</summary>
+  <p class="inline">
+    <a href={download('html')} target="_blank" rel="noopener">HTML</a>
+    <a href={download('csv')} download="fasti-report.csv">{t.report.rawCsv}</a>
+    <a href={download('bundle')} download="fasti-report.bundle">{t.report.bundle}</a>
+    {#if policy}<a href={download('receipts')} download="fasti-report.receipts">{t.evidence.proof}</a>{/if}
+  </p>
+</details>
 {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
 {#if report.value}
   {@const now = report.value}

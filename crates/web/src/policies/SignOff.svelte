@@ -1,4 +1,4 @@
-<!-- Shows the offices' sign-off duties, and retracts this office's sign-off. An outstanding sign-off is above the policy's text. -->
+<!-- Shows the offices' sign-off duties, and retracts this office's sign-off. An outstanding sign-off has its own address. -->
 <script lang="ts">
   import type { DutyState, OfficeDuties, Policy } from '../lib/answers';
   import { post } from '../lib/api';
@@ -50,7 +50,7 @@
 </script>
 
 {#if (compliance && compliance.standing !== 'draft') || report.problem}
-  <section class="card" aria-labelledby={id}>
+  <section aria-labelledby={id}>
     <h2 {id} tabindex="-1" bind:this={heading}>{t.signOff.title}</h2>
     {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
     {#if compliance}

@@ -13,7 +13,7 @@
   import AudienceFields from './AudienceFields.svelte';
   import { update } from './requests';
 
-  let { policy, suspends, close }: { policy: Policy; suspends: boolean; close: () => void } = $props();
+  let { policy, suspends, close, saved }: { policy: Policy; suspends: boolean; close: () => void; saved: (isRequest: boolean) => Promise<void> } = $props();
 
   const today = untrack(() => policy.terms!.on);
   const stayOn = (day: string): unknown => contentOn(policy.content, day)['fasti:policy']?.suspended;
@@ -31,6 +31,7 @@
       await update(policy, { 'fasti:from': from, 'fasti:suspended': suspends && (offices ?? true), 'fasti:review': 'proposal' }, 'policy_update', reason);
       notices.tell(t.policies.proposed(title));
       close();
+      await saved(true);
     } catch (error) {
       if (!(error instanceof Declined)) problem = explain(error);
     }

@@ -1,19 +1,11 @@
-<!-- A policy's fields, documents and text on one day. -->
+<!-- A policy's text on one day. -->
 <script lang="ts">
-  import Linked from '../lib/Linked.svelte';
-  import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import type { CalendarEvent } from '../lib/types';
-  import Download from './Download.svelte';
   import Prose from './Prose.svelte';
-  import { detailsOf, textOf } from './text';
+  import { textOf } from './text';
 
-  let { content }: { content: CalendarEvent } = $props();
+  let { content, level = 2 }: { content: CalendarEvent; level?: number } = $props();
 </script>
 
-<dl class="parts">
-  {#each detailsOf(content) as { key, name, value, file }, index (index)}
-    <div><dt>{name}</dt><dd>{#if file}<Download {file} text={value} />{:else if key === 'replaces'}<a href={href('policies', value)}>{value}</a>{:else}<Linked text={value} />{/if}</dd></div>
-  {/each}
-</dl>
-{#if textOf(content)}<Prose text={textOf(content)} />{:else}<p class="quiet">{t.policies.noText}</p>{/if}
+{#if textOf(content)}<Prose text={textOf(content)} {level} />{:else}<p class="quiet">{t.policies.noText}</p>{/if}

@@ -3,22 +3,28 @@
   import { isPolicy } from '../calendar/effective';
   import type { NumberedVersion } from '../lib/answers';
   import { reading } from '../lib/read.svelte';
-  import { href } from '../lib/route.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
-  import { atWall } from '../lib/time';
+  import { atWall, isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { adoptedOf, amendedDay, amendmentsOf, contentOn } from './amendments';
   import Changes from './Changes.svelte';
   import { datesOf } from './dates';
+  import Details from './Details.svelte';
   import { differencesOfEvents } from './differences';
   import Differences from './Differences.svelte';
+  import { versionName, type Numbered } from './progress';
   import { pathOf } from './requests';
   import Terms from './Terms.svelte';
   import { daysOf } from './text';
+  import Versions from './Versions.svelte';
 
-  /** Without a number, it is the working copy. `previous` is the number of the version to compare with. */
-  let { policy, number, previous, day }: { policy: Policy; number: number | undefined; previous: number | undefined; day: string | undefined } = $props();
+  /** Without a number, it is the working copy. */
+  let { policy, versions, number }: { policy: Policy; versions: Numbered[]; number: number | undefined } = $props();
 
+  const day = $derived(route.parts.slice(3).find(isDay));
+  const listed = $derived(versions.find((other) => other.number === number));
+  const previous = $derived(versions.filter((other) => other.number < (number ?? 0)).at(-1)?.number);
   const read = (number: () => number | undefined) => reading(() => number() !== undefined && `${pathOf(policy)}/versions/${number()}`, (version: NumberedVersion) => version.content);
   const [numbered, earlier] = [read(() => number), read(() => previous)];
   const version = $derived(number === undefined ? policy.content : numbered.value);
@@ -30,24 +36,32 @@
   {@const days = [start, ...amendmentsOf(version).map(([from]) => from).filter((from) => from > start)]}
   {@const shown = day ?? (before && amendedDay(before, version)) ?? start}
   {@const content = contentOn(version, shown)}
-  <p class="quiet">{policy.policy}</p>
-  <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
-  <p class="days">{daysOf(content)}</p>
-  <p class="note"><strong>{number === undefined ? t.reading.proposed : t.reading.version(number)}</strong> · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
-  {#if previous}
-    <details class="changes review">
-      <summary><strong>{t.reading.since(previous)}</strong></summary>
-      {#if isPolicy(version)}<Changes {policy} query={{ from: previous, to: number }} />{:else if before}<Differences changes={differencesOfEvents(before, version)} />{/if}
-    </details>
-  {/if}
-  {#if start && days.length > 1}
-    <nav class="tabs" aria-label={t.policies.timeline}>
-      {#each days as from (from)}
-        <a href={href('policies', policy.policy, number === undefined ? 'proposed' : `v${number}`, from)} aria-current={from === (days.filter((other) => other <= shown).at(-1) ?? start) ? 'date' : undefined}>{t.timeline.from(atWall(from, true))}</a>
-      {/each}
-    </nav>
-  {/if}
-  <Terms {content} />
+  <div class="document">
+    <article aria-labelledby="title">
+      <p class="paper">{policy.policy}</p>
+      <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
+      <p class="days">{daysOf(content)}</p>
+      <p class="note"><strong>{number === undefined ? t.reading.proposed : listed ? versionName(listed) : t.reading.version(number)}</strong> · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
+      {#if previous}
+        <details class="changes review">
+          <summary><strong>{t.reading.since(previous)}</strong></summary>
+          {#if isPolicy(version)}<Changes {policy} query={{ from: previous, to: number }} />{:else if before}<Differences changes={differencesOfEvents(before, version)} />{/if}
+        </details>
+      {/if}
+      {#if start && days.length > 1}
+        <nav class="tabs" aria-label={t.policies.timeline}>
+          {#each days as from (from)}
+            <a href={href('policies', policy.policy, number === undefined ? 'proposed' : `v${number}`, from)} aria-current={from === (days.filter((other) => other <= shown).at(-1) ?? start) ? 'date' : undefined}>{t.timeline.from(atWall(from, true))}</a>
+          {/each}
+        </nav>
+      {/if}
+      <Terms {content} />
+    </article>
+    <aside>
+      <Details {content} />
+      {#if number !== undefined && versions.length > 0}<Versions {policy} {versions} shown={number} />{/if}
+    </aside>
+  </div>
 {:else if numbered.problem}
   <h1 id="title">{policy.policy}</h1>
   <p class="problem" role="alert">{numbered.problem}</p>

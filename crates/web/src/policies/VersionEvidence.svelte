@@ -18,6 +18,7 @@
     return signOff ? [[office, signOff] as const] : [];
   })));
   const numberOf = (digest: string | null) => numberedOf(report).find((other) => other.version === digest)?.number;
+  const isMerge = $derived(numberedOf(report).some((other) => other.number === number && other.isMerge));
   const isCutOff = $derived(offices.some((office) => [office.received, office.confirmed, office.signed_off].some((evidence) => evidence?.cut_off)));
 </script>
 
@@ -38,7 +39,7 @@
 {/snippet}
 
 <section class="evidence">
-  <h3 {id}><a href={href('policies', report.policy, ...(number ? [`v${number}`] : []))}>{t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
+  <h3 {id}><a href={href('policies', report.policy, ...(number ? [`v${number}`] : []))}>{isMerge ? `${t.reading.merge}: ${version.title}` : t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
   <p class="quiet">
     <code>{version.version.slice(0, 8)}</code> ·
     {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}{hasOneDueDate && version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}

@@ -1,10 +1,10 @@
 // The forms with which authors change policies. They load on demand, so that reading a policy does not wait for them.
 
-export { default as AuthorActions } from './AuthorActions.svelte';
+export { default as Actions } from './Actions.svelte';
 export { removeAmendment } from './carry';
 export { default as Editor } from './Editor.svelte';
 export { default as MeetingDialog } from './MeetingDialog.svelte';
 export { default as NewPolicy } from './NewPolicy.svelte';
-export { draftOf } from './proposal';
+export { draftOf, pendingDraftOf } from './proposal';
 export { revisionsOf } from './revisions';
 export { default as TextConflict } from './TextConflict.svelte';

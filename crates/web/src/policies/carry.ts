@@ -44,11 +44,11 @@ export async function updateAndCarry(policy: Policy, day: string, form: Form, fi
   return result;
 }
 
-/** After a confirmation, proposes to remove an amendment and to take its changes out of later ones. */
-export async function removeAmendment(policy: Policy, day: string) {
+/** After a confirmation, proposes to remove an amendment and to take its changes out of later ones. Returns whether it did. */
+export async function removeAmendment(policy: Policy, day: string): Promise<boolean> {
   const answer = await confirm({ title: t.timeline.amendment(atWall(day, true)), text: t.authoring.removes, action: t.authoring.remove, isDanger: true, hasReason: true });
-  if (!answer) return;
-  await attempt(() => updateAndCarry(policy, day, formBefore(policy.content, day), { 'fasti:review': 'proposal' }, { [day]: null }, answer.reason), t.policies.proposed(policy.title));
+  if (!answer) return false;
+  return attempt(() => updateAndCarry(policy, day, formBefore(policy.content, day), { 'fasti:review': 'proposal' }, { [day]: null }, answer.reason), t.policies.proposed(policy.title));
 }
 
 const formBefore = (content: CalendarEvent, day: string) => formOf(amendmentsOf(content).reduce((result, [from, fields]) => (from < day ? withFields(result, fields) : result), content));

@@ -2,10 +2,14 @@
 
 import type { ConflictPage } from '../lib/answers';
 import { get, withQuery } from '../lib/api';
-import type { Conflict } from '../lib/types';
+import type { Read } from '../lib/read.svelte';
+import type { Conflict, PolicyReport } from '../lib/types';
 
 /** Pending changes, disputes and outdated amendments have their own places on the policy's page. */
 const isOfEdits = ({ kind, choices }: Conflict) => kind !== 'approval' && kind !== 'dispute' && !choices.some(({ keep }) => keep === 'as-written');
+
+/** The list of conflicts can be long, so it is read only if a current report does not rule them out. */
+export const mayConflict = (report: Read<PolicyReport | undefined>): boolean => report.askedAt === 0 || report.value?.compliance?.conflicts.length !== 0;
 
 /** The API has no filter by event, so this reads every page. */
 export async function conflictsOf(uid: string, signal?: AbortSignal): Promise<Conflict[]> {

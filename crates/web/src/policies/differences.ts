@@ -75,8 +75,12 @@ function partsOf(effect: Effect, side: number, first: string): Part[] {
   return [{ key: kind, name: effectName(effect), value }];
 }
 
-/** The node's own wording of a value. */
-const wordsOf = (effect: Effect, side: number): Part[] => [{ key: effect.field === 'description' ? 'text' : effect.kind, name: effectName(effect), value: [effect.before, effect.after][side] ?? '' }];
+/** The node's own wording of a value, with a day or a standing as it reads elsewhere. */
+function wordsOf(effect: Effect, side: number): Part[] {
+  const text = [effect.before, effect.after][side] ?? '';
+  const standing = effect.kind === 'standing' ? t.timeline.standings[text.replace(' ', '_').replace('canceled', 'cancelled') as Standing] : undefined;
+  return [{ key: effect.field === 'description' ? 'text' : effect.kind, name: effectName(effect), value: standing ?? (isDay(text) ? atWall(text, true) : text) }];
+}
 
 /** The node lists each member of a link, but an inline document is read as a whole. */
 function joinLinks(effects: Effect[]): Effect[] {

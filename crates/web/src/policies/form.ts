@@ -4,6 +4,7 @@ import { difference, isSame } from '../lib/patch';
 import { isDay } from '../lib/time';
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { audienceOf, type Office } from './audience';
+import { customFieldsOf, customPayloadOf, type CustomField } from './custom';
 import { datesOf } from './dates';
 import { documentsOf, filesOf, type Attachment, type StoredFile } from './documents';
 import { meetingForm, meetingOf, storedMeeting, type MeetingForm } from './meeting';
@@ -25,6 +26,7 @@ export interface Form {
   deadlines: { name: string; day: string }[];
   /** The sign-off due date, or empty. */
   due: string;
+  custom: CustomField[];
 }
 
 export function formOf(content: CalendarEvent): Form {
@@ -43,6 +45,7 @@ export function formOf(content: CalendarEvent): Form {
     meeting: meeting && meetingForm(meeting, start),
     deadlines: deadlinesOf(content),
     due: isDay(due) ? due : '',
+    custom: customFieldsOf(content),
   };
 }
 
@@ -54,6 +57,7 @@ const daysByName = ({ deadlines }: Form) => Object.fromEntries(deadlines.map(({ 
 
 /** The payload that publishes a new policy. */
 export const payloadOf = (number: string, form: Form): JsonObject => ({
+  ...customPayloadOf(form.custom),
   policy_id: number,
   title: form.title.trim(),
   start_date: form.first,
@@ -80,10 +84,18 @@ export function changedFields(form: Form, before: Form): JsonObject {
   return fields;
 }
 
+/** The payload fields that have one value for all days. */
+export const isUndated = (field: string): boolean => ['start_date', 'end_date', 'fasti:deadlines', 'fasti:replaces'].includes(field);
+
+/** The edited fields that an amendment can set. */
+export const datedChanges = (form: Form, before: Form): string[] => Object.keys(changedFields({ ...form, first: before.first }, before)).filter((field) => !isUndated(field));
+
 export function changes(form: Form, before: Form): JsonObject {
   const deadlines = difference(daysByName(before), daysByName(form));
   const links = difference(before.documents, form.documents);
+  const payload = difference(customPayloadOf(before.custom), customPayloadOf(form.custom));
   const policy = {
+    ...(Object.keys(payload).length > 0 && { payload }),
     // The node derives the event's start, duration and recurrence end from the days.
     ...((form.first !== before.first || form.last !== before.last) && { start: form.first, end: form.last || null }),
     ...(!isSame(officesOf(form), officesOf(before)) && { offices: officesOf(form) ?? null }),

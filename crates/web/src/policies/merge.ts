@@ -3,6 +3,7 @@
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
 import { atWall } from '../lib/time';
+import { nameOf } from './custom';
 import { mergeLines } from './diff3';
 import { attachmentOf, describeFile } from './documents';
 import type { Form } from './form';
@@ -56,6 +57,7 @@ export function mergeForms(base: Form, mine: Form, theirs: Form, choices: Record
     meeting: field(t.terms.meeting, ({ meeting }) => meeting, (meeting) => (meeting ? `${meeting.title} ${describeMeeting(storedMeeting(meeting, mine.first), mine.first)}` : '')),
     deadlines: list(t.terms.deadlines, ({ deadlines }) => deadlines, ({ name }) => name.trim(), ({ name, day }) => `${name}: ${describeDay(day)}`),
     due: field(t.terms.due, ({ due }) => due, describeDay),
+    custom: list(t.terms.fields, ({ custom }) => custom, nameOf, ({ name, value }) => `${name}: ${value}`),
   };
   return { form, clashes };
 }

@@ -52,9 +52,21 @@ function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
 /** Records the path, so that one date's answer is never shown under another date. */
 const withPath: Fetch = async (path, signal) => `[${JSON.stringify(path)},${await onePage(path, signal)}]`;
 
+const queryOf = ({ day, isAsKnown }: Viewpoint) => ({ on: day, as_of: isAsKnown ? endOf(day) : '' });
+
+const officesOf = (pages: Page[]) => Object.values(Object.fromEntries(pages.flatMap((page) => page.offices).map((office) => [office.office, office]))).sort((a, b) => a.name.localeCompare(b.name));
+
+/** Reads all pages once. */
+export async function loadOverview(viewpoint: Viewpoint): Promise<{ rows: Row[]; offices: OverviewOffice[] }> {
+  const pages: Page[] = [];
+  do pages.push(pageOf(await get<Overview>(withQuery('/v1/report/overview', { ...queryOf(viewpoint), after: pages.at(-1)?.next ?? '' }))));
+  while (pages.at(-1)!.next);
+  return { rows: pages.flatMap((page) => page.rows), offices: officesOf(pages) };
+}
+
 /** Call in a component. With `words`, it has only matching policies, and none while they are empty. */
 export function readOverview(viewpoint: () => Viewpoint, words?: () => string) {
-  const query = () => ({ on: viewpoint().day, as_of: viewpoint().isAsKnown ? endOf(viewpoint().day) : '', words: words?.() });
+  const query = () => ({ ...queryOf(viewpoint()), words: words?.() });
   const path = $derived(withQuery('/v1/report/overview', query()));
   let later = $state.raw<Page[]>([]);
   let problem = $state<string | null>(null);
@@ -81,7 +93,7 @@ export function readOverview(viewpoint: () => Viewpoint, words?: () => string) {
 
   const pages = $derived(first ? [first, ...later] : []);
   const rows = $derived(pages.flatMap((page) => page.rows));
-  const offices = $derived(Object.values(Object.fromEntries(pages.flatMap((page) => page.offices).map((office) => [office.office, office]))).sort((a, b) => a.name.localeCompare(b.name)));
+  const offices = $derived(officesOf(pages));
   return {
     get rows() { return rows; },
     get drafts() { return pages.flatMap((page) => page.drafts); },

@@ -1,11 +1,14 @@
 // Arranges a policy's pending changes and its history for a review.
 
 import type { HistoryEntry, PendingChange, Reason, Signature } from '../lib/answers';
+import { login } from '../lib/session.svelte';
+import { t } from '../lib/texts';
 import { isDay } from '../lib/time';
 import type { Policy } from '../lib/types';
 import { uniqueBy } from '../lib/unique';
 import { signer } from '../views/said';
 import { requestName } from './differences';
+import { listOf } from './schedule';
 import { termName } from './text';
 
 /** Pending changes that are decided together. */
@@ -19,13 +22,37 @@ export interface Proposal {
   by: Signature[];
 }
 
+export const isOwn = ({ office, person }: Signature): boolean => office === login.now?.office && (person ?? '') === (login.now?.name ?? '');
+
+/** A request for the approved version needs no decision. */
+const proposersOf = ({ state, changed, proposed }: Policy) => (state === 'approved' && !changed ? [] : proposed.flatMap(({ by }) => by));
+
+/** The known authors and proposers of the open request. */
+export const authorsOf = (policy: Policy): Signature[] => [...(policy.changed_by ?? []), ...proposersOf(policy)];
+
+export const awaitsDecision = (policy: Policy): boolean => policy.changed || policy.disputed || proposersOf(policy).length > 0;
+
+/** Approving an unchanged predecessor would silently undo its replacement. A discarded draft must be restored first. */
+const isSettled = (policy: Policy) => (policy.state === 'superseded' && !awaitsDecision(policy)) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled' && !awaitsDecision(policy));
+
+export const mayApprove = (policy: Policy): boolean => Boolean(policy.may?.includes('approve')) && !isSettled(policy);
+export const mayPropose = (policy: Policy): boolean => Boolean(policy.may?.includes('propose')) && !isSettled(policy) && policy.proposed.length === 0;
+
+/** What awaits a decision, and from whom. */
+export function describeRequest(policy: Policy): string {
+  const names = (all: Signature[]) => listOf([...new Set(all.map(signer))]) || t.needs.somebody;
+  if (policy.disputed) return t.needs.disputed(policy.title);
+  if (policy.changed) return t.review.changeBy(names(policy.changed_by ?? []));
+  return awaitsDecision(policy) ? t.review.requestBy(names(proposersOf(policy))) : t.review.unrequested;
+}
+
 const dayOf = ({ name }: PendingChange) => (isDay(name.slice(0, 10)) ? name.slice(0, 10) : '');
 const editsOf = ({ by }: PendingChange) => by.map(({ entry }) => entry).join();
-const authorsOf = ({ by }: PendingChange) => by.map(signer).sort().join();
+const signersOf = ({ by }: PendingChange) => by.map(signer).sort().join();
 
 /** One save stays whole, because it also changes later amendments. So does an amendment that its authors saved several times. */
 export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
-  const belongTogether = (a: PendingChange, b: PendingChange) => editsOf(a) === editsOf(b) || (dayOf(a) !== '' && dayOf(a) === dayOf(b) && authorsOf(a) === authorsOf(b));
+  const belongTogether = (a: PendingChange, b: PendingChange) => editsOf(a) === editsOf(b) || (dayOf(a) !== '' && dayOf(a) === dayOf(b) && signersOf(a) === signersOf(b));
   let groups: PendingChange[][] = [];
   for (const change of changes) {
     const related = groups.filter((group) => group.some((other) => belongTogether(change, other)));
@@ -45,12 +72,11 @@ export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
 export const isOpenWork = ({ decision, by: { time } }: Reason, { approved }: Policy): boolean =>
   decision ? decision === 'proposed' : !approved.some(({ by }) => by.some((approval) => approval.time === time));
 
-/** The rejection that the open proposal answers, preferably the user's own, and the entry with the version that it refused. */
-export function lastReview(history: HistoryEntry[], isOwn: (by: Signature) => boolean): { rejection: HistoryEntry; entry: string } | undefined {
+/** The rejection that the open proposal answers, preferably the user's own, and the entry with the version that it refused. An approval is a later review. */
+export function lastReview(history: HistoryEntry[]): { rejection: HistoryEntry; entry: string } | undefined {
   const isOpen = (rejection: HistoryEntry) => {
     const later = history.slice(history.indexOf(rejection) + 1);
-    const next = later.findIndex(({ decision }) => decision === undefined);
-    return next >= 0 && later.slice(next).every(({ decision }) => decision !== 'approved');
+    return later.some(({ decision }) => decision === undefined) && later.every(({ decision }) => decision !== 'approved');
   };
   const rejections = history.filter((entry) => entry.decision === 'rejected' && isOpen(entry));
   const rejection = rejections.filter(isOwn).at(-1) ?? rejections.at(-1);

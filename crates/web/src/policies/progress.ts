@@ -47,7 +47,7 @@ export function describeDue(row: Row, offices: OverviewOffice[]): string[] {
 }
 
 /** The approval state in words that fit the standing. Empty if it would repeat the standing. */
-export function approvalOf(state: Row['state'], standing: Standing | undefined): string {
+function approvalOf(state: Row['state'], standing: Standing | undefined): string {
   if (!standing || standing === 'draft') return state === 'draft' ? '' : t.policies.states[state]!;
   if (state === 'superseded') return standing === 'superseded' ? '' : t.timeline.hasSuccessor;
   // A published policy outlasts a withdrawn or rejected proposal.
@@ -62,10 +62,17 @@ export const requestsOf = (compliance?: Compliance | null): string[] =>
 /** The stages that need nobody's attention. */
 export const isWell = (stage: Stage): boolean => STAGES.indexOf(stage) > STAGES.indexOf('late');
 
-export type Numbered = VersionReport & { number: number };
+/** `isMerge` marks the merge of concurrent edits. It has no entry of its own, and the next edit takes its number. */
+export type Numbered = VersionReport & { number: number; isMerge: boolean };
 
 /** Oldest first. */
-export const numberedOf = (report?: PolicyReport): Numbered[] => (report?.compliance?.version_numbers ?? []).map((number, index) => ({ number, ...report!.versions[index]! }));
+export const numberedOf = (report?: PolicyReport): Numbered[] =>
+  (report?.compliance?.version_numbers ?? []).map((number, index) => {
+    const version = report!.versions[index]!;
+    return { number, isMerge: report!.versions.slice(0, index).some(({ by }) => by.entry === version.by.entry), ...version };
+  });
+
+export const versionName = ({ number, isMerge }: Numbered): string => (isMerge ? t.reading.merge : t.reading.version(number));
 
 export const ownDuties = (report?: PolicyReport) => report?.compliance?.offices.find(({ office }) => office === login.now?.office);
 export const owedBy = (office?: OfficeDuties) => office?.duties.filter(({ state }) => state === 'open' || state === 'overdue') ?? [];
@@ -103,7 +110,7 @@ export function byUrgency(rows: Row[], office: string): Row[] {
 /** RFC 4180. Titles come from other offices, so a cell that a spreadsheet would run as a formula becomes text. */
 const quoted = (cell: string) => `"${cell.replace(/^(?=\s*[=+\-@])/, "'").replaceAll('"', '""')}"`;
 
-export function csvOf(rows: Row[], offices: OverviewOffice[]): string {
+function csvOf(rows: Row[], offices: OverviewOffice[]): string {
   const head = [t.policies.number, t.policies.name, t.systems.state, t.policies.first, t.policies.last, t.terms.due, ...offices.map(({ name }) => name)];
   const line = (row: Row) => {
     const state = [t.timeline.standings[row.standing], approvalOf(row.state, row.standing), row.changed && t.policies.changed, row.disputed && t.policies.disputed];
@@ -115,4 +122,10 @@ export function csvOf(rows: Row[], offices: OverviewOffice[]): string {
   };
   // Excel needs the byte order mark to read UTF-8.
   return `\uFEFF${[head, ...rows.map(line)].map((cells) => `${cells.map(quoted).join(',')}\r\n`).join('')}`;
+}
+
+export function downloadCsv(rows: Row[], offices: OverviewOffice[], day: string) {
+  const url = URL.createObjectURL(new Blob([csvOf(rows, offices)], { type: 'text/csv' }));
+  Object.assign(document.createElement('a'), { href: url, download: `fasti-policies-${day}.csv` }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }

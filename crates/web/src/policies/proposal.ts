@@ -3,14 +3,14 @@
 import { change } from '../calendar/writes';
 import { get, segment, withQuery } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
-import { isSame } from '../lib/patch';
 import { writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
-import { amendmentsOf, contentOn, isUnadopted } from './amendments';
+import { adoptedOf, amendedDay, amendmentsOf, contentOn, isUnadopted } from './amendments';
 import { updateAndCarry } from './carry';
+import { datesOf } from './dates';
 import { nameOf } from './documents';
-import { changedFields, changes, formOf, type Form } from './form';
+import { changedFields, changes, datedChanges, formOf, isUndated, type Form } from './form';
 import { mergeForms, type Clash, type Side } from './merge';
 import { ifMatch, pathOf, type Written } from './requests';
 
@@ -18,39 +18,54 @@ export interface Draft {
   /** The terms that the form started from. */
   seen: { event: CalendarEvent };
   form: Form;
-  /** The day that the user chose for the change. Empty for a correction. */
+  /** Whether changed terms apply from a day, or correct their period. Undefined until the user has answered. */
+  isAmendment?: boolean | undefined;
+  /** The first day of an amendment. */
   from?: string | undefined;
-  /** Whether a day is required. */
-  isAmendment?: boolean;
+  /** The first day of the period that a correction changes, unless that is today's. */
+  period?: string | undefined;
   /** The day of the amendment that is being edited. Choosing another day moves it. */
   amendment?: string;
   reason?: string | undefined;
 }
 
-/** Starts from the working copy's terms on that day, or today. */
-export function draftOf({ content, terms }: Policy, from?: string): Draft {
-  const event = contentOn(content, from || (terms?.on ?? ''));
-  return { seen: { event }, form: formOf(event), from, isAmendment: from !== undefined };
+/** Starts from the working copy's terms on that day, or today. A change to a policy that has not begun is a correction by default. */
+export function draftOf({ content, terms }: Policy, day?: string): Draft {
+  const [today, { start }] = [terms?.on ?? '', datesOf(content)];
+  const event = contentOn(content, day || today);
+  const periodOf = (day: string) => amendmentsOf(content).filter(([from]) => from <= day).at(-1)?.[0] ?? start;
+  const period = day && periodOf(day) !== periodOf(today) ? periodOf(day) : undefined;
+  return { seen: { event }, form: formOf(event), isAmendment: start > today ? false : undefined, from: day, period };
+}
+
+/** Reopens the pending amendment, if there is one. */
+export function pendingDraftOf(policy: Policy): Draft {
+  const amendment = policy.changed && canAmend(policy) ? amendedDay((adoptedOf(policy) ?? policy).content, policy.content) : undefined;
+  return amendment ? { ...draftOf(policy, amendment), isAmendment: true, amendment } : draftOf(policy);
 }
 
 /** An ordinary event can be approved too, but cannot be published or amended. */
 export const canAmend = ({ uid, policy, terms }: Policy): boolean => directory.hasLevel3 && Boolean(terms) && uid === `policy-${policy}`;
 
-/** A change to a running meeting applies from today by default, so that past meetings stay. */
-export function firstDayOf({ seen, form, from }: Draft, { terms }: Policy): string {
-  const hasRun = terms?.timeline.some((period) => period.standing === 'in_force' && period.from < terms.on);
-  return from ?? (terms && hasRun && !isSame(form.meeting, formOf(seen.event).meeting) ? terms.on : '');
-}
+const editedTerms = ({ form, seen }: Draft) => datedChanges(form, formOf(seen.event));
+
+const amends = (draft: Draft) => Boolean(draft.amendment || (draft.isAmendment && editedTerms(draft).length > 0));
+
+/** Whether the form must ask from when the change applies. Dates and deadlines are the same on all days, and a due date alone is an extension. */
+export const needsDay = (draft: Draft): boolean => amends(draft) || editedTerms(draft).some((field) => field !== 'fasti:implement_by');
+
+/** The day whose terms the draft changes. Empty for today's. */
+export const firstDayOf = (draft: Draft): string => (amends(draft) ? draft.from : editedTerms(draft).length > 0 ? draft.period : '') ?? '';
 
 /** Merges the form into the latest version. If a clash has no choice, it saves nothing and returns all clashes. */
 export async function save(policy: Policy, draft: Draft, choices: Record<string, Side>, submits: boolean): Promise<Clash[]> {
   const latest = await get<Policy>(pathOf(policy));
   if (isUnadopted(policy) !== isUnadopted(latest)) throw new Error(t.policies.stale);
-  const from = canAmend(latest) ? firstDayOf(draft, latest) : '';
+  const [from, isAmendment] = [canAmend(latest) ? firstDayOf(draft) : '', amends(draft)];
   const { seen: { event }, form: theirs } = draftOf(latest, draft.amendment ?? from);
   const base = formOf(draft.seen.event);
   // A new amendment's due date opens its own request, so it cannot clash with another period's.
-  const isNew = draft.isAmendment && !draft.amendment && !amendmentsOf(latest.content).some(([day]) => day === from);
+  const isNew = isAmendment && !draft.amendment && !amendmentsOf(latest.content).some(([day]) => day === from);
   if (isNew && draft.form.due !== base.due) base.due = theirs.due;
   const { form, clashes } = mergeForms(base, draft.form, theirs, choices);
   if (clashes.some(({ key }) => !choices[key])) return clashes;
@@ -64,8 +79,8 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (canAmend(latest)) {
     const review = { 'fasti:review': submits ? 'proposal' : undefined };
     const removed = Object.entries(theirs.documents).find(([id]) => !(id in form.documents));
-    if (removed && draft.isAmendment) throw new Error(t.authoring.undatedDocument(nameOf(removed[1])));
-    if (!draft.isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
+    if (removed && isAmendment) throw new Error(t.authoring.undatedDocument(nameOf(removed[1])));
+    if (!isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
       // A publication from the first day would be an amendment. Only a patch reaches the original terms.
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
       // The carry reports on the text and the documents.
@@ -76,7 +91,8 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
     }
     if (moved || Object.keys(fields).length > 0) {
       const day = draft.amendment ?? (from || latest.terms!.on);
-      ({ etag } = await updateAndCarry(latest, day > theirs.first ? day : theirs.first, form, { ...fields, ...review, 'fasti:from': from || undefined }, moved, reason));
+      const dated = from && !Object.keys(fields).every(isUndated) ? { 'fasti:from': from } : {};
+      ({ etag } = await updateAndCarry(latest, day > theirs.first ? day : theirs.first, form, { ...fields, ...review, ...dated }, moved, reason));
       if (!patch.links) return [];
       reason = undefined;
     }

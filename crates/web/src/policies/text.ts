@@ -40,7 +40,7 @@ const DATED_TERMS: Record<string, [key: string, name: string, cleared?: string]>
 const MOVES = 'fasti:moved_meetings';
 
 /** `budget_total` as "Budget total". */
-const spoken = (name: string): string => {
+export const spoken = (name: string): string => {
   const words = name.replace(/[_-]+/g, ' ').replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase();
   return words.charAt(0).toUpperCase() + words.slice(1);
 };

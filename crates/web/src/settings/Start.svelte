@@ -1,5 +1,6 @@
 <!-- The first minutes: an office, a person and their calendar app, a system. Each step stands for itself and can be left out. -->
 <script lang="ts">
+  import type { PolicySettings } from '../lib/answers';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -12,6 +13,7 @@
   const status = reading(() => '/v1/status', (it: Status) => it, () => true, 2000);
   const users = reading(() => '/v1/users', (it: { users: { name: string }[] }) => it.users);
   const systems = reading(() => '/v1/subscriptions', (it: { subscriptions: Subscription[] }) => it.subscriptions);
+  const rules = reading(() => '/v1/policy-settings', (settings: PolicySettings) => settings);
   const others = $derived((status.value?.members ?? []).filter((it) => !it.self));
 
   const admins = $derived(others.filter((it) => it.roles.includes('admin')).map((it) => it.name).join(', '));
@@ -39,6 +41,13 @@
     {@render head(t.systems.add, systems.value?.length)}
     <AddIntegration />
   </li>
+  {#if rules.value}
+    <li class="card">
+      <h2>{t.start.rules}</h2>
+      <p>{t.start.zone(rules.value.time_zone.replaceAll('_', ' '))} {rules.value.require_approval ? t.start.approvalRequired : t.start.approvalOptional}</p>
+      <a class="button" href={href('rules')}>{t.start.editRules}</a>
+    </li>
+  {/if}
   {#if login.mayEdit}
     <li class="card">
       <h2>{t.authoring.first}</h2>

@@ -129,9 +129,9 @@ export function needOf(conflict: Conflict): Need {
         ...named('cancel', t.needs.giveUp),
       ]);
     case 'approval':
-      return need(t.needs.changed(conflict.values[0] ? signer(conflict.values[0]) : '', title), [{ label: t.needs.read, href: href('policies', uid) }]);
+      return need(t.needs.changed(conflict.values[0] ? signer(conflict.values[0]) : '', title), [{ label: t.needs.read, href: href('policies', uid, 'review') }]);
     case 'dispute':
-      return need(t.needs.disputed(title), [{ label: t.needs.read, href: href('policies', uid) }]);
+      return need(t.needs.disputed(title), [{ label: t.needs.read, href: href('policies', uid, 'review') }]);
     case 'fork':
       return need(t.needs.fork(title), [...named('both', t.needs.both), { label: t.needs.details, href: href('offices') }]);
   }

@@ -1,0 +1,44 @@
+<!-- A policy's rejected and discarded changes, which authors can revise. -->
+<script lang="ts">
+  import { isPolicy } from '../calendar/effective';
+  import { login } from '../lib/session.svelte';
+  import { t } from '../lib/texts';
+  import type { CalendarEvent, Policy } from '../lib/types';
+  import { adoptedOf, isUnadopted } from './amendments';
+  import Changes from './Changes.svelte';
+  import { differencesOfEvents, requestName } from './differences';
+  import Differences from './Differences.svelte';
+  import { forms } from './forms.svelte';
+  import type { Draft } from './proposal';
+  import Rejections from './Rejections.svelte';
+  import type { Revision } from './revisions';
+
+  let { policy, edit, saved }: { policy: Policy; edit: (draft: Draft) => void; saved: (isRequest: boolean) => Promise<void> } = $props();
+
+  async function revise({ day, draft }: Revision) {
+    if (draft) edit(draft);
+    else if (await forms.loaded?.removeAmendment(policy, day)) await saved(true);
+  }
+</script>
+
+{#snippet work(title: string, entry: string | undefined, content: CalendarEvent)}
+  {@const revisions = login.mayEdit && !isUnadopted(policy) ? (forms.loaded?.revisionsOf(policy, content) ?? []) : []}
+  {#if login.mayEdit && entry}
+    <details class="screen">
+      <summary>{title}</summary>
+      {#if isPolicy(policy.content)}<Changes {policy} query={{ entry }} />{:else}<Differences changes={differencesOfEvents((adoptedOf(policy) ?? policy).content, content)} />{/if}
+    </details>
+  {/if}
+  <div class="buttons screen">
+    {#each revisions as revision (revision.day)}
+      <button type="button" class="small" onclick={() => revise(revision)}>{t.authoring.revise}{revisions.length > 1 || policy.changed ? `: ${requestName(revision.day)}` : ''}</button>
+    {/each}
+  </div>
+{/snippet}
+
+<Rejections {policy} isCanceled={(policy.terms?.standing ?? 'cancelled') === 'cancelled'} isChange={adoptedOf(policy) !== undefined || !['draft', 'cancelled'].includes(policy.terms?.standing ?? 'draft')}>
+  {#snippet details({ by, content })}{@render work(t.rejection.showChange, by.entry, content)}{/snippet}
+</Rejections>
+{#each login.mayEdit ? (policy.discarded ?? []) : [] as { version, content, by } (version)}
+  <div class="rejection screen">{@render work(t.rejection.discarded, by[0]?.entry, content)}</div>
+{/each}

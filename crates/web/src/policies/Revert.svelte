@@ -1,0 +1,65 @@
+<!-- Undoes the user's own approval, after showing the effects that the node predicts. -->
+<script lang="ts">
+  import type { UndoResult } from '../lib/answers';
+  import { post } from '../lib/api';
+  import Dialog from '../lib/Dialog.svelte';
+  import { notices } from '../lib/notices.svelte';
+  import ReasonField from '../lib/ReasonField.svelte';
+  import { readable } from '../lib/surprises';
+  import { t } from '../lib/texts';
+  import type { Policy } from '../lib/types';
+  import { datesOf } from './dates';
+  import { differencesOf } from './differences';
+  import Differences from './Differences.svelte';
+  import { isOwn } from './pending';
+  import type { Numbered } from './progress';
+  import { attempt } from './requests';
+  import { isApprover } from './withdrawal';
+
+  let { policy, versions, isSmall = false }: { policy: Policy; versions: Numbered[]; isSmall?: boolean } = $props();
+
+  const approval = $derived(policy.disputed || !isApprover() ? undefined : policy.approved[0]?.by.find(isOwn));
+  /** A revert approves an earlier version again. Reverting that would approve the pending change without a review. */
+  const isRevert = $derived(policy.changed && versions.slice(0, -1).some(({ version }) => version === policy.approved[0]?.version));
+  let preview = $state.raw<UndoResult & { time: string }>();
+  let reason = $state<string>();
+
+  /** The node undoes a user's acts in a period, so the period is the approval's millisecond. */
+  async function undo(time: string, options: object) {
+    const result = await post<UndoResult>('/v1/undo', { since: time, until: time, ...options });
+    const own = result.events.find(({ uid }) => uid === policy.uid);
+    if (!own?.withdrawn) throw new Error(own?.problem ? readable([own.problem]).join() : t.policies.stale);
+    return { ...result, time };
+  }
+
+  async function ask() {
+    preview = await undo(new Date(approval!.time).toISOString(), { preview: true });
+  }
+
+  async function revert(event: SubmitEvent) {
+    event.preventDefault();
+    const { time } = preview!;
+    preview = undefined;
+    if (await attempt(() => undo(time, { reason: reason?.trim() || undefined }), t.review.reverted(policy.title))) reason = undefined;
+    document.getElementById('title')?.focus();
+  }
+</script>
+
+{#if approval && versions.length > 0 && !isRevert}<button type="button" class="screen" class:small={isSmall} onclick={() => ask().catch(notices.fail)}>{t.review.revert}…</button>{/if}
+{#if preview}
+  {@const { effects = [], warnings = [], omitted_effects } = preview}
+  {@const cancels = effects.some((effect) => effect.policy === policy.policy && effect.kind === 'standing' && effect.after?.startsWith('cancel'))}
+  <Dialog title={t.review.revert} close={() => (preview = undefined)}>
+    <form class="policy-form" onsubmit={revert}>
+      <p class:note={cancels} class:warn={cancels}>{cancels ? t.review.revertCancels : t.review.reverts}</p>
+      <div><Differences changes={differencesOf(effects, policy.policy, datesOf(policy.content).start)} /></div>
+      {#if omitted_effects}<p class="note warn">{t.review.omitted(omitted_effects)}</p>{/if}
+      {#if warnings.length > 0}<ul class="surprises" lang="en">{#each readable(warnings) as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
+      <ReasonField bind:reason />
+      <div class="buttons">
+        <button class="destructive">{t.review.revert}</button>
+        <button type="button" onclick={() => (preview = undefined)}>{t.policies.cancel}</button>
+      </div>
+    </form>
+  </Dialog>
+{/if}
