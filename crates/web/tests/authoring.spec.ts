@@ -217,7 +217,7 @@ test('the review predicts each office’s due date, and the table shows what is 
   await page.reload();
   await page.getByRole('link', { name: 'OWED' }).click();
   await page.getByRole('link', { name: 'All policies' }).click();
-  await expect(page.getByRole('cell')).toHaveText([/^Awaiting sign-off.*, Due /s, 'Does not apply', /^Overdue/]);
+  await expect(page.getByRole('cell')).toHaveText([/^Awaiting sign-off Due /, 'Does not apply', /^Overdue/]);
   await page.setViewportSize({ width: 320, height: 760 });
   await expect(page.getByText('Overdue: Denver')).toBeInViewport({ ratio: 1 });
   // Boston joined later, so Denver's earlier date is not its own.

@@ -156,6 +156,12 @@ test('an approver’s own removal is no update, and is compared with their appro
   await kim.page.getByRole('group', { name: /Feb 1, 2080/ }).getByRole('button', { name: 'Reject this change…' }).click();
   await kim.page.getByRole('dialog').getByLabel('Reason').fill('Too much');
   await kim.choose('Reject');
+  await kim.notice('Your rejection').waitFor();
+  // Another user's edit is an update, even if it arrives while the whole version is open.
+  await kim.page.getByRole('link', { name: 'Read the whole proposed version' }).click();
+  await update(core, 'MILES', { title: 'Mileage', 'fasti:review': 'proposal' });
+  await kim.page.getByRole('link', { name: 'Review', exact: true }).click();
+  await kim.button('I’ve reviewed the update').click();
   await kim.approveShown();
   await kim.go('policies/MILES/2080-03-01');
   await kim.more('Remove amendment…');

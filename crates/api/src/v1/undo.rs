@@ -54,7 +54,7 @@ pub(crate) const UNDO: Doc = Doc::new("undo", "Undo a user's edits at this offic
     .details(
         "Reverts the edits by writing new ones, and keeps other users' later edits. Events that the user created are canceled \
          unless others edited them, and the user's proposals and approvals are withdrawn. If an approval replaced \
-         an earlier one, that version is approved again. A proposal that the user retracted or discarded is proposed again. Revocations, released bookings and \
+         an earlier version, that version is approved. A proposal that the user retracted or discarded is proposed again. Revocations, released bookings and \
          calendar names are not restored. Only operators can undo another user's edits.",
     )
     .errors(&[422]);

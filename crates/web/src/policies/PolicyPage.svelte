@@ -14,15 +14,18 @@
   import { completed, formOf } from './form';
   import { forms } from './forms.svelte';
   import History from './History.svelte';
+  import type { Seen } from './pending';
   import { numberedOf } from './progress';
   import type { Draft } from './proposal';
   import ReviewPage from './ReviewPage.svelte';
   import Version from './Version.svelte';
 
   /** `back` is the address of the list. */
-  let { id, back }: { id: string; back: string } = $props();
+  let { id: addressed, back }: { id: string; back: string } = $props();
 
-  const path = `/v1/policies/${segment(untrack(() => id))}`;
+  // A save can finish after the user has left, when the address names another policy.
+  const id = untrack(() => addressed);
+  const path = `/v1/policies/${segment(id)}`;
   const read = reading(() => path, (policy: Policy) => policy);
   const report = reading(() => read.value && withQuery('/v1/report', { policy: read.value.uid }), (answer: Report) => answer.policies[0]);
   const draft = typed<Draft | null>(path, null);
@@ -34,11 +37,18 @@
   const isSubpage = $derived(number !== undefined || ['history', 'proposed', 'review'].includes(page));
   const edit = (started: Draft) => (draft.now = started);
 
+  /** A review continues after a look at the history or a version. */
+  let lastSeen: Seen | undefined;
+  $effect(() => {
+    if (!isSubpage) lastSeen = undefined;
+  });
+  const resume = (seen: Seen) => (lastSeen ??= seen);
+
   /** Opens the version that the user's own write left, so that it is no update to them and the next edit starts from it. */
   async function saved(isRequest: boolean) {
     await read.fresh();
-    draft.now = null;
-    if (route.parts[1] === id) route.go('policies', id, ...(isRequest ? ['review'] : []));
+    [draft.now, lastSeen] = [null, undefined];
+    if (route.view === 'policies' && route.parts[1] === id) route.go('policies', id, ...(isRequest ? ['review'] : []));
   }
 
   function cancel() {
@@ -62,7 +72,7 @@
   {:else if draft.now}
     {#if forms.loaded}<forms.loaded.Editor {policy} bind:draft={draft.now} {saved} {cancel} />{/if}
   {:else if page === 'review'}
-    {#if read.askedAt > 0}<ReviewPage {policy} {report} {versions} {edit} refresh={() => read.fresh()} />{/if}
+    {#if read.askedAt > 0}<ReviewPage {policy} {report} {versions} {edit} {resume} refresh={() => read.fresh()} />{/if}
   {:else}
     <Document {policy} {report} {versions} {edit} {saved} isFresh={read.askedAt > 0} />
   {/if}

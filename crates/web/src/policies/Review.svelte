@@ -4,7 +4,7 @@
   import type { Effect, HistoryEntry, PolicyReview, Signature } from '../lib/answers';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
-  import { href } from '../lib/route.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { readable } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atMoment, atWall, isDay } from '../lib/time';
@@ -29,10 +29,12 @@
     /** False until the user has read the current version. */
     isRead: boolean;
     isBusy: boolean;
+    /** A first approval of any change also covers the published terms. */
+    wrotePublished: boolean;
     approve: (only: Proposal) => void;
     reject: (only: Proposal) => void;
   }
-  let { policy, history, isRead, isBusy, approve, reject }: Props = $props();
+  let { policy, history, isRead, isBusy, wrotePublished, approve, reject }: Props = $props();
   const id = $props.id();
 
   const adopted = $derived(policy.changed ? adoptedOf(policy)?.content : undefined);
@@ -73,7 +75,7 @@
       <section class="review" aria-labelledby={id}>
         <header>
           <h2 {id}>{t.review.changes}</h2>
-          <a href={href('policies', policy.policy, 'proposed')}>{t.reading.readProposed}</a>
+          <a href={href('policies', route.parts[1]!, 'proposed')}>{t.reading.readProposed}</a>
         </header>
         {#if proposals.length > 1}
           {#each proposals as proposal, index (proposal.names.join())}
@@ -82,7 +84,7 @@
               <Changes {policy} query={{ only: JSON.stringify(proposal.names) }} shows={isNoNewDuty} />
               {#if policy.may?.includes('reject')}
                 <div class="buttons screen">
-                  {#if policy.may.includes('approve') || !proposal.by.some(isOwn)}<button type="button" class="primary small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || approve(proposal)}>{t.review.approveOne}</button>{/if}
+                  {#if policy.may.includes('approve') || !(wrotePublished || proposal.by.some(isOwn))}<button type="button" class="primary small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || approve(proposal)}>{t.review.approveOne}</button>{/if}
                   <button type="button" class="danger small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || reject(proposal)}>{t.review.rejectOne}…</button>
                 </div>
               {/if}

@@ -16,7 +16,7 @@
   import { mayConflict } from './conflicts';
   import Decision from './Decision.svelte';
   import * as decisions from './decisions';
-  import { awaitsDecision, describeRequest, mayApprove, type Proposal } from './pending';
+  import { awaitsDecision, describeRequest, isOwn, mayApprove, type Proposal, type Seen } from './pending';
   import type { Numbered } from './progress';
   import type { Draft } from './proposal';
   import RejectDialog from './RejectDialog.svelte';
@@ -30,27 +30,30 @@
     report: Read<PolicyReport | undefined>;
     versions: Numbered[];
     edit: (draft: Draft) => void;
+    /** Returns the state of a review that is under way, or else keeps this one. */
+    resume: (seen: Seen) => Seen;
     /** Reads the policy again. */
     refresh: () => Promise<void>;
   }
-  let { policy, report, versions, edit, refresh }: Props = $props();
+  let { policy, report, versions, edit, resume, refresh }: Props = $props();
 
   const id = route.parts[1]!;
   const history = reading(() => login.mayEdit && withQuery(`/v1/events/${segment(policy.uid)}/history`, { limit: 100 }), (page: EventHistory) => page);
   const duties = reading(() => isApprover() && '/v1/duties', (list: DutyList) => list.duties);
   const queue = $derived(duties.value?.filter(({ kind, subject }) => kind === 'approve' && subject !== policy.policy) ?? []);
 
-  /** The version that the user began to read, and its last entry. Deciding on another one needs a second look. */
-  let seen = $state<{ version: string; at: number; entry?: string | undefined }>({ version: untrack(() => policy.version), at: 0 });
+  const fresh = $state<Seen>({ version: untrack(() => policy.version), at: 0, entry: undefined });
+  const seen = untrack(() => resume(fresh));
   const isRead = $derived(seen.version === policy.version);
   $effect(() => {
     if (isRead && history.askedAt > seen.at) seen.entry ??= history.value?.edits.at(-1)?.entry;
   });
   function acknowledge(version: string) {
-    seen = { version, at: performance.now() };
+    Object.assign(seen, { version, at: performance.now(), entry: undefined });
     setTimeout(() => history.again(), 1);
   }
 
+  const wrotePublished = $derived(policy.approved.length === 0 && versions.some(({ by }) => isOwn(by)));
   let isBusy = $state(false);
   /** The user's decision that ended the request. */
   let outcome = $state<'approved' | 'rejected'>();
@@ -114,7 +117,7 @@
         </section>
       {/if}
       {#if mayConflict(report) && (report.askedAt > 0 || report.problem)}<Conflicts {policy} {edit} {resolved} />{/if}
-      <Review {policy} history={history.value?.edits ?? []} {isRead} {isBusy} {approve} reject={startRejecting} />
+      <Review {policy} history={history.value?.edits ?? []} {isRead} {isBusy} {wrotePublished} {approve} reject={startRejecting} />
     {/if}
   </article>
   {#if !isDone}<aside class="screen"><Decision {policy} {isRead} {isBusy} {approve} reject={startRejecting} {edit} {decide} /></aside>{/if}

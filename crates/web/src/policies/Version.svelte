@@ -41,7 +41,7 @@
       <p class="paper">{policy.policy}</p>
       <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
       <p class="days">{daysOf(content)}</p>
-      <p class="note"><strong>{number === undefined ? t.reading.proposed : listed ? versionName(listed) : t.reading.version(number)}</strong> · <a href={href('policies', policy.policy)}>{t.reading.current}</a></p>
+      <p class="note"><strong>{number === undefined ? t.reading.proposed : listed ? versionName(listed) : t.reading.version(number)}</strong> · <a href={href('policies', route.parts[1]!)}>{t.reading.current}</a>{#if number === undefined}&nbsp;· <a href={href('policies', route.parts[1]!, 'review')}>{t.needs.read}</a>{/if}</p>
       {#if previous}
         <details class="changes review">
           <summary><strong>{t.reading.since(previous)}</strong></summary>
@@ -51,7 +51,7 @@
       {#if start && days.length > 1}
         <nav class="tabs" aria-label={t.policies.timeline}>
           {#each days as from (from)}
-            <a href={href('policies', policy.policy, number === undefined ? 'proposed' : `v${number}`, from)} aria-current={from === (days.filter((other) => other <= shown).at(-1) ?? start) ? 'date' : undefined}>{t.timeline.from(atWall(from, true))}</a>
+            <a href={href('policies', route.parts[1]!, number === undefined ? 'proposed' : `v${number}`, from)} aria-current={from === (days.filter((other) => other <= shown).at(-1) ?? start) ? 'date' : undefined}>{t.timeline.from(atWall(from, true))}</a>
           {/each}
         </nav>
       {/if}

@@ -22,6 +22,14 @@ export interface Proposal {
   by: Signature[];
 }
 
+/** The version that a reviewer began to read, and its last entry. Deciding on another one needs a second look. */
+export interface Seen {
+  version: string;
+  /** When they began (`performance.now()`). An older history lacks the entry. */
+  at: number;
+  entry: string | undefined;
+}
+
 export const isOwn = ({ office, person }: Signature): boolean => office === login.now?.office && (person ?? '') === (login.now?.name ?? '');
 
 /** A request for the approved version needs no decision. */
