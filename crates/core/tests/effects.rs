@@ -175,7 +175,10 @@ fn changes_to_named_days_do_not_warn() {
             json!({"fasti:deadlines": {"Audit": "2024-02-02"}}),
             "All offices, all days: Deadline \"Audit\": 2024-01-18 -> 2024-02-02",
         ),
-        (json!({"end_date": "2023-10-31"}), "All offices, from 2023-11-01: in force -> ended"),
+        (
+            json!({"end_date": "2023-10-31", "fasti:deadlines": null}),
+            "All offices, from 2023-11-01: in force -> ended",
+        ),
     ] {
         let (effects, mut warnings) = network.publish(payload.clone());
         warnings.retain(|warning| !warning.contains("overrides this change"));
