@@ -160,7 +160,8 @@ fn a_long_text_shows_its_clashing_passages_and_is_resolved_by_side() {
         format!("Purpose: safe trips.\n\nScope: clubs. {rule} Keep receipts.\n\nAsk HR.")
     };
     let edit = |dir: &Path, rule: &str| {
-        says(dir, &["event", "edit", "policy-A", &format!("description={}", text(rule))]);
+        let description = format!("description={}", text(rule));
+        fasti().call(dir, &["event", "edit", "policy-A", &description]).unwrap();
     };
     says(core, &["policy", "publish", "policy_start", "--policy", "A", "--start", "2024-04-01"]);
     edit(core, "Pay 100.");

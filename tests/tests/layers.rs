@@ -125,7 +125,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "conflict document files http readers services yielding",
             "doctor inventory",
             "handle",
-            "client",
+            "client token_expiry",
             "document_keeper duties listing named_documents overdue resources",
             "editing",
             "access",

@@ -11,6 +11,7 @@ mod calendar_apps;
 mod cli;
 mod cloud_events;
 mod compat;
+mod compliance;
 mod conflicts;
 mod copies;
 mod crash;

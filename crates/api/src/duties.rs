@@ -18,6 +18,7 @@ use tokio::sync::{Mutex, MutexGuard};
 
 pub use self::item::{Duty, DutyKind, Ended};
 use self::policies::PolicyIndex;
+use crate::token_expiry::Expiring;
 use crate::{Client, Handle};
 
 /// The sections of a list, in order. A cursor is a section and a position in it.
@@ -105,6 +106,9 @@ impl Duties {
                 if let Some(duty) = Duty::repair(&subscription, cannot_read) {
                     page.add(REPAIRS, &subscription.name, duty);
                 }
+            }
+            for duty in Expiring::all(handle).await?.iter().map(Duty::replace_token) {
+                page.add(REPAIRS, &duty.subject.clone(), duty);
             }
         }
         if approves {

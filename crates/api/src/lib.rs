@@ -52,6 +52,7 @@ pub mod services;
 mod state;
 #[cfg(feature = "testing")]
 pub mod testing;
+mod token_expiry;
 mod v1;
 mod yielding;
 

@@ -8,7 +8,7 @@ use crate::common::{agent, json, send};
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// The places in which the manual offers a flag.
-const SUPPORTED: [(&str, &str, &str); 29] = [
+const SUPPORTED: [(&str, &str, &str); 30] = [
     ("/v1/publish", "query", "dry_run"),
     ("/v1/events", "query", "dry_run"),
     ("/v1/events/{uid}", "query", "dry_run"),
@@ -22,6 +22,7 @@ const SUPPORTED: [(&str, &str, &str); 29] = [
     ("/v1/policies/{id}/retract", "query", "dry_run"),
     ("/v1/policies/{id}/reinstate", "query", "dry_run"),
     ("/v1/policies/{id}/revoke", "query", "dry_run"),
+    ("/v1/policies/{id}/sign-off", "query", "dry_run"),
     ("/v1/import/events", "query", "dry_run"),
     ("/v1/import/events", "query", "preview"),
     ("/v1/import/policies", "query", "dry_run"),

@@ -370,3 +370,35 @@ fn operators_get_the_conflicts_that_a_former_editor_can_no_longer_resolve() {
     assert_eq!([&ann, &kim].map(|user| user.duties().matches("resolve").count()), [1, 1]);
     assert_eq!([&ann, &kim].map(|user| user.first()["conflict"]["uid"].take()), ["own", "shared"]);
 }
+
+#[test]
+fn operators_learn_of_a_tokens_expiry_before_and_after_it() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let (operator, editor) = (office.add("kim", "operator"), office.add("ann", "editor"));
+    let add = |name: &str, ttl_s: Option<u32>| {
+        office
+            .ok("POST /v1/tokens", json!({ "name": name, "scope": "integration", "ttl_s": ttl_s }));
+    };
+    let check = || {
+        let checks = office.get("/v1/doctor")["checks"].take();
+        checks.as_array().unwrap().iter().find(|check| check["id"] == "tokens").unwrap().clone()
+    };
+    add("forever", None);
+    add("later", Some(22 * 86_400));
+    assert_eq!((check()["status"].take(), operator.duties()), (json!("ok"), String::new()));
+    add("soon", Some(20 * 86_400));
+    assert_eq!(check()["status"], "warning");
+    assert_eq!([operator.duties(), editor.duties()], ["repair token:soon", ""]);
+    add("crm", Some(1));
+    while check()["status"] != "error" {
+        std::thread::sleep(std::time::Duration::from_millis(100));
+    }
+    assert!(check()["summary"].as_str().unwrap().contains("crm expired on"));
+    assert_eq!(operator.duties(), "repair token:crm, repair token:soon");
+    assert!(operator.first()["summary"].as_str().unwrap().contains("refused"));
+    for name in ["crm", "soon"] {
+        office.ok(&format!("DELETE /v1/tokens/{name}"), Value::Null);
+    }
+    assert_eq!((check()["status"].take(), operator.duties()), (json!("ok"), String::new()));
+}

@@ -24,6 +24,7 @@ mod long_lists;
 mod offboarding;
 mod outcomes;
 mod overview;
+mod overwrites;
 mod paging;
 mod people;
 mod plans;

@@ -41,6 +41,8 @@ pub enum Mutation {
     RankByArrival,
     /// A publication replaces a newer value from another source.
     IgnoreNewer,
+    /// Overwriting another user's change gets no warning.
+    OverwriteSilently,
     /// A rejected passage stays in later amendments.
     KeepRejected,
     /// A merge keeps only the newest side, and reports no clash.

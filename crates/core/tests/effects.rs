@@ -285,11 +285,9 @@ fn a_new_due_date_warns_that_it_clears_marks_and_the_report_keeps_them() {
 fn a_pending_change_has_the_effects_of_its_approval() {
     let mut network = Network::new(json!({"limit": 50, "fasti:implement_by": "2023-06-01"}));
     assert_eq!(network.approve("A", &[]), (vec![], vec![]));
-    let other = told(network.ask(network.erie, publication(json!({"limit": 60}))));
-    assert_eq!(
-        other,
-        (vec!["All offices, all days: limit: 50 -> 60 (if approved)".into()], vec![])
-    );
+    let (effects, warnings) = told(network.ask(network.erie, publication(json!({"limit": 60}))));
+    assert_eq!(effects, ["All offices, all days: limit: 50 -> 60 (if approved)"]);
+    assert_warns(&warnings, &[&["if approved, this overwrites", "made at Core: limit"]]);
     let reject = Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
     assert_eq!(network.ask(network.core, reject).effects, Effects::default());
 

@@ -21,11 +21,12 @@ use fasti_core::query::Reader;
 use fasti_core::{CommandError, DiskError, OfficeId};
 use jiff::civil::Date;
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
-use crate::common::World;
 use crate::common::planned::{disk, plan};
 use crate::common::records::{activate, approve, heal, isolate, pass_days, period, set, stores};
 use crate::common::systems::confirm_all;
+use crate::common::{World, signer};
 
 /// The core creates and approves policy A. The branch has a plain callback for the effective version.
 struct Network {
@@ -481,8 +482,7 @@ fn an_added_office_gets_30_days_once() {
 fn the_report_keeps_one_offices_stay_and_missed_request_apart_from_the_policys_history() {
     let mut network =
         Network::new(json!({"end_date": "2023-11-10", "fasti:implement_by": "2023-11-04"}));
-    let written = network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": ["Core"]}));
-    assert!(written.warnings[0].contains("during a stay"));
+    network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": ["Core"]}));
     network.update(json!({"fasti:from": "2023-11-06", "fasti:suspended": false}));
     let Compliance { timeline, offices, .. } = network.compliance();
     assert_eq!(
@@ -490,7 +490,42 @@ fn the_report_keeps_one_offices_stay_and_missed_request_apart_from_the_policys_h
         [Standing::InForce, Standing::Suspended]
     );
     assert!(offices[1].timeline.is_empty());
-    assert_eq!(offices[0].duties[0].state, DutyState::Missed);
+    let states = [0, 1].map(|office| offices[office].duties[0].state);
+    assert_eq!(states, [DutyState::NotRequired, DutyState::Missed]);
+}
+
+#[test]
+fn a_lifted_stay_gives_30_days_except_in_a_bundle_of_an_earlier_release() {
+    let mut network = Network::new(json!({"fasti:implement_by": "2023-11-04"}));
+    network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": ["Office 2"]}));
+    network.update(json!({"fasti:from": "2023-11-06", "fasti:suspended": false}));
+    let duties = |compliance: &Compliance| {
+        let all = compliance.offices.iter().map(|row| &row.duties[0]);
+        Vec::from_iter(all.map(|duty| format!("{} {}", duty.state, duty.due)))
+    };
+    assert_eq!(duties(&network.compliance()), ["overdue 2023-11-04", "open 2023-12-06"]);
+
+    // The signature is as in "Report bundles" of `docs/protocol.md`.
+    let query = EvidenceQuery { policy: Some("A".into()), as_of: AsOf::Now };
+    let evidence = network.world.ask(network.core, query).unwrap();
+    let mut question = evidence.question.clone();
+    question.version = "0.4.0+selections+rules.3+report.2+level.4".into();
+    let signed = [b"fasti/report/1\0", &postcard::to_stdvec(&question).unwrap()[..]].concat();
+    let signature = signer(1).sign(&Sha256::digest(signed).into());
+    let mut check = Check::default();
+    check.take(Record::Question(question, signature)).unwrap();
+    evidence.entries(&*disk(&network.world, network.core), |record| check.take(record)).unwrap();
+    for notice in evidence.notices {
+        check.take(Record::Notice(notice)).unwrap();
+    }
+    let old = check.finish().unwrap().dated_report().compliance.remove(0).unwrap();
+    assert_eq!(duties(&old), ["overdue 2023-11-04"; 2]);
+    assert!(!json!(old).to_string().contains("2023-12-06"));
+
+    network.go_to("2023-12-06T12:00:00Z");
+    assert_eq!(network.duties(), [DutyState::Open]);
+    network.sign_off();
+    assert_eq!(network.duties(), [DutyState::Signed]);
 }
 
 #[test]

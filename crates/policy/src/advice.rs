@@ -90,15 +90,6 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
         warnings.extend(all.keys().find_map(|day| after_last_day(&timeline, *day)));
         warnings.extend(on_earlier_end(previous.last, timeline.last, [before, after]));
     }
-    let changes_stay =
-        edits.keys().any(|path| locate(path).is_some_and(|(_, name)| name == SUSPENDED.name));
-    for request in Request::all(after).iter().filter(|_| changes_stay) {
-        let stay =
-            amendments::values(after, &SUSPENDED).filter(|(from, _)| *from <= request.due).last();
-        if stay.is_some_and(|(_, stay)| stay != false) {
-            warnings.insert(format!("a sign-off is due on {}, during a stay; unless you move that date, it is overdue when the stay ends", request.due));
-        }
-    }
     let ids =
         |event| BTreeSet::from_iter(Request::all(event).into_iter().map(|request| request.id));
     if changes_terms && !ids(after).is_empty() && ids(after).is_subset(&ids(before)) {

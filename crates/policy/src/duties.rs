@@ -17,7 +17,7 @@ use super::fields::{DUE, REQUEST};
 use super::timeline::{Standing, Timeline};
 use super::{comparable, parse_day};
 
-/// The time that an office gets after it is added, and how early a sign-off answers a request by default.
+/// The time that an office gets after it is added or its stay is lifted, and how early a sign-off answers a request by default.
 const GRACE_DAYS: i32 = 30;
 
 /// The state of a sign-off request at an office. The worst sorts first.
@@ -97,7 +97,21 @@ impl Request {
         }
     }
 
-    /// The request's state at an office on a day. `signed` is the day of the office's first answer.
+    /// Like [`Self::extended`]. A stay that covers the due date, or ends shortly before it, gives the same time.
+    pub fn for_office(
+        &self,
+        timeline: &Timeline,
+        office: &OfficeIdentity,
+        added: Option<Date>,
+    ) -> Self {
+        self.stays(timeline, office)
+            .into_iter()
+            .fold(self.extended(added), |request, (from, lifted)| {
+                request.extended(lifted.filter(|_| from <= request.due))
+            })
+    }
+
+    /// The state on a day of a request from [`Self::for_office`]. `signed` is the day of the office's first answer.
     pub fn state(
         &self,
         timeline: &Timeline,
@@ -106,7 +120,13 @@ impl Request {
         signed: Option<Date>,
     ) -> DutyState {
         let binds = |on: Date| timeline.standing(office, on.max(self.period)).binds();
-        // A request that falls due during a stay becomes overdue when the stay ends.
+        // A stay that is not lifted yet leaves no due date to miss.
+        let is_stayed = || {
+            self.stays(timeline, office)
+                .last()
+                .is_some_and(|(from, lifted)| *from <= self.due && lifted.is_none())
+        };
+        // The policy can bind the office again after the due date, as when it is reinstated.
         let resumed = || {
             timeline
                 .periods(office)
@@ -114,13 +134,17 @@ impl Request {
                 .any(|period| (self.due..day).contains(&period.from) && binds(period.from))
         };
         match signed {
-            Some(signed) if signed > self.due => DutyState::Late,
+            Some(signed) if signed > self.due && !is_stayed() => DutyState::Late,
             Some(_) => DutyState::Signed,
             None if binds(day) && day > self.due => DutyState::Overdue,
             None if binds(day) => DutyState::Open,
             None if day > self.due && (binds(self.due) || resumed()) => DutyState::Missed,
             None => DutyState::NotRequired,
         }
+    }
+
+    fn stays(&self, timeline: &Timeline, office: &OfficeIdentity) -> Vec<(Date, Option<Date>)> {
+        if timeline.has_stay_grace { timeline.stays_of(office, self.period) } else { Vec::new() }
     }
 }
 

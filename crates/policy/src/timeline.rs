@@ -76,6 +76,8 @@ pub struct Timeline {
     pub successors: Vec<Successor>,
     /// The first day of each amendment.
     pub amendments: BTreeSet<Date>,
+    /// Whether a stay extends the time for signing off. False only for a bundle that an earlier release exported.
+    pub has_stay_grace: bool,
     /// By the day from which each applies.
     audiences: BTreeMap<Date, Offices>,
     stays: BTreeMap<Date, Offices>,
@@ -129,6 +131,7 @@ impl Timeline {
             cancellations: BTreeMap::new(),
             successors: Vec::new(),
             amendments: amendments::all(event).into_keys().collect(),
+            has_stay_grace: true,
             audiences: by_day(&OFFICES, offices_in),
             stays: by_day(&SUSPENDED, |stay| {
                 (stay != true).then(|| offices_in(stay).unwrap_or_default())
@@ -289,6 +292,26 @@ impl Timeline {
         day < self.first
             || self.last.is_some_and(|last| last < day)
             || self.stays.range(..=day).next_back().is_some_and(|(_, offices)| offices.is_none())
+    }
+
+    /// The first day of each stay of a period's terms at an office, and the day on which it is lifted. Like the standing,
+    /// a stay on the period's first day also covers the days before it.
+    pub(crate) fn stays_of(
+        &self,
+        office: &OfficeIdentity,
+        period: Date,
+    ) -> Vec<(Date, Option<Date>)> {
+        let mut stays: Vec<(Date, Option<Date>)> = Vec::new();
+        for day in [Date::MIN].into_iter().chain(self.stays.keys().copied()) {
+            let is_stayed = listed_on(&self.stays, office, day).unwrap_or(false)
+                || self.is_suspended(office, day.max(period));
+            match (stays.last_mut(), is_stayed) {
+                (Some((_, lifted @ None)), false) => *lifted = Some(day),
+                (None | Some((_, Some(_))), true) => stays.push((day, None)),
+                _ => {}
+            }
+        }
+        stays
     }
 
     fn is_suspended(&self, office: &OfficeIdentity, day: Date) -> bool {

@@ -41,6 +41,42 @@ fn an_office_that_joins_later_gets_at_least_30_days() {
 }
 
 #[test]
+fn a_stay_that_covers_the_due_date_or_ends_shortly_before_it_gives_30_days() {
+    // The days on which Texas's stays begin and are lifted, in turn.
+    for (days, due, signed_in_june) in [
+        (&["2024-02-07", "2024-05-18"][..], "2024-06-17", Signed),
+        (&["2024-03-01", "2024-03-02"], "2024-04-01", Late),
+        (&["2024-01-10", "2024-02-20"], "2024-03-21", Late),
+        (&["2024-01-10", "2024-01-31"], "2024-03-01", Late),
+        (&["2024-03-02", "2024-05-18"], "2024-03-01", Late),
+        (&["2024-02-07", "2024-03-10", "2024-04-09", "2024-05-10"], "2024-06-09", Signed),
+        (&["2024-02-07", "2024-03-10", "2024-04-10", "2024-05-10"], "2024-04-09", Late),
+        (&["2024-02-07"], "2024-03-01", Signed),
+        (&["2024-03-02"], "2024-03-01", Late),
+    ] {
+        let stays = [only(TEXAS), json!(false)].into_iter().cycle();
+        let amendments = days
+            .iter()
+            .zip(stays)
+            .map(|(from, stay)| ((*from).to_owned(), json!({ "fasti:suspended": stay })));
+        let policy = due_in_march(&json!({ "fasti:amendments": Object::from_iter(amendments) }));
+        let (request, timeline) = (&Request::all(&policy)[0], Timeline::of(&policy));
+        let [texas, ohio] = [TEXAS, OHIO].map(|office| {
+            let own = request.for_office(&timeline, &identity(office), None);
+            (
+                own.due,
+                own.state(&timeline, &identity(office), day("2024-07-01"), Some(day("2024-06-01"))),
+            )
+        });
+        assert_eq!(
+            [texas, ohio],
+            [(day(due), signed_in_june), (day("2024-03-01"), Late)],
+            "{days:?}"
+        );
+    }
+}
+
+#[test]
 fn a_sign_off_answers_requests_that_have_begun_or_are_due_within_30_days() {
     for (due, today, answers) in [
         ("2024-12-01", "2024-06-30", false),

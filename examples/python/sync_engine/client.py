@@ -415,11 +415,14 @@ class SyncEngine:
         version: str | None = None,
         note: str = "",
         requests: Sequence[str | date] = (),
+        dry_run: bool = False,
     ) -> SignOff:
         """Records that this office has implemented a version, by default the current one.
 
         Each of `requests` is "original" or an amendment's day. By default, it answers
         those whose period has begun or that are due within 30 days.
+
+        With `dry_run`, the call returns its warnings, and changes nothing.
         """
         if version is None:
             # A retry must not sign off a version that was approved in between.
@@ -429,7 +432,7 @@ class SyncEngine:
         body: dict[str, Any] = {"version": version, "note": note}
         if requests:
             body["requests"] = requests
-        path = f"{_path(policy_id)}/sign-off"
+        path = _write_path(f"{_path(policy_id)}/sign-off", dry_run)
         return SignOff.from_json(self._transport.request("POST", path, body))
 
     def retract_sign_off(self, policy_id: str, *, note: str = "") -> SignOff:

@@ -170,7 +170,7 @@ class SignOff:
     open: tuple[SignOffRequest, ...] = ()
     """The requests that this office has yet to answer."""
     warnings: tuple[str, ...] = ()
-    """Names the version's documents that this office does not have."""
+    """Names missed requests that it also answers, and documents that are missing."""
 
     @classmethod
     def from_json(cls, json: Json) -> Self:

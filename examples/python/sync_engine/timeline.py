@@ -56,6 +56,8 @@ class Terms:
     """Apply `payload` only if this is "in_force"."""
     payload: Json
     timeline: tuple[Period, ...]
+    notes: tuple[str, ...] = ()
+    """For a past day, says that the deadlines are today's."""
 
     @property
     def documents(self) -> tuple[Document, ...]:
@@ -71,6 +73,7 @@ class Terms:
             standing=json["standing"],
             payload=json["payload"],
             timeline=tuple(map(Period.from_json, json["timeline"])),
+            notes=tuple(json.get("notes", ())),
         )
 
 

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::conflict::Conflict;
 use crate::http::extract::path_segment;
+use crate::token_expiry::Expiring;
 
 /// The prefix of a policy's UID.
 pub(super) const POLICY_PREFIX: &str = "policy-";
@@ -27,7 +28,7 @@ pub enum DutyKind {
     SignOff,
     /// Resolve a conflict.
     Resolve,
-    /// Fix a failing integration.
+    /// Fix a failing integration, or replace an API token that expires.
     Repair,
 }
 
@@ -53,9 +54,9 @@ pub struct Duty {
     pub id: String,
     /// The requested action.
     pub kind: DutyKind,
-    /// The policy ID, the conflict ID or the subscription's name.
+    /// The policy ID, the conflict ID, the subscription's name or `token:NAME`.
     pub subject: String,
-    /// The title of the policy or event, or the subscription's name.
+    /// The title of the policy or event, or the name of the subscription or token.
     pub title: String,
     /// An explanation in English.
     pub summary: String,
@@ -75,6 +76,10 @@ pub struct Duty {
     pub days_left: Option<i64>,
     /// The number of deliveries that a failing subscription is retrying.
     pub retrying: Option<u64>,
+    /// When the API token expires or expired (Unix milliseconds). Absent for other duties.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "i64")]
+    pub expires: Option<i64>,
     /// The conflict or pending change.
     #[serde(serialize_with = "Conflict::serialize_view")]
     #[schemars(with = "Option<Conflict>")]
@@ -103,6 +108,7 @@ impl Duty {
             due: None,
             days_left: None,
             retrying: None,
+            expires: None,
             conflict: None,
         }
     }
@@ -175,6 +181,22 @@ impl Duty {
         };
         let duty = Self::new(DutyKind::Repair, format!("repair {id}"), name, name, summary.into());
         Some(Self { retrying: (*state == SystemState::Failing).then_some(*pending), ..duty })
+    }
+
+    /// The expiry begins another duty, so that it is mailed too.
+    pub(super) fn replace_token(token: &Expiring) -> Self {
+        let (subject, expires) = (format!("token:{}", token.name), token.expires.as_millisecond());
+        let (state, consequence) = match token.has_expired {
+            true => ("expired", "Its requests are refused. Replace or remove it."),
+            false => ("expiring", "Replace it before then."),
+        };
+        let summary = format!("The API token {}. {consequence}", token.describe());
+        let id = format!("{state} {subject} {expires}");
+        Self {
+            link: "/#/tokens".into(),
+            expires: Some(expires),
+            ..Self::new(DutyKind::Repair, id, &subject, &token.name, summary)
+        }
     }
 
     pub(super) fn of_conflict(conflict: ConflictView) -> Self {

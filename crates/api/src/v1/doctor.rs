@@ -116,6 +116,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
         now: Timestamp::now().as_millisecond(),
     };
     let mut checks = doctor::run(&facts);
+    checks.push(crate::token_expiry::check(&app.node).await);
     checks.extend(super::documents::status::check(app).await);
     checks.extend(super::automerge::health::check(app));
     checks.extend(super::automerge::health::check_stray_edits(app));

@@ -1,11 +1,15 @@
 //! The routes by which a user or an office's system records that a policy version is implemented, or retracts that.
 
 use axum::{Extension, Json};
-use fasti_core::command::{AnswerRequests, AnsweredRequests, RetractSignOff, SignOff, SignOffView};
+use fasti_core::EntryHash;
+use fasti_core::command::{
+    AnswerRequests, AnsweredRequests, Outcome, RetractSignOff, SignOff, SignOffView,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::documents::status::sign_off_warnings;
+use super::effects::Mode;
 use super::policies::POLICY;
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
@@ -36,9 +40,13 @@ impl Expected for SignOffPolicyBody {
 pub(crate) struct SignOffResult {
     #[serde(flatten)]
     answered: AnsweredRequests,
-    /// Names the version's documents that this office does not have.
+    /// Names the earlier, missed requests that it answers without naming them, and the version's documents that this office
+    /// does not have.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// Whether nothing was changed. Then a new sign-off's `entry` is all zeros.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    dry_run: bool,
 }
 
 pub(crate) const SIGN_OFF: Doc =
@@ -50,15 +58,19 @@ pub(crate) const SIGN_OFF: Doc =
 pub(crate) async fn sign_off(
     app: AppState,
     Id(policy): Id,
+    mode: Mode,
     OptionalBody(SignOffPolicyBody { version, note, requests }): OptionalBody<SignOffPolicyBody>,
 ) -> Result<(Extension<Did>, Json<SignOffResult>), Problem> {
     let sign_off = SignOff { policy, version, note: note.unwrap_or_default() };
-    let answered =
-        app.handle.ask(AnswerRequests { sign_off, requests: requests.unwrap_or_default() }).await?;
+    let request = AnswerRequests { sign_off, requests: requests.unwrap_or_default() };
+    let Outcome { answer: mut answered, mut warnings, .. } = mode.write(&app, request).await?;
+    if mode.dry_run && !answered.sign_off.repeated {
+        answered.sign_off.by.entry = EntryHash([0; 32]);
+    }
     let SignOffView { version, policy, .. } = &answered.sign_off;
-    let done = audit::did(format!("signed off version {version} of policy {policy:?}"));
-    let warnings = sign_off_warnings(&app, answered.documents.clone()).await;
-    Ok((done, Json(SignOffResult { answered, warnings })))
+    let done = mode.did(format!("signed off version {version} of policy {policy:?}"));
+    warnings.extend(sign_off_warnings(&app, answered.documents.clone()).await);
+    Ok((done, Json(SignOffResult { answered, warnings, dry_run: mode.dry_run })))
 }
 
 #[derive(Deserialize, JsonSchema)]

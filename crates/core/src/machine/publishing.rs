@@ -1,6 +1,7 @@
 //! Applies publications and write-backs, and has the policy sent again to a system whose record then differs.
 
 use fasti_base::error::{CommandError, Object, Written};
+use fasti_base::ids::EntryHash;
 use fasti_base::time::Now;
 use fasti_policy::PolicyEvent;
 
@@ -59,8 +60,12 @@ impl Publisher<'_> {
         let loaded = token.load(tx.log(), tx.calendars(), self.outbox.pages(), &uid);
         let mut result = loaded.and_then(|(salt, bases, copies)| {
             let (before, origin) = (&bases[1], (salt, token.version));
+            let is_own = |entry: &EntryHash| token.wrote(self.outbox.pages(), entry);
             let (mut written, held, is_unexpected) =
-                write_back::write_back(tx, request, origin, bases.each_ref())?;
+                write_back::write_back(tx, request, origin, bases.clone(), &is_own)?;
+            if written.pending && tx.log().graph().index(&written.entry) >= Some(first_new) {
+                token.note_pending(self.outbox.pages_mut(), &written.entry);
+            }
             held.iter().for_each(|held| token.store_held(self.outbox.pages_mut(), held));
             let mut ignored = copies.map(|copies| copies.edited(salt, request)).unwrap_or_default();
             let subscribed = self.outbox.expected_record(tx, token.subscription, &uid, salt);

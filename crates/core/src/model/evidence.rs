@@ -18,6 +18,9 @@ const REPORT_TAG: &str = "+report.2";
 /// Precedes [`REPORT_TAG`] after release 0.2, which takes it for part of the program's version.
 const RULES_TAG: &str = "+rules.3";
 
+/// Precedes [`SELECTIONS_TAG`] if a stay extends the time for signing off.
+const GRACE_TAG: &str = "+grace";
+
 /// What a report is about, and who says that this is all that it held of it. The office signs that, so that whoever
 /// leaves something out has signed it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,6 +59,12 @@ impl Question {
             .trim_end_matches(REPORT_TAG)
             .trim_end_matches(RULES_TAG)
             .trim_end_matches(SELECTIONS_TAG)
+            .trim_end_matches(GRACE_TAG)
+    }
+
+    /// Whether a stay extends the time for signing off. Up to release 0.4, it did not.
+    pub(crate) fn has_stay_grace(&self) -> bool {
+        self.version.contains(GRACE_TAG)
     }
 
     /// Whether release 0.3 or an earlier one exported it, or its report must suit release 0.1.
@@ -77,7 +86,7 @@ impl Question {
     /// The `version` of this release's bundles in a network at this level.
     pub(crate) fn version_at(level: Level) -> String {
         let tag = if level > Level::BASE {
-            [SELECTIONS_TAG, RULES_TAG, REPORT_TAG].concat()
+            [GRACE_TAG, SELECTIONS_TAG, RULES_TAG, REPORT_TAG].concat()
         } else {
             String::new()
         };

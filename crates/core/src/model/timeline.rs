@@ -119,6 +119,9 @@ pub struct TermsView {
     pub payload: Object,
     /// The same fields for display, without the ID.
     pub fields: Vec<FieldView>,
+    /// For a past day, says that the deadlines are today's. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// Each day on which the terms or this office's standing change, starting with the first day.
     pub timeline: Vec<PeriodView>,
 }

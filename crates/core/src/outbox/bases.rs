@@ -4,6 +4,7 @@
 //! Table::Meta   "base/" row hash (16)                               -> a delivered record, shared by all its deliveries
 //!               "base/" row hash (16) subscription (8) version (8)  -> one system's record after its write-backs
 //!               the same, and "a"                                   -> that record's amendments
+//!               "base/" entry hash (32) "p"                          -> the subscription that wrote this pending edit back
 //! Token, in hex         row hash (16) subscription (8) version (8) checksum (4)
 //! ```
 //!
@@ -123,6 +124,16 @@ impl Token {
         pages.put_as(Table::Meta, &self.schedule_key(), &(&held.schedule, &held.listed));
     }
 
+    /// Records that this token's system wrote an edit that awaits approval.
+    pub(crate) fn note_pending(self, pages: &mut Pages, entry: &EntryHash) {
+        pages.put_as(Table::Meta, &pending_key(entry), &self.subscription.0);
+    }
+
+    /// Whether [`Self::note_pending`] has recorded an edit for this token's system.
+    pub(crate) fn wrote(self, pages: &Pages, entry: &EntryHash) -> bool {
+        pages.read_as(Table::Meta, &pending_key(entry)) == Some(self.subscription.0)
+    }
+
     fn bytes(self) -> Vec<u8> {
         [&self.row[..], &self.subscription.0.to_be_bytes(), &self.version.to_be_bytes()].concat()
     }
@@ -139,4 +150,8 @@ impl Token {
         let checksum = Sha256::new().chain_update(self.bytes()).chain_update(uid).finalize();
         hex::encode(self.bytes()) + &hex::encode(&checksum[..4])
     }
+}
+
+fn pending_key(entry: &EntryHash) -> Vec<u8> {
+    [ROWS, &entry.0, b"p"].concat()
 }

@@ -258,8 +258,12 @@ fn describe(
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
-    let is_before_selections = question.is_before_selections();
-    let scope = Scope { includes: &has, is_before_selections, ..Scope::now(log, calendars) };
+    let scope = Scope {
+        includes: &has,
+        is_before_selections: question.is_before_selections(),
+        has_stay_grace: question.has_stay_grace(),
+        ..Scope::now(log, calendars)
+    };
     let today = scope.day_at(cut.time(log.graph(), question));
     let day = on.unwrap_or(today);
     let audience = Offices::new(log, calendars, cut, day).only(office);

@@ -20,6 +20,7 @@ pub(crate) mod levels;
 pub(crate) mod meeting_edits;
 mod meeting_rooms;
 pub(crate) mod members;
+mod own_pending;
 pub(crate) mod plan;
 mod publisher;
 mod reconcile;

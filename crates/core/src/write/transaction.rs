@@ -16,6 +16,7 @@ use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::parsed::Event;
 use fasti_events::personal::Personal;
 use fasti_events::place::{Place, REMOVED, is_calendar, known_as};
+use fasti_policy::effects::Named;
 use fasti_policy::id_in;
 use fasti_policy::marks::REVIEW_PATH;
 use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
@@ -246,15 +247,15 @@ impl<'a> Transaction<'a> {
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
         } else {
-            if let Some(watch) = &mut self.notes.watch {
-                watch.before_edit(self.log, self.calendars, &uid, &effect);
-            }
             if branch.is_none() {
                 self.calendars.documents_mut().complete_schedule(
                     self.log.graph(),
                     &uid,
                     &mut shared,
                 );
+            }
+            if let Some(watch) = &mut self.notes.watch {
+                watch.before_edit(self.log, self.calendars, &self.actor, (&uid, &shared), &effect);
             }
             let annotation = self.annotate(&uid, &shared, &mut effect, branch.is_some());
             let entry =
@@ -457,6 +458,13 @@ impl<'a> Transaction<'a> {
         }
         if let Some(watch) = &mut self.notes.watch {
             watch.outcomes.append(&mut outcomes);
+        }
+    }
+
+    /// Tells a command that reports its effects which values a publisher's approval is about.
+    pub(crate) fn note_adoption(&mut self, uid: &str, named: &Named) {
+        if let Some(watch) = &mut self.notes.watch {
+            watch.before_adoption(self.log, self.calendars, &self.actor, uid, named);
         }
     }
 

@@ -1,19 +1,25 @@
 //! Finds the effects of a command on policies, whichever handler writes its entries.
 
+mod overwrites;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::actor::Actor;
+use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
 use fasti_policy::effects::{Effects, Named};
 use fasti_policy::{self as policy, FieldOutcome};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 
+use self::overwrites::Writer;
 use crate::model::command::ReasonOutcome;
 use crate::state::CalendarState;
 use crate::state::approvals::Approval;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::derive;
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::snapshot::Snapshot;
 use crate::write::interpret::Effect;
@@ -39,6 +45,8 @@ struct Touched {
     after: Option<Event>,
     /// The command's first edit or decision sets it. A publisher's approval names no more than its publication.
     named: Option<Named>,
+    /// Present if that request has no base.
+    writer: Option<Writer>,
     is_predecessor: bool,
 }
 
@@ -48,13 +56,31 @@ impl Watch {
         &mut self,
         log: &Replica,
         calendars: &CalendarState,
-        uid: &str,
+        actor: &Actor,
+        (uid, fields): (&str, &FieldEdits),
         edit: &Effect,
     ) {
         let before =
             || edit.before.clone().and_then(|event| snapshot(log, calendars, uid, Some(event)));
         if let Some(touched) = self.touch(uid, before) {
-            touched.named.get_or_insert_with(|| edit.named.clone());
+            touched
+                .name(&edit.named, || Writer::new(Scope::now(log, calendars), actor, uid, fields));
+        }
+    }
+
+    /// For a publisher's approval, which has no edit if the working copy already has the published values.
+    pub(super) fn before_adoption(
+        &mut self,
+        log: &Replica,
+        calendars: &CalendarState,
+        actor: &Actor,
+        uid: &str,
+        named: &Named,
+    ) {
+        if let Some(touched) = self.touch(uid, || snapshot(log, calendars, uid, None)) {
+            touched.name(named, || {
+                Writer::new(Scope::now(log, calendars), actor, uid, &FieldEdits::new())
+            });
         }
     }
 
@@ -119,8 +145,15 @@ impl Watch {
         let (mut touched, mut warnings) =
             (Vec::from_iter(std::mem::take(&mut self.touched)), std::mem::take(&mut self.warnings));
         touched.sort_by_key(|(_, touched)| touched.is_predecessor);
-        for (uid, Touched { before, after, named, .. }) in touched {
-            let (after, named) = (snapshot(log, calendars, &uid, after), named.unwrap_or_default());
+        for (uid, Touched { before, after, named, writer, .. }) in touched {
+            let (after, mut named) =
+                (snapshot(log, calendars, &uid, after), named.unwrap_or_default());
+            if let (Some(writer), Some(before), Some(after)) = (writer, &before, &after) {
+                let found =
+                    writer.overwrites(Scope::now(log, calendars), &uid, [before, after], &named);
+                warnings.extend(found.warnings);
+                named.note_reported(found.parts);
+            }
             let (effects, surprises) =
                 Snapshot::compare([before.as_ref(), after.as_ref()], &named, calendars.today());
             self.effects.append(effects);
@@ -140,9 +173,23 @@ impl Watch {
         before: impl FnOnce() -> Option<Snapshot>,
     ) -> Option<&mut Touched> {
         policy::candidate_id(uid)?;
-        let first =
-            || Touched { before: before(), after: None, named: None, is_predecessor: false };
+        let first = || Touched {
+            before: before(),
+            after: None,
+            named: None,
+            writer: None,
+            is_predecessor: false,
+        };
         Some(self.touched.entry(uid.to_owned()).or_insert_with(first))
+    }
+}
+
+impl Touched {
+    fn name(&mut self, named: &Named, writer: impl FnOnce() -> Writer) {
+        if self.named.is_none() {
+            self.writer = (self.before.is_some() && !named.has_base()).then(writer);
+            self.named = Some(named.clone());
+        }
     }
 }
 

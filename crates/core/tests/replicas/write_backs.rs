@@ -245,6 +245,32 @@ fn a_pending_change_gets_the_approved_version_back_without_looping() {
     assert_eq!(network.calls([approve()])[0][1]["budget"], 2);
 }
 
+#[test]
+fn a_system_corrects_its_own_pending_value_without_a_conflict() {
+    for (name, [old, first, second]) in [
+        ("start_date", ["2020-04-01", "2020-05-01", "2020-06-01"].map(Value::from)),
+        ("budget", [1, 2, 3].map(Value::from)),
+        ("description", ["Pay 5.", "Pay 6.", "Pay 7."].map(Value::from)),
+    ] {
+        let (mut network, _) = delivered(json!({ name: old }));
+        let base = network.run([approve()]).remove(0);
+        network.write_back(&base, json!({ name: first }));
+        let base = network.run([]).remove(0);
+        let warnings = network.write_back(&base, json!({ name: second })).warnings.concat();
+        assert!(warnings.contains("same system") && !warnings.contains("conflict"), "{warnings}");
+        assert_eq!(network.stored()[name], second);
+        let base = network.run([approve()]).pop().unwrap();
+        assert_eq!(network.disputed(), json!([]));
+
+        // The same token's publication need not come from the system.
+        network.world.ask_at_once(network.branch, [update(json!({ name: old }))])[0]
+            .as_ref()
+            .unwrap();
+        let warnings = network.write_back(&base, json!({ name: first })).warnings.concat();
+        assert!(warnings.contains("conflict"), "{warnings}");
+    }
+}
+
 /// The system lost the first response, and stores its record unless the second one has `pending`.
 #[test]
 fn a_retry_reports_a_pending_change_and_is_corrected_after_its_rejection() {

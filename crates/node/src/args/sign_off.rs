@@ -19,4 +19,7 @@ pub struct SignOffArgs {
     /// Retract this office's latest sign-off instead; reports keep both acts
     #[arg(long, conflicts_with_all = ["policy_version", "requests"])]
     pub retract: bool,
+    /// Show the requests that it would answer and the warnings, and change nothing
+    #[arg(long, conflicts_with = "retract")]
+    pub dry_run: bool,
 }

@@ -208,7 +208,8 @@ fn duty_change(
 ) -> Option<DutyChange> {
     let duties = [0, 1].map(|side| {
         let answers = group.answers[side].filter(|answers| !answers.is_auditor)?;
-        let request = requests[side].as_ref()?.extended(answers.added);
+        let request =
+            requests[side].as_ref()?.for_office(timelines[side]?, &group.identity, answers.added);
         let signed = answers.signed.get(&request.id).copied();
         let state = request.state(timelines[side]?, &group.identity, today, signed);
         Some(Duty { state, due: request.due, signed })

@@ -26,12 +26,22 @@ pub struct Named {
     has_base: bool,
     /// Whether it is a decision, an undo or a resolution, which names the changes that it covers.
     covers_all: bool,
+    /// Whether it is a whole record with an undated stay, which takes the place of the one that applies today.
+    repeats_stay: bool,
+    /// The parts whose overwriting has another warning.
+    reported: BTreeSet<String>,
 }
 
 impl Named {
     /// For a decision, an undo or a resolution, which names all of its changes.
-    pub const ALL: Self =
-        Self { from: None, amendments: BTreeSet::new(), has_base: true, covers_all: true };
+    pub const ALL: Self = Self {
+        from: None,
+        amendments: BTreeSet::new(),
+        has_base: true,
+        covers_all: true,
+        repeats_stay: false,
+        reported: BTreeSet::new(),
+    };
 
     /// For a publication. `has_base` tells whether its author has seen the values that it replaces.
     pub fn by_publication(publication: &PolicyEvent, today: Date, has_base: bool) -> Self {
@@ -39,7 +49,9 @@ impl Named {
         let from = terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
         let mut amendments = days_in(terms.get(AMENDMENTS.member));
         amendments.extend(from.or(terms.get(SUSPENDED.member).map(|_| today)));
-        Self { from, amendments, has_base, covers_all: false }
+        let repeats_stay =
+            publication.start.is_some() && from.is_none() && terms.contains_key(SUSPENDED.member);
+        Self { from, amendments, has_base, repeats_stay, ..Self::default() }
     }
 
     /// For a whole event, or a merge patch for one.
@@ -50,6 +62,21 @@ impl Named {
     /// Whether the request names all of its changes, like [`Self::ALL`].
     pub fn covers_all(&self) -> bool {
         self.covers_all
+    }
+
+    /// Whether the request's author has seen the values that it replaces.
+    pub fn has_base(&self) -> bool {
+        self.has_base
+    }
+
+    /// Whether the request is a whole record with an undated stay, which takes the place of the one that applies today.
+    pub fn repeats_stay(&self) -> bool {
+        self.repeats_stay
+    }
+
+    /// Notes that another warning names the overwriting of these parts, which have [`crate::selection`]'s keys.
+    pub fn note_reported(&mut self, parts: BTreeSet<String>) {
+        self.reported = parts;
     }
 }
 
@@ -208,7 +235,9 @@ impl Check<'_> {
                 continue;
             };
             let lost = old.iter().filter(|(name, value)| {
-                *name != REQUEST.name && new.get(*name).is_some_and(|new| !contains(new, value))
+                *name != REQUEST.name
+                    && !self.named.reported.contains(&format!("{day}/{name}"))
+                    && new.get(*name).is_some_and(|new| !contains(new, value))
             });
             warnings.extend(lost.map(|(name, _)| {
                 format!(

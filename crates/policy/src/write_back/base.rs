@@ -105,7 +105,7 @@ impl Base {
     }
 
     /// Whether the system has seen or written this value.
-    pub(super) fn knows(&self, salt: Salt, path: &str, value: Option<&Value>) -> bool {
+    pub fn knows(&self, salt: Salt, path: &str, value: Option<&Value>) -> bool {
         self.has(salt, &self.schedule, path, value)
     }
 

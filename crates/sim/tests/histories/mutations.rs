@@ -3,7 +3,7 @@
 use fasti_core::mutation::{self, Mutation};
 use serde_json::json;
 
-use super::oracles::{Fault, filters, merges, read_back, reasons, rejections, times};
+use super::oracles::{Fault, filters, merges, overwrites, read_back, reasons, rejections, times};
 use super::passages::{LIST, TEXT};
 use super::run::run;
 use super::sample::{approve, bob, replace, start, update, webhook};
@@ -76,6 +76,13 @@ fn a_rejection_finds_a_passage_that_stays_in_a_later_amendment() {
         approve(),
     ];
     assert_finds(Mutation::KeepRejected, &[rejections::STAYS, rejections::IN_FORCE], &history);
+}
+
+#[test]
+fn a_resend_finds_a_silent_overwrite() {
+    let fields = json!({ "limit": 2 }).as_object().unwrap().clone();
+    let change = Step::Publish { by: bob(Denver), policy: "A", kind: "policy_update", fields };
+    assert_finds(Mutation::OverwriteSilently, &[overwrites::SILENT], &[start(), change, start()]);
 }
 
 #[test]

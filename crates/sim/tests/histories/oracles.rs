@@ -12,6 +12,7 @@ pub(crate) mod invitations;
 pub(crate) mod meetings;
 pub(crate) mod merges;
 pub(crate) mod outcomes;
+pub(crate) mod overwrites;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
 pub(crate) mod reasons;

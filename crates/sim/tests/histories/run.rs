@@ -26,6 +26,7 @@ use super::oracles::filters::{self, Matches};
 use super::oracles::invitations::Responses;
 use super::oracles::merges::{Partition, Written};
 use super::oracles::outcomes::{self, SentTimes};
+use super::oracles::overwrites::LastValues;
 use super::oracles::rejections::Rejected;
 use super::oracles::rooms::{self, Locations};
 use super::oracles::{
@@ -67,6 +68,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         rejected: Rejected::default(),
         matches: Matches::default(),
         sent_times: SentTimes::default(),
+        last_values: LastValues::default(),
         clients: BTreeMap::new(),
         unadopted: Unadopted::default(),
         registers: BTreeMap::new(),
@@ -130,6 +132,7 @@ struct Run {
     /// The writer's reason for the current step.
     reason: Option<String>,
     sent_times: SentTimes,
+    last_values: LastValues,
     written: Written,
     /// Absent if an erasure has changed the working copies during it.
     partition: Option<Partition>,

@@ -337,11 +337,21 @@ impl Response {
         self.is_success() && self.warnings().is_empty()
     }
 
-    /// The text of all warnings and problems.
+    /// The text of all warnings and problems, except for [`Self::overwrites`], which excuse nothing else.
     pub(crate) fn warnings(&self) -> String {
+        self.selected_warnings(false)
+    }
+
+    /// The warnings that another user's change was overwritten.
+    pub(crate) fn overwrites(&self) -> String {
+        self.selected_warnings(true)
+    }
+
+    fn selected_warnings(&self, overwrites: bool) -> String {
         let headers = self.headers.get_all("fasti-warning").iter();
         let headers = headers.map(|value| String::from_utf8_lossy(value.as_bytes()).into());
-        Vec::from_iter(headers.chain(warnings(&self.json))).join("\n")
+        let is_selected = |text: &String| text.contains("overwrites another user's") == overwrites;
+        Vec::from_iter(headers.chain(warnings(&self.json)).filter(is_selected)).join("\n")
     }
 
     /// The stated outcome of a field, or the empty string.

@@ -4626,6 +4626,11 @@ export interface components {
              * @description The number of deliveries that a failing subscription is retrying.
              */
             retrying: number | null;
+            /**
+             * Format: int64
+             * @description When the API token expires or expired (Unix milliseconds). Absent for other duties.
+             */
+            expires?: number;
             /** @description The conflict or pending change. */
             conflict: components["schemas"]["Conflict"] | null;
         };

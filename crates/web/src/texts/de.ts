@@ -158,6 +158,8 @@ const de: Texts = {
     draftDiscarded: (who, title) => `${who} hat Ihren Entwurf „${title}“ verworfen.`,
     reinstated: (title) => `Ihre Arbeit an „${title}“ ist wiederhergestellt.`,
     dismissed: 'Aus Ihrer Liste entfernt.',
+    tokenExpires: (name, day) => `Das API-Token ${name} läuft am ${day} ab.`,
+    tokenExpired: (name, day) => `Das API-Token ${name} ist am ${day} abgelaufen. Seine Anfragen werden abgelehnt.`,
     broken: (name) => `Die Integration ${name} ist gestört.`,
   },
   calendar: {

@@ -164,6 +164,8 @@ const en = {
     draftDiscarded: (who: string, title: string) => `${who} discarded your draft “${title}”.`,
     reinstated: (title: string) => `Your work on “${title}” is back.`,
     dismissed: 'Removed from your list.',
+    tokenExpires: (name: string, day: string) => `The API token ${name} expires on ${day}.`,
+    tokenExpired: (name: string, day: string) => `The API token ${name} expired on ${day}. Its requests are refused.`,
     broken: (name: string) => `The integration ${name} is failing.`,
   },
   calendar: {

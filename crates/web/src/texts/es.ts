@@ -158,6 +158,8 @@ const es: Texts = {
     draftDiscarded: (who, title) => `${who} descartó su borrador «${title}».`,
     reinstated: (title) => `Se restauró su trabajo en «${title}».`,
     dismissed: 'Se quitó de su lista.',
+    tokenExpires: (name, day) => `El token de API ${name} caduca el ${day}.`,
+    tokenExpired: (name, day) => `El token de API ${name} caducó el ${day}. Sus solicitudes se rechazan.`,
     broken: (name) => `La integración ${name} está fallando.`,
   },
   calendar: {

@@ -158,6 +158,8 @@ const fr: Texts = {
     draftDiscarded: (who, title) => `${who} a abandonné votre brouillon «\u00a0${title}\u00a0».`,
     reinstated: (title) => `Votre travail sur «\u00a0${title}\u00a0» est rétabli.`,
     dismissed: 'Retiré de votre liste.',
+    tokenExpires: (name, day) => `Le jeton d’API ${name} expire le ${day}.`,
+    tokenExpired: (name, day) => `Le jeton d’API ${name} a expiré le ${day}. Ses requêtes sont refusées.`,
     broken: (name) => `L’intégration ${name} est en échec.`,
   },
   calendar: {

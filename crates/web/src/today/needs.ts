@@ -157,6 +157,10 @@ export function needOfDuty(duty: UserDuty): Need {
       return { id, title, text: (duty.ended ? wording[duty.ended] : t.needs.rejected)(by, title), quote: duty.reason, choices: [...undo, open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
     }
     case 'repair': {
+      if (duty.expires !== undefined) {
+        const isUrgent = duty.expires <= Date.now();
+        return { id, title, isUrgent, text: (isUrgent ? t.needs.tokenExpired : t.needs.tokenExpires)(title, atWall(localAt(duty.expires), true)), choices: [open(t.needs.details)] };
+      }
       // Resuming retries pending deliveries at once. It does not help with other failures.
       const run = () => undoably(() => ask('PATCH', `/v1/subscriptions/${segment(subject)}`, { paused: false }), t.systems.tried(title));
       const retry = duty.retrying ? [{ label: t.needs.deliver, run }] : [];

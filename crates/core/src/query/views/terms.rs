@@ -3,7 +3,7 @@
 use fasti_base::actor::Actor;
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
-use fasti_policy::fields::ID;
+use fasti_policy::fields::{DEADLINES, ID};
 use fasti_policy::timeline::Period;
 use fasti_policy::{self as policy, Standing, amendments, display, paragraphs, text};
 use jiff::civil::Date;
@@ -13,6 +13,7 @@ use crate::model::{
     PolicySettingsView, TermsView,
 };
 use crate::state::approvals;
+use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated;
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -102,9 +103,28 @@ pub(crate) fn view(
         standing: record.timeline().standing(office, day),
         disputed: record.reviewed().is_some_and(|view| view.disputed),
         fields: fields(&payload),
+        notes: Vec::from_iter(deadline_note(record, day)),
         payload,
         timeline: timeline(record, &[*office]),
     }
+}
+
+/// Deadlines have one value for all days, so a past day shows later ones, and lacks those that were removed since.
+fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
+    let Scope { log, calendars, .. } = record.scope;
+    let had_deadlines = || {
+        let edits = record.scope.edits(&record.uid).into_iter();
+        let mut fields =
+            edits.filter_map(|at| edit_of(log.graph(), at)).flat_map(|edit| edit.fields);
+        fields.any(|(path, _)| DEADLINES.rest_of(&path).is_some())
+    };
+    (day < record.today && (DEADLINES.value(record.content()).is_some() || had_deadlines())).then(|| {
+        let known = match record.today == calendars.today() {
+            true => "today's".to_owned(),
+            false => format!("those of {}", record.today),
+        };
+        format!("deadlines are never dated, so these terms have {known}; ask as of {day} for the deadlines known then")
+    })
 }
 
 pub(crate) fn payload(record: &PolicyRecord<'_>, day: Date) -> Object {

@@ -31,6 +31,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) with_erased: bool,
     /// Whether it is for a bundle of release 0.3 or earlier, whose report keeps the rules of its release.
     pub(crate) is_before_selections: bool,
+    /// See [`fasti_policy::timeline::Timeline::has_stay_grace`].
+    pub(crate) has_stay_grace: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +59,7 @@ impl<'a> Scope<'a> {
             includes: &|_| true,
             with_erased: false,
             is_before_selections: false,
+            has_stay_grace: true,
         }
     }
 

@@ -163,6 +163,7 @@ impl<'a> PolicyRecord<'a> {
         let (content, old) = (self.working().event.object(), self.timeline());
         let mut timeline = self.working_timeline().clone();
         timeline.successors.clone_from(&old.successors);
+        timeline.has_stay_grace = old.has_stay_grace;
         if self.basis.is_adopted() {
             timeline.cancellations.clone_from(&old.cancellations);
         }
@@ -406,7 +407,7 @@ impl<'a> PolicyRecord<'a> {
             .sign_offs(office, day)
             .find(|signed| signed.retraction.is_none() && self.answers(signed, request))
             .map(|signed| self.scope.day_of(signed.at));
-        let request = request.extended(self.added(&office));
+        let request = request.for_office(self.timeline(), &office, self.added(&office));
         DutyView {
             request: request.name(),
             due: request.due.to_string(),

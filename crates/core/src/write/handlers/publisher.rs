@@ -103,6 +103,8 @@ pub(super) fn adopt<'a>(
     if !is_repeat {
         // A new policy takes the privacy of its calendar.
         check_public(tx.calendars(), &uid)?;
+        let named = change().named(&publication.condition, tx.calendars().today());
+        tx.note_adoption(&uid, &named);
         sign(tx, &uid, object(&adopted), supersedes, before)?;
     }
     Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, working.is_none()) })

@@ -58,6 +58,7 @@ pub(crate) fn sign_off(
     let earlier = earlier.map(|signed| (signed.at, signed.note.clone()));
     let ids = Vec::from_iter(answered.iter().map(|request| request.id.clone()));
     let duty = |request: &Request| record.duty(origin, request, today);
+    let unnamed = Vec::from_iter(answered.iter().filter(|_| names.is_empty()).map(duty));
     let view = |DutyView { request, due, .. }| RequestView { request, due };
     let others =
         Request::all(record.content()).into_iter().filter(|other| !ids.contains(&other.id));
@@ -87,6 +88,9 @@ pub(crate) fn sign_off(
             Some(note).filter(|note| !note.is_empty()),
         )
     };
+    if let Some(warning) = missed_requests(&id, &unnamed) {
+        tx.warn(warning);
+    }
     let by = history::signature(tx.log(), at);
     let sign_off = SignOffView { policy: id, uid, version: digest, by, note, repeated };
     Ok(AnsweredRequests { sign_off, answered, open, documents })
@@ -115,6 +119,21 @@ pub(crate) fn retract(
         by,
         note: signed_note,
         repeated: false,
+    })
+}
+
+/// The warning for a sign-off that names no request, and so answers missed ones together with the latest.
+fn missed_requests(id: &str, answered: &[DutyView]) -> Option<String> {
+    let (latest, earlier) = answered.split_last()?;
+    let missed =
+        earlier.iter().filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Missed));
+    let missed = Vec::from_iter(missed.map(|duty| format!("{} (due {})", duty.request, duty.due)));
+    (!missed.is_empty()).then(|| {
+        format!(
+            "this sign-off of {id:?} also answers earlier requests that this office missed, which then count as signed late: {}; a sign-off that names only the request {} leaves them unanswered",
+            missed.join(", "),
+            latest.request
+        )
     })
 }
 

@@ -1,13 +1,16 @@
 //! Applies a publication that returns a delivery's base.
 
 use fasti_base::error::{CommandError, Condition, Written};
+use fasti_base::ids::EntryHash;
 use fasti_events::event::{FieldEdits, Flat};
 use fasti_events::overwrite;
 use fasti_policy::sender_time::{OUTDATED, Sender};
 use fasti_policy::write_back::{Base, Merged, Salt, merge};
-use fasti_policy::{FieldOutcome, PolicyEvent};
+use fasti_policy::{FieldOutcome, PolicyEvent, paths};
+use serde_json::Value;
 
 use super::earlier_values::Earlier;
+use super::own_pending::OwnPending;
 use super::{events, publisher, sender};
 use crate::state::calendars::documents::edit_of;
 use crate::write::authorship::AuthorTime;
@@ -15,6 +18,7 @@ use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
 const OVERWROTE: &str = "this edit replaced a change that was made after its base; the other value is listed as a conflict";
+const CORRECTED: &str = "this edit changed a pending value that the same system had sent";
 
 /// The record that an edit started from.
 pub(super) struct Origin<'a> {
@@ -37,15 +41,29 @@ pub(super) struct Applied {
 
 /// The second base began as the first, which was delivered with this `version`. Also returns the system's new record,
 /// unless the request is an echo, and whether any change had another result than its sender may expect.
+/// `is_own` tells whether an entry is an earlier write-back of the same system.
 pub(crate) fn write_back(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
     (salt, version): (Salt, u64),
-    bases: [&Base; 2],
+    mut bases: [Base; 2],
+    is_own: &dyn Fn(&EntryHash) -> bool,
 ) -> Result<(Written, Option<Base>, bool), CommandError> {
     let sender = sender::load(tx, request, Some(version)).unwrap_or_default();
-    let origin = Origin { salt, bases, values: &Flat::new(), sender };
+    // A value that is newer than this edit still holds it back.
+    let is_unseen = |path: &str, value: Option<&Value>| {
+        !sender.newer.contains(path)
+            && [path, paths::split(path).1].iter().all(|path| !bases[1].knows(salt, path, value))
+    };
+    let own = OwnPending::find(tx, &request.uid(), is_own, &is_unseen);
+    for base in &mut bases {
+        base.seen = own.values();
+    }
+    let origin = Origin { salt, bases: bases.each_ref(), values: &Flat::new(), sender };
     let Applied { mut written, outcomes, held } = apply(tx, request, origin)?;
+    if own.is_changed(tx, &request.uid()) {
+        written.warnings.push(CORRECTED.into());
+    }
     let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok((written, held, is_unexpected))

@@ -97,7 +97,7 @@ pub(crate) enum Change<'a> {
 
 impl Change<'_> {
     /// What the change says about a policy's days and values. An ETag shows that its author has seen them.
-    pub(super) fn named(&self, condition: &Condition, today: Date) -> Named {
+    pub(crate) fn named(&self, condition: &Condition, today: Date) -> Named {
         let has_etag = matches!(condition, Condition::Matches(_));
         match self {
             Self::Publish(publication) | Self::Adopt { publication, .. } => {
@@ -116,7 +116,9 @@ impl Change<'_> {
             | Self::Fields(_)
             | Self::Undo(_)
             | Self::Carry(..) => Named::ALL,
-            _ => Named::default(),
+            // A synced calendar's copy is compared with the version that it was sent.
+            Self::Import { .. } => Named::by_event(&Object::new(), true),
+            _ => Named::by_event(&Object::new(), has_etag),
         }
     }
 

@@ -283,17 +283,12 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
     }
     let is_dated = !query.is_empty();
     let row = |DatedPolicy { policy, terms, .. }: &DatedPolicy| {
-        // The title of a pending change applied on no day.
-        let adopted = terms
-            .as_ref()
-            .filter(|_| is_dated)
-            .and_then(|terms| terms.payload.get("title")?.as_str());
         let (by, when) = signatures(policy).into_iter().next().unwrap_or_default();
         let standing = terms.as_ref().map(|terms| terms.standing.to_string()).unwrap_or_default();
         [
             cell(&policy.policy),
             state(policy, terms.as_ref()),
-            cell(adopted.unwrap_or(title(policy, terms.as_ref()))),
+            cell(title(policy, terms.as_ref())),
             cell(by),
             cell(when),
             cell(standing),
@@ -404,19 +399,21 @@ fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
     by.map(|it| (signer(&it.name, it.person.as_deref()), time(it.time))).collect()
 }
 
-/// Today's title, or that of the working copy while a change is pending.
+/// The adopted title on the day of the terms. Only a policy without an adopted version shows its working copy's.
 pub(super) fn title<'a>(policy: &'a PolicyView, terms: Option<&'a TermsView>) -> &'a str {
-    let today =
-        terms.filter(|_| !policy.changed).and_then(|terms| terms.payload.get("title")?.as_str());
-    today.unwrap_or(&policy.title)
+    let adopted = terms
+        .map(|terms| &terms.payload)
+        .or(policy.approved.first().map(|approved| &approved.content));
+    adopted.and_then(|fields| fields.get("title")?.as_str()).unwrap_or(&policy.title)
 }
 
 /// The standing, the fields and the timeline.
 fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
-    let TermsView { standing, office, on, fields, timeline, .. } = terms;
+    let TermsView { standing, office, on, fields, notes, timeline, .. } = terms;
     let style = if *standing == Standing::InForce { GREEN } else { YELLOW };
     let mut facts = vec![("standing", styled(format!("{standing} at {office} on {on}"), style))];
     facts.extend(fields.iter().map(|field| (field.label.as_str(), paragraphs(&field.text))));
+    facts.extend(notes.iter().map(|note| ("note", styled(note, YELLOW))));
     facts.extend(timeline.iter().map(|period| ("timeline", cell(period.to_string()))));
     facts
 }

@@ -33,6 +33,7 @@ impl Item {
             DutyKind::Revise if duty.ended == Some(Ended::Retracted) => "Retracted",
             DutyKind::Revise if duty.ended.is_some() => "Discarded",
             DutyKind::Revise => "Rejected",
+            DutyKind::Repair if duty.expires.is_some() => "Replace API token",
             DutyKind::Repair => "Integration failing",
             _ => "Needs a decision",
         };

@@ -26,7 +26,8 @@ pub(crate) fn dry_run(
     findings: &mut Findings,
 ) -> Option<Response> {
     let (mut line, mut body) = (line.to_owned(), body.clone());
-    if line.starts_with("DELETE") || line.contains("sign-off") || line.contains("/erasures") {
+    if line.starts_with("DELETE") || line.contains("sign-off/retract") || line.contains("/erasures")
+    {
         return None;
     } else if line.ends_with("/undo") {
         body["preview"] = json!(true);
@@ -43,8 +44,8 @@ pub(crate) fn prediction(predicted: &Response, actual: &Response, findings: &mut
     findings.compare(
         WARNINGS,
         "Compared with the real write's, they are",
-        actual.warnings(),
-        predicted.warnings(),
+        actual.warnings() + &actual.overwrites(),
+        predicted.warnings() + &predicted.overwrites(),
     );
     let [predicted, actual] = [predicted, actual].map(|response| {
         (response.is_success(), response.is_pending(), response.json["effects"].to_string())

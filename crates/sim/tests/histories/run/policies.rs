@@ -12,7 +12,7 @@ use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::outcomes::Sent;
 use crate::histories::oracles::reasons::Reasoned;
 use crate::histories::oracles::times::LEAD_MAX;
-use crate::histories::oracles::{effects, quiet, read_back, surprises};
+use crate::histories::oracles::{effects, overwrites, quiet, read_back, surprises};
 use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
 use crate::histories::systems::{Record, Webhook};
@@ -61,7 +61,18 @@ impl Run {
         let sets_status = ["policy_start", "policy_cancel"].contains(&kind);
         let change = Change { by, policy, input: "a publication", fields, base: None, sets_status };
         let held = filters::newest_terms(&self.world, &uid);
-        let send = |run: &mut Self| run.write_policy(by, policy, "POST /v1/publish", &body);
+        let send = |run: &mut Self| {
+            let before = overwrites::read(&mut run.world, by, policy);
+            let response = run.write_policy(by, policy, "POST /v1/publish", &body);
+            run.last_values.check(
+                &mut run.world,
+                (by, policy),
+                &before,
+                &response,
+                &mut run.findings,
+            );
+            response
+        };
         let removed =
             fields.get("fasti:amendments").and_then(|days| days.as_object()?.keys().next());
         let applied = self.change(&change, |run| match removed {
@@ -141,8 +152,11 @@ impl Run {
             if !response.is_success() {
                 return response;
             }
+            overwrites::with_base(&response, &mut run.findings);
             let mut systems = run.world.systems.borrow_mut();
             let records = systems.webhooks[number].records.get_mut(&policy_uid(policy)).unwrap();
+            let sent_before =
+                Vec::from_iter(records.iter().filter_map(|record| record.edits.clone()));
             records[position].edits = Some(fields.clone());
             drop(systems);
             let Some(before) = &before else { return response };
@@ -177,7 +191,10 @@ impl Run {
                     sent: &sent,
                     outcome: response.outcome(name),
                     merges,
-                    knows_rival: false,
+                    // A system knows its own pending value.
+                    knows_rival: has_pending
+                        && sent_before.iter().any(|sent| sent.contains_key(name))
+                        && response.warnings().contains("the same system had sent"),
                 };
                 save.check(
                     [before, &after].map(|side| side.field(policy, name)),
