@@ -7,6 +7,7 @@ pub(crate) mod compression;
 pub(crate) mod conditions;
 pub(crate) mod csv;
 pub(crate) mod dry_run;
+pub(crate) mod entry_log;
 pub(crate) mod extract;
 mod ignored;
 pub(crate) mod json;

@@ -69,6 +69,7 @@ pub use editing::{AppliedChanges, apply_automerge};
 pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::{CoreEnd, Handle, Request};
+pub use http::entry_log::ENTRY_LOG;
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
 pub use readers::ReaderThreads;

@@ -28,15 +28,15 @@ use std::sync::Arc;
 
 use fasti_base::actor::Actor;
 use fasti_base::disk::{Disk, DiskError, Pages, Table, Write};
-use fasti_base::ids::{Digest, OfficeId};
+use fasti_base::ids::{Digest, EntryHash, OfficeId};
 use fasti_base::time::{Instant, Now, Rng};
-use fasti_replication::bodies::receipts::Claim;
+use fasti_replication::bodies::receipts::{Claim, Receipt};
 use fasti_replication::gossip::contacts::Contacts;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::gossip::{Gossip, Load};
 use fasti_replication::notice::SignedNotice;
 use fasti_replication::replica::{Limits, Replica};
-use fasti_replication::statement::RECEIPT;
+use fasti_replication::statement::{RECEIPT, Statement};
 
 use self::ack_keeper::AckKeeper;
 use self::announcer::Announcer;
@@ -53,9 +53,9 @@ use self::write_gate::WriteGate;
 use crate::machine::step::{Effect, RequestId, Step};
 use crate::model::command::CommandError;
 use crate::model::command::compat::{Answer, Command, Reply};
-use crate::model::systems::Tried;
+use crate::model::systems::{Attempt, Tried};
 use crate::model::{Appended, PrivateVisibility};
-use crate::outbox::{Outbox, StepContext};
+use crate::outbox::{Outbox, StepContext, confirmations};
 use crate::query::views;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::NUMBERING;
@@ -368,6 +368,28 @@ impl Core {
     /// The number of stored entries.
     pub fn entries(&self) -> u64 {
         u64::from(self.log.graph().len())
+    }
+
+    /// The hash and author of a stored entry. Positions count from 0, in the order of arrival.
+    pub fn entry_at(&self, position: u64) -> Option<(EntryHash, OfficeId)> {
+        let graph = self.log.graph();
+        let at = u32::try_from(position).ok().filter(|at| *at < graph.len())?;
+        Some((graph.node(at).hash, graph.author(at)))
+    }
+
+    /// The entry at a position, if it is a valid receipt.
+    pub fn receipt_at(&self, position: u64) -> Option<Receipt> {
+        let at = u32::try_from(position).ok().filter(|at| *at < self.log.graph().len())?;
+        let is_receipt = self.log.graph().node(at).kind == RECEIPT && self.log.is_accepted(at);
+        match is_receipt.then(|| self.log.statement(at))?? {
+            Statement::Receipt(receipt) => Some(receipt),
+            _ => None,
+        }
+    }
+
+    /// The entries whose content an attempt of the last step delivers.
+    pub fn delivered_entries(&self, attempt: &Attempt) -> Vec<EntryHash> {
+        confirmations::carried_entries(&self.log, &self.calendars, attempt)
     }
 
     /// The name and current key of each member office.

@@ -12,7 +12,7 @@ mod answers;
 mod attempts;
 pub(crate) mod bases;
 mod concern;
-mod confirmations;
+pub(crate) mod confirmations;
 mod current;
 mod delivered;
 mod delivery;

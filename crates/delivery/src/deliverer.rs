@@ -15,6 +15,7 @@ use futures::FutureExt as _;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
+use tracing::Instrument as _;
 
 use crate::attempt_log::AttemptLog;
 use crate::error::{CalendarError, DeliveryError};
@@ -117,11 +118,11 @@ impl Deliverer {
         self.0.reach
     }
 
-    /// Tries these, each in a task of its own.
+    /// Tries these, each in a task of its own, inside the current span.
     pub fn deliver(&self, attempts: Vec<Attempt>) {
         for attempt in attempts {
             let deliverer = self.clone();
-            self.0.runtime.spawn(async move {
+            let task = async move {
                 let delivery = async {
                     deliverer
                         .system(&attempt.subscription)?
@@ -141,7 +142,9 @@ impl Deliverer {
                 let (subscription, uid) = (subscription.id, delivery.uid);
                 let tried = Tried { number, subscription, uid, heads, outcome };
                 let _ = deliverer.0.reports.send(Report::Tried(tried));
-            });
+            };
+            // The future is large, so wrapping it unboxed would copy it.
+            self.0.runtime.spawn(Box::pin(task).in_current_span());
         }
     }
 

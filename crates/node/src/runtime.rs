@@ -15,6 +15,7 @@ pub(crate) mod config;
 mod document;
 mod effects;
 mod engine;
+mod entry_log;
 pub(crate) mod error;
 mod http;
 mod introductions;

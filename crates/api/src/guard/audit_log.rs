@@ -12,12 +12,14 @@ use axum::response::{IntoResponse as _, Response};
 use fasti_core::command::Person;
 use fasti_core::{Requester, UserRole};
 use jiff::Timestamp;
+use tracing::Instrument as _;
 
 use crate::access::attempts::Source;
 use crate::access::refusals::Whom;
 use crate::guard::audit::{Claimed, Did, Took};
 use crate::guard::auth::{self, Caller};
 use crate::guard::private_access;
+use crate::http::entry_log;
 use crate::http::problem::{Problem, Refused};
 use crate::services::Record;
 use crate::state::ServerState;
@@ -34,7 +36,8 @@ pub(crate) async fn write(
     request: Request,
     next: Next,
 ) -> Response {
-    let answering = tokio::spawn(recorded(app, request, next));
+    let span = entry_log::request_span(&request);
+    let answering = tokio::spawn(Box::pin(recorded(app, request, next)).instrument(span));
     answering.await.unwrap_or_else(|_| Problem::unexpected().into_response())
 }
 

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::guard::audit::{self, Did};
 use crate::http::conditions::typed_etag;
 use crate::http::dry_run;
+use crate::http::entry_log;
 use crate::http::extract::Query;
 use crate::http::operation::{Input, Operation};
 use crate::http::problem::Problem;
@@ -92,6 +93,7 @@ impl Mode {
 
     pub(crate) fn outcome(self, outcome: Outcome<Written>) -> WriteOutcome {
         let Outcome { answer: written, effects, outcomes, .. } = outcome;
+        entry_log::answered(&written);
         WriteOutcome { written, effects, outcomes, dry_run: self.dry_run }
     }
 

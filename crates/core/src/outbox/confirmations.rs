@@ -6,6 +6,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
+use fasti_base::ids::EntryHash;
 use fasti_base::mutation::{Mutation, is};
 use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
@@ -15,9 +16,23 @@ use super::Outbox;
 use super::current::Current;
 use super::revision;
 use super::row::{Holding, Row};
-use crate::model::systems::DeliveryState;
+use crate::model::systems::{Attempt, DeliveryState};
 use crate::state::CalendarState;
-use crate::state::rules::{effective, policies};
+use crate::state::rules::{effective, history, policies};
+
+/// The edits and approvals whose content a new attempt carries. A meeting or a deadline carries its policy's.
+pub(crate) fn carried_entries(
+    log: &Replica,
+    calendars: &CalendarState,
+    attempt: &Attempt,
+) -> Vec<EntryHash> {
+    let uid = effective::source(calendars, &attempt.delivery.uid);
+    let current = Current::of(log, calendars, &uid, attempt.delivery.state);
+    let entries = revision::entries(&current, attempt.subscription.as_ref().into());
+    let entries = BTreeSet::from_iter(entries.into_iter().map(|at| log.graph().node(at).hash));
+    // A withdrawal has no content.
+    if entries.is_empty() { history::heads(log, calendars, &uid) } else { Vec::from_iter(entries) }
+}
 
 impl Outbox {
     /// The confirmed entries of the policies that this step affected, with their UIDs. Its changes must be queued.

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use fasti_api::Record;
 use fasti_core::step::Appended;
-use fasti_core::{Effect, OfficeId, Reply, RequestId};
+use fasti_core::{Core, Effect, OfficeId, Reply, RequestId};
 use fasti_delivery::Deliverer;
 use fasti_net::{self as net, Key};
 use tokio::sync::oneshot;
 
 use super::chunks::ChunkServer;
+use super::entry_log::{self, EntryLog};
 use super::introductions::Introducer;
 use super::services::NodeServices;
 use super::system_log::SystemLog;
@@ -27,11 +28,13 @@ pub(crate) struct EffectRunner {
     pub(crate) introducer: Introducer,
     pub(crate) deliverer: Deliverer,
     pub(crate) systems: SystemLog,
+    pub(crate) entries: EntryLog,
     pub(crate) appended: tokio::sync::broadcast::Sender<Arc<[Appended]>>,
 }
 
 impl EffectRunner {
-    pub(crate) fn run(&mut self, effects: Vec<Effect>, callers: &mut Callers) {
+    pub(crate) fn run(&mut self, core: &Core, effects: Vec<Effect>, callers: &mut Callers) {
+        self.entries.committed(core);
         for effect in effects {
             match effect {
                 Effect::Reply(request, reply) => {
@@ -40,6 +43,9 @@ impl EffectRunner {
                     }
                 }
                 Effect::Push { to, frame } => {
+                    if entry_log::is_enabled() {
+                        entry_log::pushed(core, &to, &frame);
+                    }
                     let frame = Bytes::from(frame);
                     for peer in to {
                         self.net.push(Key(peer.0), frame.clone());
@@ -66,6 +72,12 @@ impl EffectRunner {
                 Effect::Subscriptions(all) => {
                     self.systems.know(&all);
                     self.deliverer.subscriptions(&all);
+                }
+                Effect::Deliver(attempts) if entry_log::is_enabled() => {
+                    for attempt in attempts {
+                        let span = self.entries.delivering(core, &attempt);
+                        span.in_scope(|| self.deliverer.deliver(vec![attempt]));
+                    }
                 }
                 Effect::Deliver(attempts) => self.deliverer.deliver(attempts),
                 Effect::Alarm(text) => tracing::warn!("{text}"),

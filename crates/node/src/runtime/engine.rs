@@ -20,6 +20,7 @@ use fasti_store::{CommitError, Store};
 use tokio::sync::{mpsc, oneshot};
 
 use super::effects::{Callers, EffectRunner};
+use super::entry_log::{self, EntryLog};
 use super::joins::{self, Protocol};
 use super::requests::Requests;
 use super::services::NodeServices;
@@ -275,6 +276,7 @@ impl Engine {
             }
             Wakeup::Report(Report::Tried(tried)) => {
                 self.io.effects.systems.tried(&tried, std::time::Instant::now());
+                self.io.effects.entries.tried(&tried);
                 self.input(Input::Tried(tried));
             }
             Wakeup::Report(Report::Read(said, reply)) => {
@@ -304,7 +306,12 @@ impl Engine {
     }
 
     fn input(&mut self, input: Input) {
+        let first_new = entry_log::is_enabled().then(|| self.core.entries());
+        let peer = if let Input::Received(peer, _) = &input { Some(*peer) } else { None };
         self.core.handle(self.io.clock.now(), input);
+        if let Some(first) = first_new {
+            self.io.effects.entries.added(&self.core, first, peer);
+        }
     }
 
     /// Tells operators, once, and whoever asks whether this node can be worked with.
@@ -419,7 +426,7 @@ impl Engine {
             .set_write_blocker(self.core.write_blocker().map(|error| error.to_string()));
         // Other threads save users and feeds, and flush the journal. A step without writes does not notice their failure.
         let error = store.failure();
-        runner.run(effects, &mut self.callers);
+        runner.run(&self.core, effects, &mut self.callers);
         self.queries.clear();
         self.note_membership();
         error.map_or(Ok(()), |error| Err(failure(error)))
@@ -436,6 +443,7 @@ impl Engine {
             "a database transaction failed; no acknowledged write is lost; retrying"
         );
         self.io.services.monitor.record_failure(&error);
+        self.io.effects.entries = EntryLog::default();
         let mut is_loaded = self.reload();
         let mut queries = std::mem::take(&mut self.queries);
         if matches!(failure, Failure::Panic) {

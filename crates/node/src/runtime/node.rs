@@ -23,6 +23,7 @@ use super::config::Config;
 use super::document::DocumentFile;
 use super::effects::EffectRunner;
 use super::engine::{Engine, Io};
+use super::entry_log::EntryLog;
 use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::introductions::{self, Introducer};
@@ -199,6 +200,7 @@ impl Parts {
             services: Arc::clone(&services),
             deliverer: deliverer.clone(),
             systems: SystemLog::default(),
+            entries: EntryLog::default(),
             introducer: Introducer::new(store.meta().network, handle.clone(), config.proxy.clone()),
             net: network.clone(),
             chunks: ChunkServer::new(disk, network.clone(), runtime.clone()),
