@@ -210,3 +210,21 @@ fn a_restore_names_its_offices_and_a_lost_policy_can_be_canceled() {
     run(denver, "subscription replay CRM --event policy-LOST --cancel-unknown");
     wait_for("the cancellation", || Ok(is_canceled())).unwrap();
 }
+
+#[test]
+fn the_plan_says_which_users_have_no_access() {
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let (core, file) = (&cluster.nodes[0], format!("{}/core.backup", cluster.root().display()));
+    for line in ["user add ann --role operator", "user add bob --role editor", "user disable ann"] {
+        run(core, line);
+    }
+    core.call(&["backup", &file]).unwrap();
+    let dir = cluster.root().join("restored");
+    let plan = says(&dir, &["restore", &file, "--dry-run"]);
+    assert!(plan.contains("2: ann (operator, disabled), bob (editor)"), "{plan}");
+    let plan = says(&dir, &["restore", &file, "--dry-run", "--json"]);
+    assert_eq!(
+        serde_json::from_str::<Value>(&plan).unwrap()["users"],
+        json!([{ "name": "ann", "role": "operator", "state": "disabled" }, { "name": "bob", "role": "editor" }])
+    );
+}

@@ -18,7 +18,19 @@ use crate::folder::settings;
 struct Group {
     label: &'static str,
     fields: [&'static str; 2],
-    items: Vec<[String; 2]>,
+    items: Vec<Item>,
+}
+
+struct Item {
+    values: [String; 2],
+    /// Why the user or token has no access: `disabled` or `expired`.
+    state: Option<&'static str>,
+}
+
+impl Item {
+    fn active(values: [String; 2]) -> Self {
+        Self { values, state: None }
+    }
 }
 
 /// The offices, users, tokens, feeds and subscriptions in a backup.
@@ -27,8 +39,9 @@ pub(super) struct Plan([Group; 5]);
 impl Plan {
     pub(super) fn of(store: &Store, offices: Vec<(String, OfficeId)>) -> anyhow::Result<Self> {
         let subscriptions = outbox::subscriptions(store)?.into_iter();
-        let items = subscriptions.map(|system| [system.name, system.target.scheme().to_owned()]);
-        let offices = offices.into_iter().map(|(name, key)| [name, key.to_string()]);
+        let items = subscriptions
+            .map(|system| Item::active([system.name, system.target.scheme().to_owned()]));
+        let offices = offices.into_iter().map(|(name, key)| Item::active([name, key.to_string()]));
         Ok(Self([
             Group::of_setting(store, settings::USERS, ["name", "role"])?,
             Group::of_setting(store, settings::TOKENS, ["name", "scope"])?,
@@ -40,7 +53,13 @@ impl Plan {
 
     pub(super) fn add_to(&self, facts: &mut Value) {
         for Group { label, fields, items } in &self.0 {
-            let item = |[id, detail]: &[String; 2]| json!({ (fields[0]): id, (fields[1]): detail });
+            let item = |Item { values: [id, detail], state }: &Item| {
+                let mut item = json!({ (fields[0]): id, (fields[1]): detail });
+                if let Some(state) = state {
+                    item["state"] = json!(state);
+                }
+                item
+            };
             facts[*label] = items.iter().map(item).collect();
         }
     }
@@ -87,15 +106,25 @@ impl Group {
             stored = users.into_iter().collect();
         }
         stored.remove("fasti:revoked");
+        let now = Timestamp::now().as_millisecond();
         let items = stored.into_iter().map(|(key, item)| {
-            [item[fields[0]].as_str().map_or(key, str::to_owned), print::plain(&item[fields[1]])]
+            let id = item[fields[0]].as_str().map_or(key, str::to_owned);
+            let state = match item["expires"].as_i64() {
+                _ if !item["disabled"].is_null() => Some("disabled"),
+                Some(end) if end <= now => Some("expired"),
+                _ => None,
+            };
+            Item { values: [id, print::plain(&item[fields[1]])], state }
         });
         Ok(Self { label, fields, items: items.collect() })
     }
 
     fn summary(&self) -> String {
-        let items: Vec<_> =
-            self.items.iter().map(|[id, detail]| format!("{id} ({detail})")).collect();
+        let describe = |Item { values: [id, detail], state }: &Item| match state {
+            Some(state) => format!("{id} ({detail}, {state})"),
+            None => format!("{id} ({detail})"),
+        };
+        let items: Vec<_> = self.items.iter().map(describe).collect();
         match items.len() {
             0 => "none".into(),
             count => format!("{count}: {}", items.join(", ")),
