@@ -1,9 +1,9 @@
-//! Filters, exports and feeds accept the names that users see, and report those that match nothing.
+//! Events, holds, filters, exports and feeds accept the names that users see, and report those that match nothing.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::fs;
 
-use fasti_tests::{Cluster, fasti, has, refuses, says, wait_for};
+use fasti_tests::{Cluster, fasti, has, refuses, says, wait_for, warns};
 use serde_json::json;
 
 #[test]
@@ -74,15 +74,45 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
 
     for rule in [
         json!({ "calendar": "Legal", "hold": "case 5" }),
-        json!({ "calendar": "Calendar", "months": 12 }),
+        json!({ "calendar": "Calender", "months": 12 }),
         json!({ "event": "YPS", "hold": "case 5" }),
         json!({ "event": "YSP", "hold": "case 5" }),
     ] {
         api.send("PUT", "/v1/retention", &rule).unwrap();
     }
     let doctor = fasti().says(core, &["doctor"]).unwrap().out;
-    for name in ["policy_begin", "Procurement", &stranger.to_string(), "Legal", "Calendar", "YPS"] {
+    for name in ["policy_begin", "Procurement", &stranger.to_string(), "Legal", "Calender", "YPS"] {
         assert!(doctor.contains(&format!("{name:?}")), "{name}: {doctor}");
     }
     assert!(!doctor.contains("YSP") && !doctor.contains("CRM"), "{doctor}");
+}
+
+#[test]
+fn a_title_at_another_office_creates_no_twin_and_diverts_no_hold() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Erie"]).unwrap();
+    let [core, erie] = &cluster.nodes[..] else { unreachable!() };
+    core.api().send("PATCH", "/v1/calendars/council", &json!({ "title": "Council" })).unwrap();
+    let minutes = json!({ "start": "2030-04-01T09:00:00", "fasti:calendar": "council" });
+    core.api().send("PUT", "/v1/events/minutes", &minutes).unwrap();
+    cluster.wait_until_equal().unwrap();
+    let add = ["event", "add", "--title", "Vote", "--start", "2030-04-02", "--calendar", "Council"];
+    warns(erie.dir(), &add, r#""Council" is the calendar "council""#);
+    cluster.wait_until_equal().unwrap();
+    let held = says(core.dir(), &["retention", "Council", "--hold", "case 1"]);
+    assert!(held.contains("calendar council\nCovered by the hold: 2 events"), "{held}");
+    refuses(core.dir(), &["event", "erase", "minutes", "--yes"], "case 1");
+
+    // Offices that are apart, and earlier releases, can still create a namesake.
+    core.api().send("PATCH", "/v1/calendars/Board", &json!({})).unwrap();
+    core.api().send("PATCH", "/v1/calendars/council", &json!({ "title": "Board" })).unwrap();
+    for command in [
+        "event add --title Vote --start 2030-04-02 --calendar Board",
+        "agenda --calendar Board",
+        "event export --calendar Board",
+        "feed add Board",
+        "retention Board --hold case-2",
+    ] {
+        let args = Vec::from_iter(command.split(' '));
+        warns(core.dir(), &args, r#"it is also the title of "council""#);
+    }
 }

@@ -248,3 +248,30 @@ fn guests_that_a_feed_adds_later_get_no_mail() {
         .unwrap();
     assert_eq!(sink.invitations_to("bob@example.org"), [""; 0]);
 }
+
+#[test]
+fn a_feed_named_like_a_calendar_creates_no_twin() {
+    let (cluster, server) = (Cluster::of(&fasti(), &["Core"]).unwrap(), Server::start());
+    let api = cluster.nodes[0].api();
+    server.publish(&[("fourth", "Independence Day")]);
+    for (id, title) in [("closed", "Holidays"), ("school", "School year")] {
+        api.send("PATCH", &format!("/v1/calendars/{id}"), &json!({ "title": title })).unwrap();
+    }
+    for (name, options) in
+        [("Holidays", json!({})), ("Other", json!({ "calendar": "school year" }))]
+    {
+        let feed =
+            json!({ "name": name, "callback_url": server.url, "kind": "feed", "options": options });
+        api.send("POST", "/v1/subscriptions", &feed).unwrap();
+    }
+    let calendars = || -> anyhow::Result<Vec<String>> {
+        let list = api.get("/v1/events")?;
+        let events = list["events"].as_array().into_iter().flatten();
+        let mut ids =
+            Vec::from_iter(events.map(|view| view["event"]["fasti:calendar"].to_string()));
+        ids.sort();
+        Ok(ids)
+    };
+    wait_for("both imports", || Ok(calendars()?.len() == 2)).unwrap();
+    assert_eq!(calendars().unwrap(), ["\"closed\"", "\"school\""]);
+}

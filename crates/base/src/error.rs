@@ -123,7 +123,7 @@ pub enum CommandError {
     #[error("several resources are named {0:?}")]
     AmbiguousResource(String),
     /// No such external system.
-    #[error("subscription {0:?} not found")]
+    #[error("subscription {0:?} not found at this office")]
     UnknownSystem(String),
     /// The event has no pending delivery to this system.
     #[error("no pending delivery of event {uid:?} to {system:?}")]

@@ -457,7 +457,7 @@ fn level_parser() -> clap::builder::RangedI64ValueParser<u16> {
 /// `fasti retention`
 #[derive(Debug, Args)]
 pub struct KeepArgs {
-    /// The calendar ID, such as default or policies; a hold also accepts its title
+    /// The calendar's ID or title, such as default or policies
     pub calendar: Option<String>,
     /// How long to keep each event after it ends, such as 7y, 18m (months) or forever
     #[arg(value_name = "PERIOD")]

@@ -1,6 +1,9 @@
 //! A policy's terms as text, by the table of terms.
 
+use std::borrow::Cow;
+
 use fasti_base::error::Object;
+use fasti_base::ids::OfficeId;
 use fasti_events::event::flatten;
 use fasti_events::policy_terms::Policy;
 use fasti_events::schedule::Schedule;
@@ -8,7 +11,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::amendments::{self, ORIGINAL};
-use super::fields::{CUSTOM, Kind, Term};
+use super::fields::{AMENDMENTS, CUSTOM, Kind, OFFICES, SUSPENDED, Term};
 use super::marks;
 use super::meeting::Meeting;
 use super::{paragraphs, text};
@@ -49,6 +52,33 @@ pub fn describe_term(event: &Object, path: &str) -> Option<String> {
     })?;
     let (first, rest) = path.split_once('/')?;
     Some(describe(term.name, term.in_payload(event.get(first)?.pointer(&format!("/{rest}"))?)))
+}
+
+/// A policy with other names for the offices in its audiences and stays. `name_of` gets an office's first key, and returns
+/// `None` to keep the stored name.
+pub fn with_office_names(
+    policy: &Object,
+    name_of: impl Fn(&OfficeId) -> Option<String>,
+) -> Cow<'_, Object> {
+    let mut shown = Cow::Borrowed(policy);
+    for term in [&OFFICES, &SUSPENDED] {
+        for (day, list) in amendments::values(policy, term) {
+            for (position, office) in list.as_array().into_iter().flatten().enumerate() {
+                let key = office["office"].as_str().and_then(|key| key.parse().ok());
+                let name = key.and_then(|key| name_of(&key));
+                let Some(name) = name.filter(|name| office["name"] != *name) else { continue };
+                let pointer = match day {
+                    ORIGINAL => format!("/{}/{position}/name", term.member),
+                    day => format!("/{}/{day}/{}/{position}/name", AMENDMENTS.member, term.name),
+                };
+                let terms = shown.to_mut().get_mut(Policy::FIELD);
+                if let Some(stored) = terms.and_then(|terms| terms.pointer_mut(&pointer)) {
+                    *stored = name.into();
+                }
+            }
+        }
+    }
+    shown
 }
 
 /// The label of a payload field.

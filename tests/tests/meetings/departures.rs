@@ -173,7 +173,7 @@ fn a_report_and_an_erasure_cover_the_whole_account_and_spare_a_namesake() {
         assert!(!events.contains(text), "{text}: {events}");
     }
     assert!(reads(&namesake, "new") && reads(&ann, "three"));
-    assert_eq!(run(node, "user removed"), "no removed users");
+    assert_eq!(run(node, "user removed"), "no removed users at this office");
 }
 
 /// Erases a person at Denver. Returns the output, and the number of events that remain at each office.
@@ -212,8 +212,10 @@ fn a_users_own_office_destroys_their_appointments_and_then_their_account() {
     assert_eq!(erase(&network, "quentin@boston.fasti.invalid").1, json!({}));
     assert_eq!(denver.api().get("/v1/events/one").unwrap()["status"], "cancelled");
     assert!(!denver.api().text("/v1/events/one/history").unwrap().contains("quentin"));
-    wait_for("the account's deletion", || Ok(run(boston, "user removed") == "no removed users"))
-        .unwrap();
+    wait_for("the account's deletion", || {
+        Ok(run(boston, "user removed") == "no removed users at this office")
+    })
+    .unwrap();
     wait_for("a clean directory", || {
         Ok(!has(boston.dir(), "Topic one") && !has(boston.dir(), "Topic two"))
     })

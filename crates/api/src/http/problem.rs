@@ -235,7 +235,9 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::CatchingUp => {
             "retry later; if no office is reachable, an operator can run `fasti restore --skip-catch-up`"
         }
-        CommandError::UnknownSystem(_) => "GET /v1/subscriptions lists them",
+        CommandError::UnknownSystem(_) => {
+            "GET /v1/subscriptions lists its own, and GET /v1/status those of all offices"
+        }
         CommandError::NotOwed { .. } => {
             "GET /v1/deliveries lists pending deliveries; POST /v1/subscriptions/{name}/replay sends an event again"
         }

@@ -193,7 +193,7 @@ pub(crate) struct BookingPage {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct BookingList {
     bookings: Vec<BookingView>,
-    /// The event's collisions. Absent if there are none.
+    /// The event's collisions, and warnings about its calendar's name. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     /// Whether nothing was changed. Then the IDs of new bookings mean nothing.

@@ -22,6 +22,7 @@ use crate::http::json::{JSON, JsonBody, MERGE_PATCH, nullable};
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
+use crate::http::response::{Warning, header_text};
 use crate::listing::text;
 use crate::state::AppState;
 
@@ -130,7 +131,7 @@ impl Input for CalendarPatch {
 
 pub(crate) const EDIT: Doc = Doc::new("editCalendar", "Create or edit a calendar").details(
     "Changes apply at every office, except that a user's `color` for an existing calendar is their own. A private or secret calendar stays at this office, and a calendar that other offices \
-     already know cannot become one.",
+     already know cannot become one. The path may have an existing calendar's title, unless the request sets `title` or `privacy`.",
 );
 
 pub(crate) async fn edit(
@@ -138,11 +139,21 @@ pub(crate) async fn edit(
     Extension(caller): Extension<Caller>,
     Id(id): Id,
     patch: CalendarPatch,
-) -> Result<Json<Calendar>, Problem> {
+) -> Result<(Option<Warning>, Json<Calendar>), Problem> {
     if !is_name(&id) {
         return Err(Problem::unprocessable(
             "a calendar ID must be 1 to 259 bytes without control characters",
         ));
+    }
+    let (names, name) = (names(&app).await?, id);
+    let found =
+        names.destination(&name).map_err(|error| Problem::unprocessable(error.to_string()))?;
+    let id = found.unwrap_or(&name).to_owned();
+    // These members also create a calendar, so the caller may not mean the one with that title.
+    if id != name && (patch.title.is_some() || patch.privacy.is_some()) {
+        return Err(Problem::unprocessable(format!(
+            "{name:?} is the calendar {id:?}; use that ID to change its title or privacy, or another ID to add a calendar"
+        )));
     }
     let patch = body::object(json!(patch))?;
     app.handle.ask(EditCalendar { calendar: id.clone(), patch: Some(patch) }).await?;
@@ -151,7 +162,11 @@ pub(crate) async fn edit(
         let about = it.calendar(&id)?.ok_or_else(Problem::unexpected)?;
         Ok::<_, Problem>(shown(&id, &about, &hidden))
     };
-    app.handle.read(read).await.map(Json)
+    Ok((warning(&names, &name), Json(app.handle.read(read).await?)))
+}
+
+fn warning(names: &CalendarNames, name: &str) -> Option<Warning> {
+    header_text(names.namesake_warning(name).as_slice()).map(Warning)
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -173,21 +188,22 @@ pub(crate) const HIDE: Doc = Doc::new("hideCalendar", "Hide or show a calendar i
 pub(crate) async fn hide(
     app: AppState,
     Extension(caller): Extension<Caller>,
-    Id(id): Id,
+    Id(name): Id,
     JsonBody(HideCalendarBody { hidden }): JsonBody<HideCalendarBody>,
-) -> Result<Json<CalendarVisibility>, Problem> {
+) -> Result<(Option<Warning>, Json<CalendarVisibility>), Problem> {
     if caller.name.is_empty() {
         let detail =
             "only a user can hide a calendar; authenticate with a user name and app password";
         return Err(Problem::new(StatusCode::FORBIDDEN, "people-only", detail));
     }
-    let known = id.clone();
-    let known = app.handle.read(move |it| Ok::<_, Problem>(it.calendar(&known)?.is_some()));
-    if !known.await? {
-        let detail = format!("calendar {id:?} not found");
-        return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-calendar", detail));
-    }
+    let names = names(&app).await?;
+    let id = names
+        .find(&name)
+        .map_err(|error| {
+            Problem::new(StatusCode::NOT_FOUND, "unknown-calendar", error.to_string())
+        })?
+        .to_owned();
     let answer = CalendarVisibility { id: id.clone(), hidden };
     app.people.change(move |people| people.hide(&caller.name, &id, hidden)).await?;
-    Ok(Json(answer))
+    Ok((warning(&names, &name), Json(answer)))
 }

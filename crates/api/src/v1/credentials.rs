@@ -123,7 +123,7 @@ pub(crate) async fn revoke(
 ) -> Result<(Extension<Did>, Json<Revocations>), Problem> {
     let mut all = issued_tickets(&app).await?.into_iter().chain(local(&app));
     let Some(credential) = all.find(|credential| credential.id == id) else {
-        let detail = "credential not found; see fasti user credentials NAME";
+        let detail = "credential not found at this office; see fasti user credentials NAME";
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-credential", detail));
     };
     let warnings = Vec::from_iter(end(&app, &credential).await?);

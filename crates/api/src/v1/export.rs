@@ -2,7 +2,8 @@
 
 use axum::Extension;
 use axum::http::StatusCode;
-use fasti_core::command::{EventView, EventsQuery, Object, Version};
+use fasti_core::command::{EventView, EventsQuery, Object, OfficeView, Offices, Version};
+use fasti_core::names::with_office_names;
 use fasti_core::query::Reader;
 use fasti_core::{CommandError, policy};
 
@@ -23,7 +24,9 @@ pub(crate) const POLICIES: Doc = Doc::new("exportPolicies", "Export policies as 
 
 pub(crate) async fn policies(app: AppState) -> Result<(Extension<Did>, Binary), Problem> {
     let _turn = app.whole_reports.lock().await;
-    let payloads = app.handle.read_in(&app.node.long_reads, payloads).await?.ok_or_else(|| {
+    let offices = app.handle.ask(Offices).await?;
+    let read = move |reader: Reader<'_>| payloads(reader, &offices);
+    let payloads = app.handle.read_in(&app.node.long_reads, read).await?.ok_or_else(|| {
         let detail = format!(
             "the policies have more than {BYTES_MAX} bytes, which is too much for one workbook"
         );
@@ -36,7 +39,10 @@ pub(crate) async fn policies(app: AppState) -> Result<(Extension<Did>, Binary), 
 }
 
 /// `None` if they exceed [`BYTES_MAX`].
-fn payloads(reader: Reader<'_>) -> Result<Option<Vec<Object>>, CommandError> {
+fn payloads(
+    reader: Reader<'_>,
+    offices: &[OfficeView],
+) -> Result<Option<Vec<Object>>, CommandError> {
     let (mut payloads, mut bytes) = (Vec::new(), 0);
     let mut query =
         EventsQuery { after: Some(POLICY_UIDS.into()), from: None, to: None, limit: PAGE };
@@ -45,7 +51,10 @@ fn payloads(reader: Reader<'_>) -> Result<Option<Vec<Object>>, CommandError> {
         query.after = page.next;
         for view in page.items {
             let view = view.read();
-            for payload in rows(&view.event, canceled_mark(&reader, &view)?) {
+            let event = with_office_names(&view.event, |key| {
+                offices.iter().find(|office| office.id == *key).map(|office| office.name.clone())
+            });
+            for payload in rows(&event, canceled_mark(&reader, &view)?) {
                 bytes += serde_json::to_vec(&payload).map_or(0, |json| json.len());
                 if bytes > BYTES_MAX {
                     return Ok(None);

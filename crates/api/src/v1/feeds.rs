@@ -66,6 +66,9 @@ pub(crate) struct AddedFeed {
     calendar: String,
     /// The path and query, including the secret: `/feeds/policies.ics?token=...`.
     path: String,
+    /// Says if another calendar has the given ID as its title. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -100,7 +103,8 @@ pub(crate) async fn add(
     let id = names
         .find(&calendar)
         .map_err(|error| Problem::unprocessable(format!("calendar: {error}")))?;
-    let added = create(&app, id.to_owned(), None).await?;
+    let mut added = create(&app, id.to_owned(), None).await?;
+    added.warnings.extend(names.namesake_warning(&calendar));
     let done = audit::did(format!("added feed {} of calendar {:?}", added.id, added.calendar));
     Ok((done, Created(Json(added))))
 }
@@ -113,7 +117,7 @@ pub(super) async fn create(
 ) -> Result<AddedFeed, Problem> {
     let (id, secret) = store(app, calendar.clone(), user, false).await?;
     let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
-    Ok(AddedFeed { id, calendar, path })
+    Ok(AddedFeed { id, calendar, path, warnings: Vec::new() })
 }
 
 /// Returns the new feed's ID and secret.
@@ -175,7 +179,7 @@ pub(crate) async fn remove(
         feeds.change(&handle, |feeds| match feeds.remove(&id) {
             Some(feed) => Ok(RemovedFeed { id, calendar: feed.calendar }),
             None => {
-                let detail = "feed not found; see fasti feed list";
+                let detail = "feed not found at this office; see fasti feed list";
                 Err(Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail))
             }
         })

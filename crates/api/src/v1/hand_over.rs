@@ -156,8 +156,12 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<Successor,
         Some(user) => address::of_account(&user.account, &office),
         None => app.handle.ask(UserAddresses { addresses: vec![typed] }).await?.concat(),
     };
-    let unknown =
-        || invalid("to", format!("no user has the name or address {text:?}; see fasti user list"));
+    let unknown = || {
+        invalid(
+            "to",
+            format!("no user at this office has the name or address {text:?}; see fasti user list"),
+        )
+    };
     Ok((
         addresses.into_iter().next().ok_or_else(unknown)?,
         local.map(|user| user.account.author().to_owned()),

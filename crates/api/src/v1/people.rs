@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use fasti_core::address;
-use fasti_core::command::{DescribeMembers, RemoteUsers};
+use fasti_core::command::{AddressNames, DescribeMembers, RemoteUsers};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -59,15 +59,21 @@ pub(crate) async fn list(
 ) -> Result<Json<ColleagueList>, Problem> {
     let members = app.handle.ask(DescribeMembers).await?;
     let here = app.handle.read(|reader| Ok::<_, Problem>(reader.office_name()?)).await?;
+    // Addresses keep an office's first name.
+    let first_names = app.handle.ask(AddressNames).await?;
     let office_by_domain: BTreeMap<String, &String> = (members.iter())
-        .map(|member| (domain(&address::of_person("user", &member.name)).to_owned(), &member.name))
+        .filter_map(|member| {
+            let address = address::of_person("user", first_names.get(&member.office)?);
+            Some((domain(&address).to_owned(), &member.name))
+        })
         .collect();
+    let own_name = members.iter().find(|member| member.this).map_or(&here, |member| &member.name);
     let enabled =
         app.people.list().into_iter().filter(|user| !user.is_disabled() && user.removed.is_none());
     let local = enabled.map(|user| Colleague {
         address: address::of_account(&user.account, &here).into_iter().next().unwrap_or_default(),
         name: Some(user.name),
-        office: Some(here.clone()),
+        office: Some(own_name.clone()),
     });
     let remote = app.handle.ask(RemoteUsers).await?.into_iter().map(|address| Colleague {
         office: office_by_domain.get(domain(&address)).map(|name| (*name).clone()),

@@ -18,7 +18,7 @@ use crate::state::AppState;
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct KeepBody {
-    /// The calendar's ID or, for a hold, its title. Give either this or `event`.
+    /// The calendar's ID or title. Give either this or `event`.
     calendar: Option<String>,
     /// The event's UID, or a policy ID. An event can have a hold, but no period.
     event: Option<String>,

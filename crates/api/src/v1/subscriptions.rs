@@ -257,7 +257,7 @@ pub(crate) async fn add(
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
     let new = parse(&app, wanted).await?;
     let done = audit::did(format!("added system {:?} ({})", new.name, destination(&new.target)));
-    let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter);
+    let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter, &new.target, &new.name);
     warnings.extend(kind::warning(&new.target));
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.
@@ -284,9 +284,6 @@ async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription,
         start,
         secret,
     } = wanted;
-    // Imports create the calendar with exactly this ID, so the filter must keep it too.
-    let imported = options.get("calendar").and_then(Value::as_str).map(str::to_owned);
-    let literal = Filter { calendars: BTreeSet::from_iter(imported), ..Filter::default() };
     let mut target = target(app, callback_url, options, format, kind, direction)?;
     if kind.is_none() {
         kind::probe(app, &mut target).await?;
@@ -301,10 +298,12 @@ async fn parse(app: &AppState, wanted: SubscribeBody) -> Result<NewSubscription,
         None => new_secret()?,
     };
     let filter = Filter { types, calendars, offices, approved, room };
+    let names = FilterNames::load(app).await?;
+    names.resolve_option(&mut target, &name, None)?;
     Ok(NewSubscription {
         name,
         target,
-        filter: FilterNames::load(app).await?.resolve(filter, &literal),
+        filter: names.resolve(filter, &Filter::default()),
         start: start.map_or(Ok(Start::Now), |text| begin(&text))?,
         secret: Secret(secret.into_bytes()),
     })
@@ -441,7 +440,7 @@ pub(crate) async fn edit(
     let system = ownership::managed(&app, system).await?;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
     let (old_kind, replaces_options) = (Kind::of(&before.target), asked.options.is_some());
-    let target = match (asked.callback_url, asked.options, asked.set_options) {
+    let mut target = match (asked.callback_url, asked.options, asked.set_options) {
         (None, None, None) if (asked.kind, asked.direction, asked.format) == (None, None, None) => {
             None
         }
@@ -489,6 +488,10 @@ pub(crate) async fn edit(
     };
     let names = FilterNames::load(&app).await?;
     let filter = names.resolve(filter, &before.filter);
+    let name = asked.name.as_ref().unwrap_or(&before.name);
+    if let Some(target) = &mut target {
+        names.resolve_option(target, name, Some(&before.target))?;
+    }
     let changes = [
         target.as_ref().map(|target| {
             let subject = if target.url == before.target.url { "options" } else { "URL" };
@@ -500,7 +503,7 @@ pub(crate) async fn edit(
     ];
     let changes: String = changes.into_iter().flatten().collect();
     let done = audit::did(format!("edited system {:?}{changes}", before.name));
-    let mut warnings = names.warnings(&filter);
+    let mut warnings = names.warnings(&filter, target.as_ref().unwrap_or(&before.target), name);
     let moved = target.as_ref().filter(|target| target.url != before.target.url);
     warnings.extend(moved.and_then(kind::warning));
     let [old, new] = [&before.target, target.as_ref().unwrap_or(&before.target)]

@@ -194,7 +194,7 @@ pub(crate) async fn remove(
     let key = name.clone();
     let expiring = app.tokens.change(&app.node, move |tokens| {
         let token = tokens.get_mut(&key).ok_or_else(|| {
-            let detail = format!("no token {key:?}; see fasti token list");
+            let detail = format!("no token {key:?} at this office; see fasti token list");
             Problem::new(StatusCode::NOT_FOUND, "unknown-token", detail)
         })?;
         token.hash.clear();

@@ -1,7 +1,7 @@
 //! Taking back what somebody did.
 
 use axum::{Extension, Json};
-use fasti_core::command::{ReasonOutcome, Undo, UndoOutcome, UndoWithEffects};
+use fasti_core::command::{OtherEditingOffices, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects};
 use fasti_core::policy::Effects;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -41,6 +41,9 @@ pub(crate) struct UndoResult {
     /// The surprising effects, and the kinds of changes that cannot be undone. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
+    /// If there was nothing to undo: the other offices at which the given `person` edited in the period. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    other_offices: Vec<String>,
 }
 
 /// Milliseconds since 1970.
@@ -68,7 +71,7 @@ pub(crate) async fn undo(
         app.people.resolve(&name).map_or(name, |user| user.account.author().to_owned())
     };
     let mut undo = Undo {
-        person: asked.person.map_or_else(|| caller.name.clone(), author),
+        person: asked.person.clone().map_or_else(|| caller.name.clone(), author),
         since: moment("since", &asked.since)?,
         // What is done by this is not to be undone by it.
         until: match &asked.until {
@@ -94,6 +97,9 @@ pub(crate) async fn undo(
         }
     }
     result.warnings.extend(recorded.and_then(ReasonOutcome::warning));
+    if let Some(person) = asked.person.filter(|_| result.events.is_empty()) {
+        explain_empty(&app, person, &undo, &mut result).await?;
+    }
     let answer = Json(result);
     Ok(match mode.dry_run {
         true => (None, answer),
@@ -106,4 +112,29 @@ pub(crate) async fn undo(
             (Some(audit::did(what)), answer)
         }
     })
+}
+
+/// Says if there was nothing to undo because the user works at another office, or is unknown.
+async fn explain_empty(
+    app: &AppState,
+    person: String,
+    undo: &Undo,
+    result: &mut UndoResult,
+) -> Result<(), Problem> {
+    let query =
+        OtherEditingOffices { person: person.clone(), since: undo.since, until: undo.until };
+    result.other_offices = app.handle.ask(query).await?;
+    // Names with a colon belong to systems and tokens.
+    let is_user_name = !person.is_empty() && !person.contains(':');
+    if !result.other_offices.is_empty() {
+        let who =
+            if person.is_empty() { "tokens or systems".into() } else { format!("{person:?}") };
+        result.warnings.push(format!(
+            "undo covers only this office's edits; for those of {who} in that period, run it at {}",
+            result.other_offices.join(" and at ")
+        ));
+    } else if is_user_name && app.people.resolve(&person).is_none() {
+        result.warnings.push(format!("this office has no user {person:?}; see fasti user list"));
+    }
+    Ok(())
 }

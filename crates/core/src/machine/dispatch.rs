@@ -173,6 +173,9 @@ impl Dispatcher<'_> {
                 let keys = log.roster().members().keys().chain(log.roster().removed().keys());
                 Ok(keys.map(|key| (*key, log.address_name_of(key))).collect())
             }),
+            Command::OtherEditingOffices(query) => {
+                query.reply(|query| Ok(undo::other_offices(log, &query)))
+            }
             Command::UnusedTickets(query) => {
                 query.reply(|_| Ok(views::unused_tickets(log, now.wall)))
             }

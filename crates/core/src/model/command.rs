@@ -74,7 +74,7 @@ pub use crate::model::{
     AddressNames, AwaitedOffice, CancelUnknown, CheckCalendarHold, DescribeErasures,
     ErasureBacklog, ErasureDetails, HistoryErasureWarnings, ReleaseHold, UserErasurePlan,
 };
-pub use crate::model::{CheckAdmission, EditTerms, Links, OfficeLinks};
+pub use crate::model::{CheckAdmission, EditTerms, Links, OfficeLinks, OtherEditingOffices};
 pub use crate::model::{
     CopyField, CopyOutcome, ImportCopy, Invitees, Observation, Provenance, SaveSyncToken,
     Scheduling,
@@ -126,6 +126,8 @@ commands! {
     Undone((Vec<UndoneView>, bool)) for Undo;
     /// Sorted by UID, and whether more follow.
     UndoOutcomes((Vec<UndoOutcome>, bool)) for UndoWithEffects;
+    /// Sorted.
+    OfficeNames(Vec<String>) for OtherEditingOffices;
     /// How far it is.
     Erased(ErasureView) for Erase;
     /// The affected events.

@@ -21,6 +21,9 @@ const RULES_TAG: &str = "+rules.3";
 /// Precedes [`SELECTIONS_TAG`] if a stay extends the time for signing off.
 const GRACE_TAG: &str = "+grace";
 
+/// Precedes [`GRACE_TAG`] if the report has offices' current names.
+const NAMES_TAG: &str = "+names";
+
 /// What a report is about, and who says that this is all that it held of it. The office signs that, so that whoever
 /// leaves something out has signed it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,11 +63,17 @@ impl Question {
             .trim_end_matches(RULES_TAG)
             .trim_end_matches(SELECTIONS_TAG)
             .trim_end_matches(GRACE_TAG)
+            .trim_end_matches(NAMES_TAG)
     }
 
     /// Whether a stay extends the time for signing off. Up to release 0.4, it did not.
     pub(crate) fn has_stay_grace(&self) -> bool {
         self.version.contains(GRACE_TAG)
+    }
+
+    /// Whether release 0.4 or an earlier one exported it, whose reports name offices as each policy stores them.
+    pub(crate) fn shows_stored_names(&self) -> bool {
+        !self.version.contains(NAMES_TAG)
     }
 
     /// Whether release 0.3 or an earlier one exported it, or its report must suit release 0.1.
@@ -86,7 +95,7 @@ impl Question {
     /// The `version` of this release's bundles in a network at this level.
     pub(crate) fn version_at(level: Level) -> String {
         let tag = if level > Level::BASE {
-            [GRACE_TAG, SELECTIONS_TAG, RULES_TAG, REPORT_TAG].concat()
+            [NAMES_TAG, GRACE_TAG, SELECTIONS_TAG, RULES_TAG, REPORT_TAG].concat()
         } else {
             String::new()
         };

@@ -30,6 +30,15 @@ requests! {
         /// The changes to undo.
         undo: Undo,
     } for Office;
+    /// The other offices at which a user edited or decided in a period. Only they can undo that.
+    OtherEditingOffices {
+        /// The author's name, as for `Undo`.
+        person: String,
+        /// The start of the period (Unix milliseconds).
+        since: i64,
+        /// The end of the period.
+        until: i64,
+    } for Anyone, query = true;
 }
 
 /// The point in history that a report covers.

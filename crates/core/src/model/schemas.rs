@@ -60,7 +60,7 @@ fn event(generator: &mut SchemaGenerator) -> Schema {
             },
             "recurrenceRules": { "type": "array", "items": object },
             "recurrenceOverrides": { "type": "object", "description": "Patches by recurrence ID.", "additionalProperties": object },
-            "fasti:calendar": { "type": "string", "description": "The calendar's ID, or `default` if absent." },
+            "fasti:calendar": { "type": "string", "description": "The calendar's ID, or `default` if absent. A write may give its title." },
             "fasti:partOf": {
                 "description": "The policy that sets this meeting or deadline. Such events are read-only.",
                 "type": "object",

@@ -322,6 +322,9 @@ pub struct Compliance {
     /// The days of the adopted amendments.
     #[serde(skip)]
     pub amendments: Vec<String>,
+    /// The terms in which the working copy differs from the approved version. Empty in an overview.
+    #[serde(skip)]
+    pub changed_terms: Vec<ChangedTerm>,
     /// The terms on that day. Empty in an overview.
     pub fields: Vec<FieldView>,
     /// The periods, each with the most binding standing among the offices. Empty in an overview.

@@ -31,7 +31,7 @@ impl Snapshot {
         let (id, has_applied) = (policy::id_in(&record.uid, working)?, record.basis.is_adopted());
         let facts = |record: &PolicyRecord<'_>| Facts {
             id: id.to_owned(),
-            content: record.content().clone(),
+            content: record.scope.displayed(record.content()).into_owned(),
             timeline: record.timeline().clone(),
             offices: offices(record),
             has_applied,

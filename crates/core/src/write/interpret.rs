@@ -6,6 +6,7 @@
 
 mod attendee;
 pub(crate) mod booked_room;
+mod calendar_name;
 mod change;
 mod import;
 mod layers;
@@ -46,6 +47,7 @@ use fasti_replication::statement::annotation::{ANNOTATIONS, Cause, FieldNotes};
 
 pub(crate) use self::attendee::Reply;
 use self::booked_room::Source;
+use self::calendar_name::Naming;
 pub(crate) use self::change::Change;
 use self::change::Remarks;
 pub(crate) use self::import::Responses;
@@ -120,6 +122,7 @@ pub(crate) struct Effect {
 /// Who makes an edit, and through what.
 #[derive(Clone, Copy)]
 struct Writer<'a> {
+    actor: &'a Actor,
     user: Option<&'a User>,
     is_from_app: bool,
     is_from_system: bool,
@@ -154,6 +157,7 @@ pub(crate) fn interpret(
     meetings::check_visible(log, calendars, actor, uid)
         .map_err(|error| if creates { meetings::private_to_another_user(uid) } else { error })?;
     let writer = Writer {
+        actor,
         user: user.as_ref(),
         is_from_app: matches!(change, Change::Upload { .. }),
         is_from_system: matches!(change, Change::Import { .. }),
@@ -277,8 +281,17 @@ fn edit_shared_layer(
 ) -> Result<Interpretation, CommandError> {
     let is_from_file = matches!(change, Change::ReplaceFromFile(_));
     let is_from_api = matches!(change, Change::Replace(_) | Change::Patch(_));
-    let (resolved, Remarks { outcomes, merges }) =
+    let naming = Naming::of(&change);
+    let (mut resolved, Remarks { outcomes, merges }) =
         change::resolve(log, calendars, &target, change, condition)?;
+    let name_warning = calendar_name::resolve(
+        log,
+        calendars,
+        writer.actor,
+        naming,
+        target.fields(),
+        &mut resolved,
+    )?;
     match resolved {
         Resolved::Current(mut edits) => {
             let mut requested = None;
@@ -295,6 +308,7 @@ fn edit_shared_layer(
                 (Interpretation::Edit(edit), requested) => {
                     let effect = &mut edit.0.effect;
                     (effect.outcomes, effect.merges) = (outcomes, merges);
+                    effect.warnings.extend(name_warning);
                     if let Some(requested) = requested {
                         others::report(&requested, effect)?;
                     }

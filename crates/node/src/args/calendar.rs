@@ -413,7 +413,7 @@ pub struct AddArgs {
     /// The time zone of --start, such as America/Denver [default: the system time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
-    /// The calendar to add the event to
+    /// The calendar to add the event to, by ID or title
     #[arg(long)]
     pub calendar: Option<String>,
     /// Read the whole event as JSCalendar from this file, or - for standard input

@@ -70,7 +70,9 @@ fn hint(problem: &str) -> Option<&'static str> {
         "unknown-conflict" => "see `fasti conflicts`",
         "unknown-resource" => "see `fasti resource list`",
         "ambiguous-resource" => "use its ID; see `fasti resource list --json`",
-        "unknown-system" => "see `fasti subscription list`",
+        "unknown-system" => {
+            "`fasti subscription list` shows its own, and `fasti status` those of all offices"
+        }
         "not-owed" => {
             "`fasti subscription deliveries` lists pending deliveries, and `fasti subscription replay` sends an event again"
         }

@@ -92,7 +92,7 @@ impl From<PeopleError> for Problem {
             PeopleError::Unknown => (
                 StatusCode::NOT_FOUND,
                 "unknown-user",
-                "user not found; see fasti user list".into(),
+                "user not found at this office; see fasti user list".into(),
             ),
             PeopleError::Full => (
                 StatusCode::UNPROCESSABLE_ENTITY,

@@ -145,21 +145,16 @@ pub(super) async fn resolve_calendar(
 ) -> Result<Option<Message>, Problem> {
     let Some(name) = calendar else { return Ok(None) };
     let names = crate::v1::calendars::names(app).await?;
-    let reason = match names.find(name) {
-        Ok(id) if id == name => return Ok(None),
-        Ok(id) => format!("{:?} is the calendar {id:?}", std::mem::replace(name, id.into())),
+    let found = names.destination(name).map_err(|error| {
+        Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
+    })?;
+    let reason = match found {
+        Some(id) => names.write_warning(&std::mem::replace(name, id.into())),
         // With only the two built-in calendars, a new name is no misspelling.
-        Err(_) if names.iter().count() <= 2 && names.held_by(name).is_empty() => return Ok(None),
-        Err(error) if names.held_by(name).is_empty() => {
-            format!("the import adds a calendar: {error}")
-        }
-        // A new namesake of a private calendar would publish the events.
-        Err(error) => {
-            let detail = format!("{error}; use the exact ID");
-            return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail));
-        }
+        None if names.iter().count() <= 2 => None,
+        None => names.find(name).err().map(|error| format!("the import adds a calendar: {error}")),
     };
-    Ok(Some(Message { source: None, line: 0, item: None, reason, is_error: false }))
+    Ok(reason.map(|reason| Message { source: None, line: 0, item: None, reason, is_error: false }))
 }
 
 /// The owner's author name. Refuses an owner who does not exist, or whom the caller may not name.
@@ -176,6 +171,7 @@ pub(super) async fn resolve_owner(
     if let Ok(user) = app.people.current(owner) {
         return Ok(Some(user.account.author().to_owned()));
     }
-    let detail = format!("there is no user {owner:?}; `fasti user list` shows the names");
+    let detail =
+        format!("there is no user {owner:?} at this office; `fasti user list` shows the names");
     Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail))
 }

@@ -98,7 +98,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
     for by in proposals(policy) {
         let _ = writeln!(out, "<p>Proposed by {} at {}</p>", escaped(&signer(by)), dated(by));
     }
-    for change in changes(policy) {
+    for change in changes(section) {
         let _ = writeln!(out, "<p class=\"missing\">Changed since: {}</p>", escaped(&change));
     }
     for author in pending(policy) {

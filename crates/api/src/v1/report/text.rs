@@ -77,7 +77,7 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
         for by in proposals(policy) {
             wrap(&mut out, "  proposed  ", &format!("by {} at {}", signer(by), dated(by)));
         }
-        for change in changes(policy) {
+        for change in changes(section) {
             wrap(&mut out, "  changed   ", &change);
         }
         for author in pending(policy) {

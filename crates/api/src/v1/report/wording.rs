@@ -172,11 +172,15 @@ pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> Option<St
 }
 
 /// What else the event says now than what was approved, field by field.
-pub(super) fn changes(policy: &PolicyReport) -> Vec<String> {
+pub(super) fn changes(Section { policy, compliance }: Section<'_>) -> Vec<String> {
     let view = &policy.policy;
     let Some(approved) = view.approved.first().filter(|_| view.changed) else { return Vec::new() };
     let describe = |(label, old, new)| format!("{label}: {old} was approved, and it is now {new}");
-    differences(&approved.content, &view.content).into_iter().map(describe).collect()
+    let Some(compliance) = compliance else {
+        return differences(&approved.content, &view.content).into_iter().map(describe).collect();
+    };
+    let terms = compliance.changed_terms.iter().cloned();
+    terms.map(|term| describe((term.label, term.before, term.after))).collect()
 }
 
 /// An office, and who of its people.

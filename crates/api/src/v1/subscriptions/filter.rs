@@ -1,14 +1,15 @@
-//! Resolves and checks the names in a subscription's filter.
+//! Resolves and checks the names in a subscription's filter and options.
 
 use std::collections::BTreeSet;
 
 use fasti_core::OfficeId;
 use fasti_core::command::Offices;
 use fasti_core::names::{self, CalendarNames, NameError};
-use fasti_core::outbox::Filter;
+use fasti_core::outbox::{Filter, Target, TargetKind};
+use serde_json::Value;
 
 use super::NO_CHANGES;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 use crate::v1::calendars;
 
@@ -47,6 +48,29 @@ impl FilterNames {
         Filter { types: types.collect(), calendars: calendars.collect(), ..filter }
     }
 
+    /// Replaces a new name in the option `calendar` with its ID. A stored one stays, because a feed's UIDs depend on it.
+    pub(super) fn resolve_option(
+        &self,
+        target: &mut Target,
+        subscription: &str,
+        stored: Option<&Target>,
+    ) -> Result<(), Problem> {
+        let is_stored =
+            stored.is_some_and(|stored| calendar_option(stored) == calendar_option(target));
+        let Some(name) = import_calendar(target, subscription).filter(|_| !is_stored) else {
+            return Ok(());
+        };
+        let found = self.calendars.destination(&name);
+        let found = found.map_err(|error| invalid("options/calendar", error.to_string()))?;
+        if let Some(id) = found.filter(|id| *id != name)
+            && let Ok(Value::Object(mut options)) = serde_json::from_str(&target.options)
+        {
+            options.insert("calendar".into(), id.into());
+            target.options = Value::Object(options).to_string();
+        }
+        Ok(())
+    }
+
     /// Each value of a stored filter that matches nothing, with an explanation.
     pub(crate) fn unmatched(&self, filter: &Filter) -> Vec<(String, String)> {
         let types = filter.types.iter().filter(|name| *name != NO_CHANGES);
@@ -63,7 +87,26 @@ impl FilterNames {
         named.chain(offices).collect()
     }
 
-    pub(super) fn warnings(&self, filter: &Filter) -> Vec<String> {
-        self.unmatched(filter).into_iter().map(|(_, warning)| warning).collect()
+    pub(super) fn warnings(
+        &self,
+        filter: &Filter,
+        target: &Target,
+        subscription: &str,
+    ) -> Vec<String> {
+        let mut calendars = filter.calendars.clone();
+        calendars.extend(import_calendar(target, subscription));
+        let namesakes = calendars.iter().filter_map(|name| self.calendars.namesake_warning(name));
+        self.unmatched(filter).into_iter().map(|(_, warning)| warning).chain(namesakes).collect()
     }
+}
+
+/// The name of the calendar for imported events. For a feed, it defaults to the subscription's name.
+fn import_calendar(target: &Target, subscription: &str) -> Option<String> {
+    let is_feed = target.kind() == Some(TargetKind::Feed);
+    calendar_option(target).or_else(|| is_feed.then(|| subscription.to_owned()))
+}
+
+fn calendar_option(target: &Target) -> Option<String> {
+    let options: Value = serde_json::from_str(&target.options).ok()?;
+    options["calendar"].as_str().map(str::to_owned)
 }

@@ -74,7 +74,9 @@ fn entry(
         .filter(|copy| policy::id_in(&uid, copy.event.object()).is_some());
     let Some(copy) = copy.filter(|_| !calendars.private().contains(&uid)) else { return Ok(None) };
     let (office, today) = (log.origin(), calendars.today());
-    let record = PolicyRecord::of(log, calendars, copy);
+    let mut record = PolicyRecord::of(log, calendars, copy);
+    // Clients' edits are compared with the timeline's text, and a renaming does not update the document.
+    record.scope.shows_stored_names = true;
     // Calendars can show a revoked policy's new proposal, which may have another audience.
     if !record.basis.is_adopted() || !record.timeline().ever_covers(&office) {
         return Ok(None);

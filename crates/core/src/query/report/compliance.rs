@@ -16,8 +16,8 @@ use serde_json::Value;
 
 use super::offices::Offices;
 use crate::model::{
-    Compliance, FlagView, KeyReplacement, OfficeDuties, PeriodView, PolicyRefusal, ReportDetail,
-    SignOffRecord, UncheckedApproval,
+    ChangedTerm, Compliance, FlagView, KeyReplacement, OfficeDuties, PeriodView, PolicyRefusal,
+    ReportDetail, SignOffRecord, UncheckedApproval,
 };
 use crate::query::views::{reasons, terms};
 use crate::state::approvals::What;
@@ -91,7 +91,12 @@ pub(super) fn of(
             ReportDetail::Full => amendments::on(record.content(), day),
             ReportDetail::Overview => original_terms(record.content(), day),
         },
-        fields: if is_full { terms::fields(&terms::payload(record, day)) } else { Vec::new() },
+        fields: if is_full {
+            terms::fields_on(record, day, &terms::payload(record, day))
+        } else {
+            Vec::new()
+        },
+        changed_terms: if is_full { changed_terms(record) } else { Vec::new() },
         timeline: if is_full { terms::timeline(record, &members) } else { Vec::new() },
         version_numbers: if is_full { record.versions().numbers(scope) } else { Vec::new() },
         version_effects: Vec::new(),
@@ -104,6 +109,12 @@ pub(super) fn of(
         reasons: if is_full { reasons::all(record) } else { Vec::new() },
         without_four_eyes: if is_full { without_four_eyes(record) } else { Vec::new() },
     }
+}
+
+fn changed_terms(record: &PolicyRecord<'_>) -> Vec<ChangedTerm> {
+    let view = record.view();
+    let approved = view.approved.first().filter(|_| view.changed);
+    approved.map_or_else(Vec::new, |old| terms::changes(record.scope, &old.content, &view.content))
 }
 
 fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {

@@ -1,5 +1,7 @@
 //! A policy's terms and timeline for one office, and the network's settings for policies.
 
+use std::borrow::Cow;
+
 use fasti_base::actor::Actor;
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
@@ -44,8 +46,8 @@ pub(crate) fn dated(
     let discarded = approval::discarded(&record);
     let base = policy.approved.first().map(|first| &first.content).or(record.adopted.as_ref());
     let base = base.filter(|_| policy.changed || record.is_revoked);
-    let changed_terms = base.map(|base| changes(base, &policy.content)).unwrap_or_default();
-    let proposals = policy.proposed.iter().map(|old| changes(&old.content, &policy.content));
+    let changed_terms = base.map(|base| changes(scope, base, &policy.content)).unwrap_or_default();
+    let proposals = policy.proposed.iter().map(|old| changes(scope, &old.content, &policy.content));
     let changed_since_proposal = proposals.min_by_key(Vec::len).unwrap_or_default();
     let is_edited = policy.changed || !changed_terms.is_empty();
     let adopted = record.adopted.as_ref().filter(|_| policy.approved.is_empty() && is_edited).map(
@@ -83,9 +85,13 @@ pub(crate) fn dated(
     }
 }
 
-fn changes(old: &Object, new: &Object) -> Vec<ChangedTerm> {
-    let all = policy::differences(old, new).into_iter();
-    all.map(|(label, before, after)| ChangedTerm { label, before, after }).collect()
+pub(crate) fn changes(scope: Scope<'_>, old: &Object, new: &Object) -> Vec<ChangedTerm> {
+    let mut all = policy::differences(&scope.displayed(old), &scope.displayed(new));
+    // A change that only stores an office's new name also needs approval.
+    if all.is_empty() {
+        all = policy::differences(old, new);
+    }
+    all.into_iter().map(|(label, before, after)| ChangedTerm { label, before, after }).collect()
 }
 
 pub(crate) fn view(
@@ -102,7 +108,7 @@ pub(crate) fn view(
         time_zone: zone_name(scope),
         standing: record.timeline().standing(office, day),
         disputed: record.reviewed().is_some_and(|view| view.disputed),
-        fields: fields(&payload),
+        fields: fields_on(record, day, &payload),
         notes: Vec::from_iter(deadline_note(record, day)),
         payload,
         timeline: timeline(record, &[*office]),
@@ -140,7 +146,17 @@ pub(crate) fn zone_name(scope: Scope<'_>) -> String {
         .replace("Etc/UTC", "UTC")
 }
 
-pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
+/// A day's [`payload`] as text.
+pub(crate) fn fields_on(record: &PolicyRecord<'_>, day: Date, payload: &Object) -> Vec<FieldView> {
+    match record.scope.displayed(record.content()) {
+        Cow::Borrowed(_) => fields(payload),
+        Cow::Owned(renamed) => {
+            fields(&policy::published(&amendments::on(&renamed, day)).unwrap_or_default())
+        }
+    }
+}
+
+fn fields(payload: &Object) -> Vec<FieldView> {
     let fields =
         payload.iter().filter(|(name, _)| *name != ID.name).map(|(name, value)| FieldView {
             name: name.clone(),
@@ -152,7 +168,8 @@ pub(crate) fn fields(payload: &Object) -> Vec<FieldView> {
 
 /// Each period has the most binding standing among the offices.
 pub(crate) fn timeline(record: &PolicyRecord<'_>, offices: &[OfficeIdentity]) -> Vec<PeriodView> {
-    let mut amendments = amendments::all(record.content()).into_iter().peekable();
+    let content = record.scope.displayed(record.content());
+    let mut amendments = amendments::all(&content).into_iter().peekable();
     let mut wording = text::of(record.content()).unwrap_or_default();
     let view = |Period { from, until, standing }| {
         let begun =

@@ -1,14 +1,16 @@
 //! The read model: events and their indexes, written once per step for readers on other threads.
 //! `rows` has the layout.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::disk::{Pages, Table, key_text};
+use fasti_base::error::Object;
 use fasti_base::ids::OfficeId;
 use fasti_base::person::Tag;
 use fasti_calendar::Span;
 use fasti_events::parsed::Event;
-use fasti_events::place::{CALENDAR_UIDS, Place, is_calendar};
+use fasti_events::place::{CALENDAR_UIDS, Place, REMOVED, is_calendar};
 use fasti_policy::{self as policy, parts};
 use fasti_replication::log::row::Release;
 use jiff::Timestamp;
@@ -41,6 +43,8 @@ pub(crate) struct Projection {
     resent: BTreeSet<String>,
     /// False for a store that release 0.1 wrote last.
     has_effective_rows: bool,
+    /// The result of [`Self::calendars`], so that a batch reads them once.
+    calendars: OnceCell<BTreeMap<String, Object>>,
 }
 
 /// How CalDAV clients identify an event.
@@ -64,6 +68,7 @@ impl Projection {
             vacated,
             resent: BTreeSet::new(),
             has_effective_rows,
+            calendars: OnceCell::new(),
         };
         projection.unverified = projection.unverified_uids().len() as u64;
         projection
@@ -74,6 +79,7 @@ impl Projection {
     }
 
     pub(super) fn pages_mut(&mut self) -> &mut Pages {
+        self.calendars.take();
         &mut self.pages
     }
 
@@ -269,8 +275,24 @@ impl Projection {
         uids
     }
 
+    /// The properties of each calendar that was created or has events, by ID, as of the last step.
+    pub(crate) fn calendars(&self) -> &BTreeMap<String, Object> {
+        let read = |id: String| {
+            let copy = self.working_copy(&format!("{CALENDAR_UIDS}{id}"));
+            let about = copy.map(|copy| copy.event.into_object()).unwrap_or_default();
+            let is_deleted = about.get(REMOVED).is_some_and(|removed| removed == true);
+            (!is_deleted || !self.events_in(&id, 1).is_empty()).then_some((id, about))
+        };
+        self.calendars.get_or_init(|| self.calendar_ids().into_iter().filter_map(read).collect())
+    }
+
+    /// The calendars into which this step's local writes put an event. An ID can repeat.
+    pub(crate) fn destinations(&self) -> impl Iterator<Item = &str> {
+        self.moved().map(|(_, address)| address.place.calendar.as_str())
+    }
+
     /// The IDs of the calendars that have properties or events, as of the last step.
-    pub(crate) fn calendar_ids(&self) -> BTreeSet<String> {
+    fn calendar_ids(&self) -> BTreeSet<String> {
         let (mut ids, mut next) = (BTreeSet::new(), Some(Vec::new()));
         self.each_uid(CALENDAR_UIDS, |uid| {
             ids.extend(uid.strip_prefix(CALENDAR_UIDS).map(str::to_owned));
@@ -338,6 +360,7 @@ impl Projection {
             rows::vacate(&mut self.pages, uid, number_of(uid));
         }
         self.moves.clear();
+        self.calendars.take();
     }
 
     /// Stores or removes an event under a change's number.
@@ -348,6 +371,7 @@ impl Projection {
         versions: Option<(WorkingCopy, Effective)>,
         rsvps: Vec<Rsvp>,
     ) {
+        self.calendars.take();
         let exists = versions.is_some();
         let is_draft = versions.as_ref().map(|(_, effective)| effective.is_draft);
         let existed = rows::show(&mut self.pages, uid, number, versions, rsvps);

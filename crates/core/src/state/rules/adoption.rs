@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::ids::OfficeIdentity;
+use fasti_base::error::Object;
 use fasti_base::person::is_author;
 use fasti_events::event::{self, Flat};
 use fasti_policy::days::{self, Authority};
@@ -33,6 +34,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) is_before_selections: bool,
     /// See [`fasti_policy::timeline::Timeline::has_stay_grace`].
     pub(crate) has_stay_grace: bool,
+    /// Whether text names offices as the policy stores them, as in a bundle of release 0.4 or earlier.
+    pub(crate) shows_stored_names: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +63,18 @@ impl<'a> Scope<'a> {
             with_erased: false,
             is_before_selections: false,
             has_stay_grace: true,
+            shows_stored_names: false,
         }
+    }
+
+    /// A policy with each listed office under its current name, for display. Digests and payloads need the stored content.
+    pub(crate) fn displayed(self, content: &Object) -> Cow<'_, Object> {
+        if self.shows_stored_names {
+            return Cow::Borrowed(content);
+        }
+        policy::display::with_office_names(content, |key| {
+            Some(self.log.current_name(key)).filter(|name| !name.is_empty())
+        })
     }
 
     /// Whether an entry is in the scope and valid.

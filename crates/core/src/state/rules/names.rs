@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::{OfficeId, OfficeIdentity};
-use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED};
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR};
 use fasti_events::privacy::Privacy;
+pub use fasti_policy::display::with_office_names;
 use fasti_policy::{self as policy, POLICIES, PolicyKind};
 use fasti_replication::replica::Replica;
 use serde_json::Value;
@@ -57,6 +58,39 @@ impl CalendarNames {
         only(&self.matching(name, false), "calendar", name, self.choices())
     }
 
+    /// Like [`Self::find`], for a write that may add a calendar. `None` if no calendar has the name, so that it is a new ID.
+    ///
+    /// # Errors
+    /// If the name is ambiguous, or matches only a private calendar, whose new namesake would publish the events.
+    pub fn destination(&self, name: &str) -> Result<Option<&str>, NameError> {
+        match self.find(name) {
+            Ok(id) => Ok(Some(id)),
+            Err(_) if self.held_by(name).is_empty() => Ok(None),
+            Err(error) => Err(NameError { choices: error.choices + "; use the exact ID", ..error }),
+        }
+    }
+
+    /// A warning if the name is one calendar's exact ID and another calendar's title.
+    pub fn namesake_warning(&self, name: &str) -> Option<String> {
+        let folded = fold(name);
+        let others = self.iter().filter(|(id, title, _)| *id != name && fold(title) == folded);
+        let others = Vec::from_iter(others.take(LISTED_MAX).map(|(id, ..)| format!("{id:?}")));
+        (self.0.contains_key(name) && !others.is_empty()).then(|| {
+            format!(
+                "{name:?} selects only the calendar with that ID, but it is also the title of {}; see fasti calendar list",
+                others.join(" and ")
+            )
+        })
+    }
+
+    /// The warning for a write to a named calendar: the ID that is stored in place of the name, or a namesake.
+    pub fn write_warning(&self, name: &str) -> Option<String> {
+        match self.find(name).ok()? {
+            id if id == name => self.namesake_warning(name),
+            id => Some(format!("{name:?} is the calendar {id:?}")),
+        }
+    }
+
     /// The IDs that a legal hold with this name covers.
     pub fn held_by(&self, name: &str) -> Vec<&str> {
         // All offices can read a hold, so a private namesake must not be named by accident.
@@ -72,7 +106,7 @@ impl CalendarNames {
         let name = fold(name);
         self.iter()
             .filter(|(_, _, privacy)| includes_private || *privacy == Privacy::Public)
-            .filter(|(id, title, _)| fold(id) == name || fold(title) == name)
+            .filter(|(id, title, _)| has_name(id, title, &name))
             .map(|(id, ..)| id)
             .collect()
     }
@@ -130,16 +164,48 @@ pub fn office_choices<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> 
 
 /// The calendars that an actor can see.
 pub(crate) fn calendars(log: &Replica, state: &CalendarState, actor: &Actor) -> CalendarNames {
-    let visible = state.projection().calendar_ids().into_iter().filter_map(|id| {
-        let uid = format!("{CALENDAR_UIDS}{id}");
-        meetings::check_visible(log, state, actor, &uid).ok()?;
-        let about = state.projection().working_copy(&uid);
-        let about = about.map(|copy| copy.event.into_object()).unwrap_or_default();
-        let exists = about.get(REMOVED) != Some(&Value::Bool(true))
-            || !state.projection().events_in(&id, 1).is_empty();
-        exists.then_some((id, about))
+    let visible = state.projection().calendars().iter().filter(|(id, _)| {
+        meetings::check_visible(log, state, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
     });
-    CalendarNames::new(visible.collect())
+    CalendarNames::new(visible.map(|(id, about)| (id.clone(), about.clone())).collect())
+}
+
+/// Whether a calendar has this exact ID, including one that the actor cannot see or that this step added.
+pub(crate) fn is_calendar_id(state: &CalendarState, id: &str) -> bool {
+    [DEFAULT_CALENDAR, POLICIES].contains(&id)
+        || state.projection().calendars().contains_key(id)
+        || state.projection().destinations().any(|other| other == id)
+}
+
+/// The ID under which an actor's write stores a calendar's name, and the warning about it.
+pub(crate) fn event_calendar(
+    log: &Replica,
+    state: &CalendarState,
+    actor: &Actor,
+    name: &str,
+) -> Result<(String, Option<String>), CommandError> {
+    let (folded, projection) = (fold(name), state.projection());
+    // A deleted private calendar still keeps the events under its ID private.
+    let is_id =
+        is_calendar_id(state, name) || state.private().contains(&format!("{CALENDAR_UIDS}{name}"));
+    let is_namesake = |(id, about): (&String, &Object)| {
+        id != name && has_name(id, calendar_title(id, about), &folded)
+    };
+    if is_id && !projection.calendars().iter().any(is_namesake) {
+        return Ok((name.to_owned(), None));
+    }
+    let mut names = calendars(log, state, actor);
+    if is_id {
+        return Ok((name.to_owned(), names.namesake_warning(name)));
+    }
+    // An earlier item of a batch may have added the calendar.
+    for id in projection.destinations().filter(|id| !projection.calendars().contains_key(*id)) {
+        if fold(id) == folded {
+            names.0.entry(id.to_owned()).or_default();
+        }
+    }
+    let id = names.destination(name).map_err(|error| invalid(CALENDAR, error.to_string()))?;
+    Ok((id.unwrap_or(name).to_owned(), names.write_warning(name)))
 }
 
 /// Resolves the names in legal holds. A name means the same to every operator, so this sees all private data.
@@ -200,6 +266,10 @@ fn only<'a>(
             Err(NameError { kind, name: name.to_owned(), is_ambiguous: !found.is_empty(), choices })
         }
     }
+}
+
+fn has_name(id: &str, title: &str, folded: &str) -> bool {
+    fold(id) == folded || fold(title) == folded
 }
 
 fn fold(name: &str) -> String {

@@ -7,12 +7,13 @@ use fasti_base::error::{CommandError, Object, Who, only};
 use fasti_base::person::{User, UserRole};
 use fasti_events::meeting::Meeting;
 use fasti_events::parsed::Event;
-use fasti_events::place::{CALENDAR, is_calendar};
+use fasti_events::place::{CALENDAR, is_calendar, is_name};
 use fasti_events::policy_terms::Policy;
 use fasti_policy::{self as policy, POLICIES, parts};
 use fasti_replication::replica::Replica;
+use serde_json::Value;
 
-use super::{meetings, policies};
+use super::{meetings, names, policies};
 use crate::state::CalendarState;
 use crate::state::calendars::people::EventPeople;
 
@@ -57,7 +58,7 @@ pub(crate) fn check_possible_draft(
     }
 }
 
-/// Refuses an edit that makes a staff user's event look like a policy, or like a colleague's meeting.
+/// Refuses a staff user's edit that adds a calendar, or makes their event look like a policy or a colleague's meeting.
 pub(crate) fn check_result(
     log: &Replica,
     calendars: &CalendarState,
@@ -68,6 +69,13 @@ pub(crate) fn check_result(
     let Some(user) = limited_user(log, actor)? else { return Ok(()) };
     if is_official(after) {
         return Err(editors_only(CHANGE_POLICIES));
+    }
+    let calendar = after.get(CALENDAR);
+    if calendar != before.and_then(|event| event.object().get(CALENDAR))
+        && let Some(id) = calendar.and_then(Value::as_str).filter(|id| is_name(id))
+        && !names::is_calendar_id(calendars, id)
+    {
+        return Err(editors_only(&format!("create a calendar, and none is named {id:?}")));
     }
     let (old, new) = (before.map(|event| Meeting::of(event.object())), Meeting::of(after));
     let is_colleague = |address: &str| meetings::is_colleague(calendars, &user, address);

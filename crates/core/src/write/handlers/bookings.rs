@@ -11,7 +11,7 @@ use fasti_policy::{self as policy, parts};
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::events::write;
+use super::events::{resolve_calendar, write};
 use super::reconcile::reconcile;
 use super::{claims, meeting_rooms};
 use crate::model::BookRequest;
@@ -62,6 +62,7 @@ pub(crate) fn book(
         if Schedule::of(&event).is_floating() {
             event.extend(zone);
         }
+        resolve_calendar(tx, &mut event)?;
         write(tx, &uid, Change::Replace(event), &Condition::Always)?;
     } else if tx.event(&uid)?.event.schedule().is_floating() && !zone.is_empty() {
         write(tx, &uid, Change::Patch(zone), &Condition::Always)?;

@@ -4,7 +4,7 @@ use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
 use fasti_events::address;
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
 use fasti_events::meeting::Meeting;
-use fasti_events::place::{CALENDAR_UIDS, Place};
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
 use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::write_back::record_of;
@@ -12,12 +12,13 @@ use fasti_policy::{
     OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes, paths,
 };
 use fasti_replication::log::graph::Index;
+use serde_json::Value;
 
 use super::{carry, claims, publisher, submission};
 use crate::model::command::{Respond, Save};
 use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
-use crate::state::rules::{effective, history, holds, meetings, policies};
+use crate::state::rules::{effective, history, holds, meetings, names, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
 use crate::write::transaction::Transaction;
 
@@ -33,6 +34,20 @@ pub(crate) fn write(
 ) -> Result<Written, CommandError> {
     let interpretation = tx.interpret(uid, change, condition)?;
     apply(tx, uid, interpretation)
+}
+
+/// Resolves the calendar of an event or a patch in advance, for a command whose response is no [`Written`].
+pub(super) fn resolve_calendar(
+    tx: &mut Transaction<'_>,
+    event: &mut Object,
+) -> Result<(), CommandError> {
+    let Some(Value::String(name)) = event.get_mut(CALENDAR) else { return Ok(()) };
+    let (id, warning) = names::event_calendar(tx.log(), tx.calendars(), tx.actor(), name)?;
+    *name = id;
+    if let Some(warning) = warning {
+        tx.warn(warning);
+    }
+    Ok(())
 }
 
 pub(crate) fn publish(

@@ -40,6 +40,7 @@ use crate::model::{
 };
 use crate::query::views;
 use crate::state::calendars::imports::{MARKS, SourceRow};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, Interpretation, booked_room};
 use crate::write::transaction::Transaction;
@@ -321,7 +322,8 @@ fn import_policy(
     let (mut cleared, mut is_new) = (Vec::new(), false);
     let kind = match tx.working_copy(&row.uid).zip(published(&row.uid)) {
         Some((copy, original)) => {
-            let event = copy.object();
+            // Cells have offices' current names.
+            let event = &*Scope::now(tx.log(), tx.calendars()).displayed(copy.object());
             let is_over = has_ended || status == Some(RowStatus::Ended);
             let is_older = is_over && lifecycle::starts_earlier(&cells, event);
             // A policy without a title shows its ID.

@@ -10,7 +10,7 @@ use fasti_replication::statement::Role;
 use crate::model::{KeepEdit, ReleaseHold};
 use crate::state::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX, Rule, SEPARATOR, reasons};
 use crate::state::rules::hold_aliases::{self, Alias};
-use crate::state::rules::names::{HoldNames, calendars};
+use crate::state::rules::names::{CalendarNames, HoldNames, calendars, is_calendar_id};
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
 
@@ -45,7 +45,7 @@ pub(crate) fn release(tx: &mut Transaction<'_>, request: ReleaseHold) -> Result<
     set(tx, KeepEdit { what, months: None, hold: Some(None) }, Some(&reason))
 }
 
-/// A hold applies to everything that its name matches. A period erases data, so it needs an exact ID.
+/// A hold applies to everything that its name matches. A period erases data, so its name must have one meaning.
 /// A release ends the hold with the reason `only`, or else all holds.
 pub(super) fn resolve(
     tx: &Transaction<'_>,
@@ -64,6 +64,9 @@ pub(super) fn resolve(
         );
         return Err(invalid("", problem));
     }
+    // A mistyped name must not list other users' private calendars.
+    let visible = calendars(tx.log(), tx.calendars(), tx.actor());
+    let (name, notice) = calendar_of_edit(tx, &visible, name, months.is_some());
     let names = HoldNames::new(tx.log(), tx.calendars());
     let (mut matched, before) = (names.resolve(&name), stored(tx, &name));
     matched.retain(|id| hold.is_some() || *id == name);
@@ -125,14 +128,13 @@ pub(super) fn resolve(
         matched.is_empty() && hold.is_some_and(|hold| hold.is_some() || before.hold.is_none());
     let misses_period =
         !is_id && months.is_some_and(|months| months.is_some() || before.months.is_none());
-    // A mistyped name must not list other users' private calendars.
-    let choices = calendars(tx.log(), tx.calendars(), tx.actor()).choices();
+    let choices = visible.choices();
     let warning = match name {
         Kept::Calendar(name) if misses_hold => {
             Some(format!("no calendar at this office is named {name:?}; {choices}"))
         }
         Kept::Calendar(name) if misses_period => Some(format!(
-            "a period needs a calendar's exact ID, and no calendar at this office has the ID {name:?}; {choices}"
+            "the period is stored under the ID {name:?}, which no calendar at this office has; {choices}"
         )),
         Kept::Event(name) if misses_hold => Some(format!(
             "no event or policy at this office has the ID {name:?}; see fasti event list and fasti policy list"
@@ -143,8 +145,30 @@ pub(super) fn resolve(
         statements,
         matched,
         released,
-        warnings: several.into_iter().chain(warning).collect(),
+        warnings: [notice, several, warning].into_iter().flatten().collect(),
     })
+}
+
+/// Replaces the title in an edit that sets a period with its ID. Also returns the warning about the name.
+fn calendar_of_edit(
+    tx: &Transaction<'_>,
+    visible: &CalendarNames,
+    name: Kept,
+    sets_period: bool,
+) -> (Kept, Option<String>) {
+    let Kept::Calendar(typed) = &name else { return (name, None) };
+    let Some(id) = visible.find(typed).ok().filter(|id| sets_period && id != typed) else {
+        let warning = visible.namesake_warning(typed);
+        return (name, warning);
+    };
+    // A stored rule may be about another office's private calendar, so its name counts as an ID.
+    let Keep { months, hold, .. } = stored(tx, &name);
+    if months.is_some() || hold.is_some() || is_calendar_id(tx.calendars(), typed) {
+        let warning =
+            format!("this does not change the period of the calendar {id:?}; use that ID");
+        return (name, Some(warning));
+    }
+    (Kept::Calendar(id.to_owned()), visible.write_warning(typed))
 }
 
 /// The aliases that this office should copy. A private ID stays out of the log.

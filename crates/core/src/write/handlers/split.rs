@@ -50,6 +50,7 @@ pub(crate) fn split(
         return Ok(series);
     }
     remove_room_labels(&mut patch);
+    super::events::resolve_calendar(tx, &mut patch)?;
     let fields = event::flatten(&following)?;
     let mut edits = event::merge_patch(&fields, &patch)?;
     let editor = meetings::user(tx.log(), tx.actor());

@@ -24,7 +24,7 @@ use fasti_replication::statement::Statement;
 use self::approvals::{Reopening, Reversal};
 use super::approvals::propose;
 use super::events::write;
-use crate::model::command::{Restore, Undo};
+use crate::model::command::{OtherEditingOffices, Restore, Undo};
 use crate::model::{KeptFieldView, UndoOutcome, UndoneView};
 use crate::state::approvals::{Approval, What};
 use crate::state::calendars::documents::edit_of;
@@ -115,6 +115,31 @@ pub(crate) fn undo(
     let undone = uids.by_ref().filter_map(|uid| undo_event(tx, uid, &selection)).take(BATCH);
     let undone = Vec::from_iter(undone);
     Ok((undone, uids.len() > 0))
+}
+
+/// The names of the other offices that have entries which an undo there would select.
+pub(crate) fn other_offices(log: &Replica, query: &OtherEditingOffices) -> Vec<String> {
+    let OtherEditingOffices { person, since, until } = query;
+    let (graph, own) = (log.graph(), log.roster().keys(&log.origin()));
+    let authors = [vec![person.clone()], Person::token_authors(person)].concat();
+    let is_own = |at: Index| own.contains(&graph.author(at));
+    let is_selected = |at: Index| {
+        (*since..=*until).contains(&graph.node(at).time)
+            && authors.iter().any(|name| is_author(&log.person_of(at).unwrap_or_default(), name))
+            && log.is_accepted(at)
+            && matches!(log.statement(at), Some(Statement::Edit(_) | Statement::Approval(_)))
+    };
+    // An entry of the period arrived after this office's earlier entries.
+    let earliest = since.saturating_sub(CLOCK_SLACK);
+    let recent =
+        (0..graph.len()).rev().take_while(|at| !is_own(*at) || graph.node(*at).time >= earliest);
+    let mut keys = BTreeSet::new();
+    for at in recent.filter(|at| !is_own(*at)) {
+        if !keys.contains(&graph.author(at)) && is_selected(at) {
+            keys.insert(graph.author(at));
+        }
+    }
+    Vec::from_iter(BTreeSet::from_iter(keys.iter().map(|key| log.current_name(key))))
 }
 
 /// The entries to undo.

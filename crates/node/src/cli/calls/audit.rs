@@ -53,7 +53,7 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
         return lines.collect();
     }
     if found.is_empty() {
-        return Ok("no records in that period; use --from to look further back\n".into());
+        return Ok("no records at this office in that period; use --from to look further back. Each office has its own audit log\n".into());
     }
     let rows = found.iter().map(|(at, it)| {
         let outcome = match &it.refused {
@@ -91,7 +91,7 @@ fn authors_of(dir: &Path, person: &str) -> Vec<String> {
     users.sort_by_key(|user| user.name != person);
     let Some((user, others)) = users.split_first() else {
         note(format!(
-            "warning: no user has the name, address or ID {person:?}; see fasti user list, or give a token as token:NAME"
+            "warning: no user at this office has the name, address or ID {person:?}; see fasti user list, or give a token as token:NAME"
         ));
         return vec![person.to_owned()];
     };

@@ -19,14 +19,18 @@ pub(crate) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     Ok(table(["ID", "TITLE", "PRIVACY"], rows.map(|row| row.map(cell)).collect()))
 }
 
-/// Tests an event's `fasti:calendar` against a `--calendar` argument. Warns if that names no calendar.
+/// Tests an event's `fasti:calendar` against a `--calendar` argument. Warns unless that names exactly one calendar.
 pub(crate) fn selector(
     client: &Client,
     name: Option<&str>,
 ) -> anyhow::Result<impl Fn(Option<&Value>) -> bool + use<>> {
     let mut wanted = name.map(str::to_owned);
     if let Some(name) = name {
-        match names(client)?.find(name) {
+        let names = names(client)?;
+        if let Some(text) = names.namesake_warning(name) {
+            warning(&text);
+        }
+        match names.find(name) {
             Ok(id) => wanted = Some(id.to_owned()),
             Err(error) => warning(&error.to_string()),
         }

@@ -13,7 +13,7 @@ pub(crate) fn list(client: &Client, user: Option<&str>, json: bool) -> anyhow::R
         return Ok(pretty(&json!({ "duties": duties })));
     }
     if duties.is_empty() {
-        return Ok("no open duties\n".into());
+        return Ok("no open duties at this office\n".into());
     }
     let has_ended = duties.iter().any(|duty| duty.ended.is_some());
     let hint = if has_ended {

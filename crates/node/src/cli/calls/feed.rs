@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::args::FeedCall;
 use crate::cli::client::Client;
-use crate::cli::print::{cell, clean, fact, plain, pretty, table, time};
+use crate::cli::print::{cell, clean, fact, plain, pretty, table, time, warnings};
 
 pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Result<String> {
     match call {
@@ -13,6 +13,7 @@ pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Resul
             let mut answer = client.post("/v1/feeds", &json!({ "calendar": calendar }))?;
             let url = format!("{}{}", client.address(), plain(&answer["path"]));
             answer["url"] = json!(url);
+            warnings(&answer);
             Ok(if json { pretty(&answer) } else { fact("address", &url, false) })
         }
         FeedCall::Automerge => automerge(client, false, json),
@@ -49,7 +50,7 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok(pretty(&answer));
     }
     if feeds.is_empty() {
-        return Ok("no feeds; create one with fasti feed add CALENDAR\n".into());
+        return Ok("no feeds at this office; create one with fasti feed add CALENDAR\n".into());
     }
     let rows = feeds.iter().map(|feed: &Value| {
         [

@@ -260,7 +260,10 @@ fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     }
     let all: Vec<SubscriptionView> = read(&answer["subscriptions"])?;
     if all.is_empty() {
-        return Ok("no subscriptions; add one with fasti subscription add NAME URL\n".into());
+        return Ok(
+            "no subscriptions at this office; add one with fasti subscription add NAME URL\n"
+                .into(),
+        );
     }
     let row = |(index, it): (usize, &SubscriptionView)| {
         [
@@ -367,7 +370,7 @@ fn deliveries(client: &Client, args: &DeliveriesArgs, json: bool) -> anyhow::Res
     }
     let deliveries: Vec<DeliveryView> = read(&answer["deliveries"])?;
     if deliveries.is_empty() && args.status.is_none() && args.event.is_none() {
-        return Ok("all deliveries are confirmed; list them with --status confirmed\n".into());
+        return Ok("all deliveries are confirmed at this office; list them with --status confirmed, or use --office NAME\n".into());
     }
     let mut out = table(
         ["SYSTEM", "EVENT", "TYPE", "STATUS", "STATE", "ATTEMPTS", "WHEN", ""],

@@ -35,7 +35,8 @@ pub(crate) fn call(client: &Client, call: TokenCall, json: bool) -> anyhow::Resu
 
 fn list(tokens: &[Value]) -> String {
     if tokens.is_empty() {
-        return "no tokens; add one with fasti token add NAME --scope SCOPE\n".into();
+        return "no tokens at this office; add one with fasti token add NAME --scope SCOPE\n"
+            .into();
     }
     let rows = tokens.iter().map(|token| {
         let at = |field: &str| token[field].as_i64().map_or_else(|| "never".into(), time);

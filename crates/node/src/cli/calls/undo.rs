@@ -24,7 +24,12 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
     warnings(&answer);
     let events: Vec<UndoOutcome> = read(&answer["events"])?;
     if events.is_empty() {
-        return Ok("nothing to undo\n".into());
+        let is_elsewhere = args.person.is_some() && answer["other_offices"].is_array();
+        anyhow::ensure!(
+            !is_elsewhere,
+            "nothing was undone, because the edits were made at another office"
+        );
+        return Ok("nothing to undo at this office\n".into());
     }
     let rows = events.iter().flat_map(|UndoOutcome { event, effect }| {
         let mut done: Vec<String> = Vec::new();

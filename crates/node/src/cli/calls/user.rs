@@ -40,7 +40,9 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
             };
             (format!("private events are visible {audience}\n"), body)
         }
-        UserCall::List => list(client, "", "no users; add one with fasti user add NAME")?,
+        UserCall::List => {
+            list(client, "", "no users at this office; add one with fasti user add NAME")?
+        }
         UserCall::Remove { name } => {
             let (answer, _) = client.ask("DELETE", &path(&name), None, None)?;
             (
@@ -65,7 +67,7 @@ fn account(client: &Client, call: AccountCall) -> Output {
                 |field: &str| items(&all["users"]).iter().find(|user| user[field] == name.as_str());
             let mut user = find("id")
                 .or_else(|| find("name"))
-                .context("user not found; see fasti user list")?
+                .context("user not found at this office; see fasti user list")?
                 .clone();
             let mut kept = texts(&user["addresses"]);
             for address in remove.iter().map(|address| in_uri(address)) {
@@ -154,7 +156,7 @@ fn account(client: &Client, call: AccountCall) -> Output {
             )?;
             Ok((revoked(&answer), answer))
         }
-        AccountCall::Removed => list(client, "?removed=true", "no removed users"),
+        AccountCall::Removed => list(client, "?removed=true", "no removed users at this office"),
     }
 }
 

@@ -1,0 +1,71 @@
+//! Replaces the calendar name in an edit with its ID, so that no input creates a twin of a calendar.
+
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_events::event::{Flat, Leaf};
+use fasti_events::place::{CALENDAR, is_name};
+use fasti_replication::replica::Replica;
+
+use super::change::Change;
+use super::target::Resolved;
+use crate::state::CalendarState;
+use crate::state::rules::names;
+
+/// How a change names a calendar.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Naming {
+    /// Its writer reads warnings and errors.
+    Typed,
+    /// It settles a conflict, so it writes even the current value.
+    Chosen,
+    /// It comes from a subscription's settings, and an error would stop the whole sync.
+    Configured,
+    /// The name is an ID, or an import has warned about it once.
+    Other,
+}
+
+impl Naming {
+    pub(super) fn of(change: &Change<'_>) -> Self {
+        match change {
+            Change::Replace(_) | Change::Patch(_) => Self::Typed,
+            Change::Choose { .. } => Self::Chosen,
+            Change::Import { .. } => Self::Configured,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// Returns the warning for the writer. `fields` is the event before the edit.
+pub(super) fn resolve(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+    naming: Naming,
+    fields: &Flat,
+    resolved: &mut Resolved,
+) -> Result<Option<String>, CommandError> {
+    let (edits, after) = match resolved {
+        Resolved::Current(edits) => (edits, None),
+        Resolved::Concurrent { edits, after, .. } => (edits, Some(after)),
+        _ => return Ok(None),
+    };
+    let name = edits.get(CALENDAR).and_then(|leaf| leaf.as_ref()?.as_str());
+    let Some(name) = name.filter(|name| is_name(name)) else { return Ok(None) };
+    let (id, warning) = match names::event_calendar(log, calendars, actor, name) {
+        Ok(found) => found,
+        Err(_) if naming == Naming::Configured => return Ok(None),
+        Err(error) => return Err(error),
+    };
+    if id != name {
+        let is_repeat = fields.get(CALENDAR).and_then(Leaf::as_str) == Some(id.as_str());
+        match after {
+            None if is_repeat && naming != Naming::Chosen => drop(edits.remove(CALENDAR)),
+            None => drop(edits.insert(CALENDAR.into(), Some(Leaf::Text(id)))),
+            Some(after) => {
+                after.insert(CALENDAR.into(), id.as_str().into());
+                edits.insert(CALENDAR.into(), Some(Leaf::Text(id)));
+            }
+        }
+    }
+    Ok(warning.filter(|_| matches!(naming, Naming::Typed | Naming::Chosen)))
+}
