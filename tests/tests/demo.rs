@@ -1,4 +1,5 @@
 //! `fasti demo` tells its story to the end. The browser tests use its controls.
+#![allow(clippy::unwrap_used)]
 
 use fasti_tests::{Cluster, fasti, fasti_with_faults};
 

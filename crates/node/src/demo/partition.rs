@@ -68,8 +68,9 @@ fn resolve(show: &mut Show, cluster: &Cluster, loser: &str) -> anyhow::Result<()
     ensure!(conflicts.len() == 1, "expected one conflict, and found {}", conflicts.len());
     show.fact("conflicts", conflicts.len());
     let path = format!("/v1/conflicts/{}/resolve", text(&conflicts[0], "id"));
-    core.api().send("POST", &path, &json!({ "keep": conflicts[0]["values"][0]["value"] }))?;
+    core.api().send("POST", &path, &json!({ "keep": conflicts[0]["choices"][0]["keep"] }))?;
     cluster.wait_until_equal()?;
+    ensure!(shown(core)?[0] == NEWER_DATE, "the resolution kept the older date");
     show.say(&format!(
         "Every office lists {loser}'s date as a conflict. The core platform keeps {NEWER_DATE}."
     ));

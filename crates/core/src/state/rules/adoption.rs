@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::ids::OfficeIdentity;
 use fasti_base::error::Object;
+use fasti_base::ids::OfficeIdentity;
 use fasti_base::person::is_author;
 use fasti_events::event::{self, Flat};
 use fasti_policy::days::{self, Authority};
