@@ -199,3 +199,16 @@ test('a version keeps its title and author when a conflict is resolved', { tag: 
   await core.go('policies/SPLIT/history');
   await expect(versions).toHaveText(['Version 4', 'Version 3', 'Version 2', 'Version 1']);
 });
+
+test('a policy names a renamed office by its current name', async () => {
+  const { office } = await denver.get('/v1/status');
+  const rename = async (name: string) => expect((await core.api.patch(`/v1/members/${office}`, { data: { name } })).ok()).toBe(true);
+  await publish('RENAMED', { 'fasti:offices': ['Denver'] });
+  await rename('Boulder');
+  await core.logIn();
+  await core.go('policies/RENAMED');
+  await core.button('Change').click();
+  await expect(core.page.getByRole('checkbox', { name: 'Boulder' })).toBeChecked();
+  await expect(core.page.getByText('Denver', { exact: true })).toHaveCount(0);
+  await rename('Denver');
+});

@@ -1,6 +1,6 @@
 // The offices, calendars and rooms that there are: read once for all views.
 
-import type { Me } from './answers';
+import type { Me, Office, OfficeList } from './answers';
 import { palette } from './colours';
 import { reading, type Read } from './read.svelte';
 import { roomLabel } from './rooms';
@@ -18,6 +18,7 @@ class Directory {
   #calendars!: Read<CalendarInfo[]>;
   #rooms!: Read<Resource[]>;
   #me!: Read<Me>;
+  #known!: Read<Office[]>;
   status!: Read<Status>;
 
   /** To be called by the outermost component, before anything is asked of this. */
@@ -26,6 +27,7 @@ class Directory {
     this.#rooms = reading(() => login.isKnown && '/v1/resources', (it: { resources: Resource[] }) => it.resources);
     this.status = reading(() => login.isKnown && '/v1/status', (it: Status) => it, undefined, STATUS_MS);
     this.#me = reading(() => login.isUser && '/v1/me', (me: Me) => me, () => false);
+    this.#known = reading(() => login.isKnown && '/v1/offices', (list: OfficeList) => list.offices, () => false);
   }
 
   me = $derived.by(() => this.#me.value);
@@ -54,6 +56,8 @@ class Directory {
   calendarName = (id: string) => this.calendars.find((it) => it.id === id)?.title ?? (id === POLICIES ? t.policies.title : id);
   #roomNames = $derived.by(() => new Map(this.rooms.map((room) => [room.id, roomLabel(room)])));
   roomName = (id: string) => this.#roomNames.get(id) ?? '';
+  /** The current or former office that has had a key, as of loading the page. */
+  officeWith = (key: string) => this.#known.value?.find(({ keys }) => keys.some((own) => own.key === key));
   officeName = (id: string | undefined) => this.offices.find((it) => it.office === id)?.name ?? '';
 }
 

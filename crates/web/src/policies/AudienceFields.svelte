@@ -4,14 +4,14 @@
   import { directory } from '../lib/directory.svelte';
   import { t } from '../lib/texts';
   import { uniqueBy } from '../lib/unique';
-  import { currentKey, type Office } from './audience';
+  import { currentKey, currentName, type Office } from './audience';
 
   let { offices = $bindable(), legend = t.terms.audience }: { offices: Office[] | null; legend?: string } = $props();
   const id = $props.id();
 
   /** Former members stay in the list, so that they can be unchecked and checked again. */
   const initial = untrack(() => $state.snapshot(offices) ?? []);
-  const choices = $derived([...directory.offices.filter((member) => !initial.some((listed) => currentKey(listed) === member.office)), ...initial].sort((a, b) => a.name.localeCompare(b.name)));
+  const choices = $derived([...directory.offices.filter((member) => !initial.some((listed) => currentKey(listed) === member.office)), ...initial].sort((a, b) => currentName(a).localeCompare(currentName(b))));
   const isChosen = ({ office }: Office) => offices?.some((chosen) => chosen.office === office);
 
   function toggle({ office, name }: Office) {
@@ -31,7 +31,7 @@
       {#each uniqueBy(choices, 'office') as choice, index (choice.office)}
         <label>
           <input type="checkbox" checked={isChosen(choice)} onchange={() => toggle(choice)} {@attach (input) => input.setCustomValidity(index === 0 && offices?.length === 0 ? t.terms.chooseOffice : '')} />
-          {choice.name}
+          {currentName(choice)}
         </label>
       {/each}
     </div>

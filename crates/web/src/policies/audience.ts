@@ -17,9 +17,11 @@ export function audienceOf(content: CalendarEvent): Office[] {
   return Array.isArray(offices) ? offices.filter(isOffice) : [];
 }
 
-/** Policies store an office's first key. After a key change, only the name matches. */
-export const currentKey = ({ office, name }: Office): string =>
-  (directory.offices.find((member) => member.office === office) ?? directory.offices.find((member) => member.name === name))?.office ?? office;
+/** Policies store an office's first key. */
+export const currentKey = ({ office }: Office): string => directory.officeWith(office)?.key ?? office;
+
+/** Policies also store the name that the office had when they were written. */
+export const currentName = (listed: Office): string => directory.officeName(currentKey(listed)) || (directory.officeWith(listed.office)?.name ?? listed.name);
 
 export function appliesTo(content: CalendarEvent, office: string | undefined): boolean {
   const audience = audienceOf(content);

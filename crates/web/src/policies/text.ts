@@ -6,7 +6,7 @@ import { atWall, dayAfter, duration, isDay, readersLocale, wall } from '../lib/t
 import type { CalendarEvent, JsonObject } from '../lib/types';
 import { said } from '../views/said';
 import { amendmentsOf, withFields } from './amendments';
-import { audienceOf, isOffice } from './audience';
+import { audienceOf, currentName, isOffice } from './audience';
 import { datesOf } from './dates';
 import { attachmentOf, describeFile, documentsOf, isStored, type Attachment } from './documents';
 import { describeMeeting, isTime, meetingOf, roomOf } from './meeting';
@@ -84,7 +84,7 @@ function termsOf(content: CalendarEvent): Record<string, Part[]> {
   const { offices, deadlines, implementBy, suspended, documents, replaces, movedMeetings } = content['fasti:policy'] ?? {};
   const terms: Record<string, Part[]> = {};
   const part = (key: string, name: string, value: string | undefined, exact?: string) => (value ? [{ key, name, value, exact }] : []);
-  if (Array.isArray(offices) && offices.every(isOffice)) terms.offices = part('offices', t.terms.audience, listOf(audienceOf(content).map(({ name }) => name).sort()));
+  if (Array.isArray(offices) && offices.every(isOffice)) terms.offices = part('offices', t.terms.audience, listOf(audienceOf(content).map(currentName).sort()));
   if (Array.isArray(documents) && documents.every(isStored)) {
     terms.documents = documents.map(attachmentOf).map((file) => ({ key: `file/${file.title}`, name: t.documents.one, value: describeFile(file), file }));
   }
@@ -105,7 +105,7 @@ function termsOf(content: CalendarEvent): Record<string, Part[]> {
   if (isObject(movedMeetings)) terms.movedMeetings = Object.entries(movedMeetings).flatMap(([day, start]) => partsOfTerm(`${MOVES}/${day}`, start, day));
   if (isDay(implementBy)) terms.implementBy = part('due', t.terms.due, atWall(implementBy, true));
   if (typeof suspended === 'boolean') terms.suspended = part('stay', t.timeline.suspendedAt, suspended ? t.terms.allOffices : '');
-  if (Array.isArray(suspended) && suspended.every(isOffice)) terms.suspended = part('stay', t.timeline.suspendedAt, listOf(suspended.map(({ name }) => name).sort()));
+  if (Array.isArray(suspended) && suspended.every(isOffice)) terms.suspended = part('stay', t.timeline.suspendedAt, listOf(suspended.map(currentName).sort()));
   return terms;
 }
 
