@@ -91,6 +91,8 @@ export interface components {
             calendar: string;
             /** @description The path and query, including the secret: `/feeds/policies.ics?token=...`. */
             path: string;
+            /** @description Says if another calendar has the given ID as its title. Absent otherwise. */
+            warnings?: string[];
         };
         /** @description Credentials for HTTP Basic authentication. */
         AddedPassword: {
@@ -388,7 +390,7 @@ export interface components {
         /** @description An event's bookings after a change. */
         BookingList: {
             bookings: components["schemas"]["Booking"][];
-            /** @description The event's collisions. Absent if there are none. */
+            /** @description The event's collisions, and warnings about its calendar's name. Absent if there are none. */
             warnings?: string[];
             /** @description Whether nothing was changed. Then the IDs of new bookings mean nothing. */
             dry_run?: boolean;
@@ -490,7 +492,7 @@ export interface components {
             new: string;
         };
         /**
-         * @description The choice for a row that an earlier import stored under another ID, such as 4.1 for 4.10.
+         * @description The choice for a row that an earlier import stored under another ID.
          *
          *     - `keep`: Update the stored item, which keeps its ID.
          *     - `new`: Add another item.
@@ -1103,7 +1105,7 @@ export interface components {
          *     - `revise`: Revise rejected work, reinstate retracted or discarded work, or dismiss the duty.
          *     - `sign_off`: Record that this office has implemented a policy.
          *     - `resolve`: Resolve a conflict.
-         *     - `repair`: Fix a failing integration.
+         *     - `repair`: Fix a failing integration, or replace an API token that expires.
          * @enum {string}
          */
         DutyKind: "approve" | "revise" | "sign_off" | "resolve" | "repair";
@@ -1626,7 +1628,7 @@ export interface components {
                     [key: string]: unknown;
                 };
             };
-            /** @description The calendar's ID, or `default` if absent. */
+            /** @description The calendar's ID, or `default` if absent. A write may give its title. */
             "fasti:calendar"?: string;
             /** @description The policy that sets this meeting or deadline. Such events are read-only. */
             "fasti:partOf"?: {
@@ -1692,6 +1694,8 @@ export interface components {
             events: components["schemas"]["EventView"][];
             /** @description The `after` value for the next page. Null on the last page. */
             next: string | null;
+            /** @description Only with `export`: the UIDs of this page's private and confidential events. Absent if there are none. */
+            private?: string[];
         };
         /** @description A JSON Merge Patch (RFC 7396) for an event. Null removes a property. */
         EventPatch: {
@@ -2097,6 +2101,11 @@ export interface components {
             list?: number | null;
             /** @description For a list that was recognized under a new name: its first source, whose rows are the base of each edition. */
             first_source?: string | null;
+            /**
+             * @description The file's other items with this title and start: the first 8 hex digits of the SHA-256 of each UID or ID.
+             *     If present, the node looks for an earlier import of this item under another ID.
+             */
+            namesakes?: string[] | null;
         };
         /** @description A message about a place in a file. */
         ImportMessage: {
@@ -2136,7 +2145,7 @@ export interface components {
             changed: number;
             /**
              * Format: int64
-             * @description Outdated items, and messages that do not apply.
+             * @description Outdated, repeated and expired items, and messages that do not apply.
              */
             skipped: number;
             /**
@@ -2152,6 +2161,8 @@ export interface components {
             changes: components["schemas"]["ImportMessage"][];
             /** @description The items from the same source that the file no longer has. */
             missing: components["schemas"]["ImportMessage"][];
+            /** @description The source's keys of the rows that the file has under other IDs. They are not missing. */
+            former_keys?: string[];
             /**
              * Format: int64
              * @description The number of missing items that were canceled.
@@ -2341,7 +2352,7 @@ export interface components {
         };
         /** @description A change to the retention of a calendar or an event. Absent fields keep their values. */
         KeepBody: {
-            /** @description The calendar's ID or, for a hold, its title. Give either this or `event`. */
+            /** @description The calendar's ID or title. Give either this or `event`. */
             calendar?: string | null;
             /** @description The event's UID, or a policy ID. An event can have a hold, but no period. */
             event?: string | null;
@@ -3505,6 +3516,8 @@ export interface components {
             };
             /** @description The same fields for display, without the ID. */
             fields: components["schemas"]["PolicyField"][];
+            /** @description For a past day, says that the deadlines are today's. Absent if there are none. */
+            notes?: string[];
             /** @description Each day on which the terms or this office's standing change, starting with the first day. */
             timeline: components["schemas"]["Period"][];
         };
@@ -3962,8 +3975,13 @@ export interface components {
             answered: components["schemas"]["SignOffRequest"][];
             /** @description The requests that this office has not answered. */
             open: components["schemas"]["SignOffRequest"][];
-            /** @description Names the version's documents that this office does not have. */
+            /**
+             * @description Names the earlier, missed requests that it answers without naming them, and the version's documents that this office
+             *     does not have.
+             */
             warnings?: string[];
+            /** @description Whether nothing was changed. Then a new sign-off's `entry` is all zeros. */
+            dry_run?: boolean;
         };
         SignOffPolicyBody: {
             /** @description The digest of the version that was implemented. The default is the version in force. */
@@ -4503,6 +4521,8 @@ export interface components {
             omitted_effects?: number;
             /** @description The surprising effects, and the kinds of changes that cannot be undone. Absent if there are none. */
             warnings?: string[];
+            /** @description If there was nothing to undo: the other offices at which the given `person` edited in the period. Absent if there are none. */
+            other_offices?: string[];
         };
         /** @description The result of an undo for one event, with its effect on a policy. */
         Undone: {
@@ -4598,9 +4618,9 @@ export interface components {
             id: string;
             /** @description The requested action. */
             kind: components["schemas"]["DutyKind"];
-            /** @description The policy ID, the conflict ID or the subscription's name. */
+            /** @description The policy ID, the conflict ID, the subscription's name or `token:NAME`. */
             subject: string;
-            /** @description The title of the policy or event, or the subscription's name. */
+            /** @description The title of the policy or event, or the name of the subscription or token. */
             title: string;
             /** @description An explanation in English. */
             summary: string;
