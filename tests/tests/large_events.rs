@@ -141,8 +141,8 @@ fn a_file_import_keeps_an_event_whose_attachments_are_too_large() {
         ("fits", attachment("QUJD", 300_000), "1 new"),
     ] {
         std::fs::write(&file, single(uid, &lines)).unwrap();
-        let output =
-            fasti().output(node.dir(), &["event", "import", file.to_str().unwrap()]).unwrap();
+        let import = ["event", "import", file.to_str().unwrap(), "--changed-ids", "new"];
+        let output = fasti().output(node.dir(), &import).unwrap();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(output.status.success() && text.contains(message), "{text}");
         assert_eq!(node.api().get(&format!("/v1/events/{uid}")).unwrap()["title"], "Budget");

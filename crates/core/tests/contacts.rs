@@ -84,6 +84,19 @@ fn a_relayed_notice_counts_for_the_time_of_its_signature() {
 }
 
 #[test]
+fn a_new_office_does_not_vouch_for_one_that_is_down() {
+    let (mut world, [hub, _, waco]) = hub_and_branches();
+    let waco_left = world.wall();
+    world.cut(hub, waco);
+    world.sleep(HOUR_S);
+    let fargo = world.join(hub, 4, "Fargo");
+    world.link(hub, fargo);
+    world.settle_for(60);
+    let seen = member(&mut world, hub, waco).last_seen;
+    assert_shortly_before(seen, waco_left + 1000);
+}
+
+#[test]
 fn a_returning_start_shows_a_duplicate_node_until_one_of_the_two_stops() {
     let (mut world, [hub, erie, waco]) = hub_and_branches();
     for _ in 0..3 {

@@ -404,7 +404,7 @@ impl Gossip {
             Message::Hello { boot, time, frontier, notices } => {
                 self.note_boot(from, boot);
                 self.contacts.note_boot(from, boot, now.wall);
-                self.note_contacts_through(&from, now);
+                self.note_contacts_through(replica, &from, now);
                 if replica.roster().member(&from).is_some() && self.clocks.heard(from, time) {
                     // Its clock was set, so it has discarded this node's offset.
                     self.hello(replica, vec![from]);
@@ -439,8 +439,8 @@ impl Gossip {
             }
             Message::Notices { unlinked, notices } => {
                 peer.unlinked = Some(unlinked.into_iter().take(MESH_MAX).collect());
-                self.note_contacts_through(&from, now);
                 self.take_notices(replica, now, from, notices);
+                self.note_contacts_through(replica, &from, now);
             }
             Message::Poll(notice) => self.take_poll(replica, now, from, notice),
             Message::Reply { author, notice, .. } if author == self.office => {

@@ -212,3 +212,21 @@ test('a policy names a renamed office by its current name', async () => {
   await expect(core.page.getByText('Denver', { exact: true })).toHaveCount(0);
   await rename('Denver');
 });
+
+test('the audit report keeps a rejection after a later approval, and prints every version', async () => {
+  await publish('AUDIT', {});
+  await update(denver, 'AUDIT', { limit: 1, 'fasti:review': 'proposal' });
+  await policyAt(core, 'AUDIT').toMatchObject({ changed: true });
+  await core.post('/v1/policies/AUDIT/reject', { reason: 'Too low' });
+  await policyAt(denver, 'AUDIT').toMatchObject({ changed: false });
+  await update(denver, 'AUDIT', { limit: 2, 'fasti:review': 'proposal' });
+  await policyAt(core, 'AUDIT').toMatchObject({ changed: true });
+  await core.post('/v1/policies/AUDIT/approve', {});
+  await core.logIn();
+  await core.go('report');
+  const sheet = core.page.getByRole('article', { name: /AUDIT/ });
+  await expect(sheet.locator('.rejection')).toContainText('Too low');
+  await expect(sheet.locator('.evidence')).toHaveCount(1);
+  await core.page.evaluate(() => dispatchEvent(new Event('beforeprint')));
+  await expect(sheet.locator('.evidence')).toHaveCount(2);
+});

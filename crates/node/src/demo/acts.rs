@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use serde_json::{Value, json};
 
-use super::partition::TEXT;
 use super::show::{Show, millis, millis_fact};
 use crate::cluster::{Api, Cluster, Fasti, Node, Stream, wait_for};
 
 pub(crate) const POLICY: &str = "YSP-2024";
 pub(crate) const UID: &str = "policy-YSP-2024";
 pub(crate) const PATH: &str = "/v1/events/policy-YSP-2024";
+const TEXT: &str = "Clubs may apply. Grants cover equipment.";
 const BURST: usize = 300;
 
 pub(crate) fn start(show: &mut Show, fasti: &Fasti, names: &[String]) -> anyhow::Result<Cluster> {

@@ -3,15 +3,13 @@
 use std::time::Instant;
 
 use anyhow::{Context as _, ensure};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::acts::{POLICY, text};
+use super::acts::{PATH, POLICY, text};
 use super::room::reconnect;
 use super::show::{Show, millis, millis_fact};
 use crate::cluster::{Cluster, Node, wait_for};
 
-/// The policy's first text.
-pub(crate) const TEXT: &str = "Clubs may apply. Grants cover equipment.";
 const MERGED: &str = "Clubs and schools may apply. Grants cover equipment and travel.";
 const NEWER_DATE: &str = "2024-05-01";
 
@@ -79,6 +77,6 @@ fn resolve(show: &mut Show, cluster: &Cluster, loser: &str) -> anyhow::Result<()
 
 /// The policy's first day and text at a node.
 fn shown(node: &Node) -> anyhow::Result<[String; 2]> {
-    let event: Value = node.api().get(super::acts::PATH)?;
+    let event = node.api().get(PATH)?;
     Ok([text(&event, "start").chars().take(10).collect(), text(&event, "description")])
 }

@@ -88,6 +88,9 @@ impl Systems {
         let (office, system) = self.0.first_mut().context("no systems")?;
         let office = office.clone();
         show.act(&format!("Stop {office}'s scheduling system, and move the policy to June 1"));
+        // A failing system is retried with its oldest pending delivery.
+        let is_idle = || Ok(node.api().get("/v1/status")?["deliveries"]["pending"] == 0);
+        wait_for("the earlier deliveries", is_idle)?;
         system.stop();
         let payload = json!({ "policy_id": "YSP-2024", "start_date": "2024-06-01" });
         core.api().send(

@@ -41,7 +41,7 @@ pub fn others(replica: &Replica) -> impl Iterator<Item = &OfficeId> {
 
 impl Gossip {
     /// The stored entries that an office is known to hold: its acknowledged heads, its last entry, and their ancestors.
-    fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
+    pub(super) fn known_to(&self, graph: &Graph, office: &OfficeId) -> Clock {
         let said = self.acknowledgment(office).filter(|it| is_whole(graph, office, it));
         let heads = said.into_iter().flat_map(|it| it.heads);
         let mut heads: Vec<Index> = heads.filter_map(|head| graph.index(&head)).collect();

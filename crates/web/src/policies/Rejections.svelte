@@ -1,5 +1,5 @@
 <!-- A policy's rejections, with their reasons. -->
-<script lang="ts">
+<script lang="ts" generics="Listed extends Pick<Rejection, 'by' | 'reason'>">
   import type { Snippet } from 'svelte';
   import type { Rejection } from '../lib/answers';
   import { t } from '../lib/texts';
@@ -8,12 +8,12 @@
   import { signer } from '../views/said';
 
   interface Props {
-    policy: Pick<Policy, 'rejected' | 'state'>;
+    policy: Pick<Policy, 'state'> & { rejected?: Listed[] | undefined };
     isCanceled: boolean;
     /** Whether an adopted version stayed in effect. */
     isChange: boolean;
     /** Shows a rejected change. */
-    details: Snippet<[Rejection]>;
+    details: Snippet<[Listed]>;
   }
   let { policy, isCanceled, isChange, details }: Props = $props();
 </script>

@@ -52,9 +52,11 @@
     `${signer(by)}, ${atMoment(by.time)}${by.impossible ? ` (${t.report.impossible})` : ''}`;
   const holds = (it: PolicyReport) => it.holders.filter((holder) => holder.since !== null);
   const lacks = (it: PolicyReport) => it.holders.filter((holder) => holder.since === null);
+  /** A policy lists only the rejections since its last approval. A refusal without a version is a withdrawal. */
+  const rejectionsOf = (it: PolicyReport) => it.compliance?.refusals?.filter(({ version }) => version !== null) ?? it.rejected ?? [];
 
-  /** Newest first. The report on all policies shows one version of each. */
-  const versionsOf = ({ versions }: PolicyReport) => (policy ? [...versions].reverse() : [versions.find((version) => version.current) ?? versions.at(-1) ?? []].flat());
+  /** Newest first. On the screen, the report on all policies shows one version of each. */
+  const versionsOf = ({ versions }: PolicyReport) => (policy || printing.isActive ? [...versions].reverse() : [versions.find((version) => version.current) ?? versions.at(-1) ?? []].flat());
 
   /** Rows at a time; on paper and in files all of them are wanted. */
   const PAGE = 200;
@@ -142,14 +144,14 @@
         {/if}
       </dl>
       <Reasons reasons={it.compliance?.reasons} />
-      <Rejections policy={it} isCanceled={it.compliance?.standing === 'cancelled'} isChange={!['draft', 'cancelled'].includes(it.compliance?.standing ?? 'draft')}>
+      <Rejections policy={{ state: it.state, rejected: rejectionsOf(it) }} isCanceled={it.compliance?.standing === 'cancelled'} isChange={!['draft', 'cancelled'].includes(it.compliance?.standing ?? 'draft')}>
         {#snippet details({ by })}
           {@const effects = it.compliance?.refusals?.find((refusal) => refusal.by.entry === by.entry)?.effects}
           {#if effects}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences changes={differencesOf(effects, it.policy, '')} /></details>{/if}
         {/snippet}
       </Rejections>
       {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} {hasOneDueDate} report={it} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
-      {#if !policy && it.versions.length > 1}
+      {#if !policy && !printing.isActive && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
       {:else if it.omitted_versions > 0}
         <p class="quiet">{t.evidence.omitted(it.omitted_versions)}</p>

@@ -91,7 +91,9 @@ export function lastReview(history: HistoryEntry[]): { rejection: HistoryEntry; 
   if (!rejection) return undefined;
   // Rejecting a change first reverts it, with an edit of the same moment.
   const refused = history.slice(0, history.indexOf(rejection)).filter((entry) => !isRevert(entry, rejection)).at(-1);
-  return refused && { rejection, entry: refused.entry };
+  // Another office's request is no revision of the refused one.
+  const isRevised = history.slice(history.indexOf(rejection) + 1).some(({ decision, office }) => decision === undefined && office === refused?.office);
+  return refused && isRevised ? { rejection, entry: refused.entry } : undefined;
 }
 
 /** Whether an entry is the edit that a rejection wrote. */
