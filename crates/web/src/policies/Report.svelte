@@ -1,5 +1,6 @@
 <!-- The compliance report: on the screen, on paper, and as files. -->
 <script lang="ts">
+  import type { Rejection } from '../lib/answers';
   import { withQuery } from '../lib/api';
   import Linked from '../lib/Linked.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -53,7 +54,7 @@
   const holds = (it: PolicyReport) => it.holders.filter((holder) => holder.since !== null);
   const lacks = (it: PolicyReport) => it.holders.filter((holder) => holder.since === null);
   /** A policy lists only the rejections since its last approval. A refusal without a version is a withdrawal. */
-  const rejectionsOf = (it: PolicyReport) => it.compliance?.refusals?.filter(({ version }) => version !== null) ?? it.rejected ?? [];
+  const rejectionsOf = (it: PolicyReport): Pick<Rejection, 'by' | 'reason'>[] => it.compliance?.refusals?.filter(({ version }) => version !== null) ?? it.rejected ?? [];
 
   /** Newest first. On the screen, the report on all policies shows one version of each. */
   const versionsOf = ({ versions }: PolicyReport) => (policy || printing.isActive ? [...versions].reverse() : [versions.find((version) => version.current) ?? versions.at(-1) ?? []].flat());

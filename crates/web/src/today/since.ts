@@ -13,6 +13,8 @@ import { signer } from '../views/said';
 
 const SEEN = 'fasti-seen';
 const SHOWN = 12;
+/** The node lists changes only among its latest numbers. Some numbers, such as those of sign-off dates, have no listed change. */
+const LATEST = 200;
 /** Read once: whoever opens one of the list and comes back finds the others still there. */
 let before = localStorage.getItem(SEEN);
 
@@ -53,8 +55,7 @@ async function since(office: string, person: string | null, isRelevant: (uid: st
   const byOthers = changes.filter((it) => it.office !== office || (it.person ?? null) !== person);
   const entries = new Set(byOthers.map((it) => it.entry));
   const uids = [...new Set(byOthers.reverse().flatMap((it) => it.uids))].filter((uid) => !isPart(uid) && isRelevant(uid));
-  // The node returns only its latest changes.
-  const isCut = uids.length > SHOWN || last - Number(before) > changes.length;
+  const isCut = uids.length > SHOWN || last - Number(before) > LATEST;
   const listed = uids.slice(0, SHOWN);
   for (const uid of known.keys()) if (!listed.includes(uid)) known.delete(uid);
   const describe = async (uid: string) => {
