@@ -117,7 +117,7 @@ fn a_private_occurrence_of_a_public_series_stays_at_its_office() {
         assert_eq!(ann.request("GET", &name, &[], "").unwrap().count(WORD), 2);
     }
     let file = cluster.root().join("series.ics");
-    fs::write(&file, marked("file", "PRIVATE")).unwrap();
+    fs::write(&file, marked("file", "PRIVATE").replace("Weekly", "Imported")).unwrap();
     says(denver.dir(), &["event", "import", file.to_str().unwrap()]);
     let mut event = json!({
         "start": "2030-04-01T09:00:00", "recurrenceRules": [{"frequency": "weekly"}],

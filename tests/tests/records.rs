@@ -54,10 +54,12 @@ fn holds_by_title_and_policy_id_protect_their_events() {
         );
     }
 
-    for args in [["keep", "Procurment", "--hold", "case 6"], ["keep", "Procurement", "1y", "--yes"]]
-    {
+    for (args, warning) in [
+        (["keep", "Procurment", "--hold", "case 6"], "\"bids\" (Procurement)"),
+        (["keep", "Procurement", "1y", "--yes"], "\"Procurement\" is the calendar \"bids\""),
+    ] {
         let said = fasti().says(core, &args).unwrap();
-        assert!(said.status == 0 && said.err.contains("\"bids\" (Procurement)"), "{said:?}");
+        assert!(said.status == 0 && said.err.contains(warning), "{said:?}");
     }
     says(core, &["keep", "Procurement", "--release", "--yes"]);
     wait_for("the released event to expire", || Ok(!exists("bids"))).unwrap();

@@ -275,6 +275,7 @@ class PolicyTest(NodeTest):
             deadlines={"Forms due": date(2031, 3, 5)},
             implement_by=date(2031, 3, 15),
         )
+        sign_off = ("Sign-off due: Camps", "2031-03-15T00:00:00", "2031-03-16T00:00:00")
         # In UTC. Daylight saving time starts on March 9.
         self.assertEqual(
             agenda(),
@@ -282,6 +283,7 @@ class PolicyTest(NodeTest):
                 ("Check-in", "2031-03-03T16:00:00", "2031-03-03T17:30:00"),
                 ("Forms due: Camps", "2031-03-05T00:00:00", "2031-03-06T00:00:00"),
                 ("Check-in", "2031-03-10T15:00:00", "2031-03-10T16:30:00"),
+                sign_off,
             ],
         )
         self.engine.publish_event(
@@ -289,7 +291,7 @@ class PolicyTest(NodeTest):
             {"policy_id": "T/1", "fasti:meeting": None},
             deadlines={"Forms due": None},
         )
-        self.assertEqual(agenda(), [])
+        self.assertEqual(agenda(), [sign_off])
         terms = self.engine.effective_version("T/1")["fasti:policy"]
         self.assertEqual([office["name"] for office in terms["offices"]], ["Core"])
         self.assertEqual(terms["implementBy"], "2031-03-15")

@@ -310,7 +310,9 @@ fn the_audit_log_follows_a_user_and_lists_the_private_events_of_a_report() {
         assert_eq!(found(person), [true, true, false], "{person}");
     }
     assert_eq!(found("ann"), [false, false, true]);
-    assert!(audit("ann").err.contains(&id) && audit("anne").err.contains("no user has"));
+    assert!(
+        audit("ann").err.contains(&id) && audit("anne").err.contains("no user at this office has")
+    );
     assert!(run(node, "event erase --person ann.lee --dry-run").contains(" ann.lee,"));
 
     run(node, "report --person ann.lee");

@@ -220,7 +220,13 @@ async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscriptio
     let test_failed = view.state != SystemState::Active && app.handle.read(read).await?;
     let target = Target { url: view.url.clone(), options: view.options.clone() };
     let targets = &app.handle.services().targets;
-    view.problem = view.problem.or_else(|| targets.read_problem(view.id));
+    view.problem = match (view.problem, targets.read_problem(view.id)) {
+        // An earlier test's error must not hide a current one.
+        (Some(tested), Some(read)) if test_failed && tested != read => {
+            Some(format!("{read}; {tested}"))
+        }
+        (problem, read) => problem.or(read),
+    };
     if redact::applies_to(&app.handle.viewer, &view.url) && !ownership::is_own(app, &target) {
         view.url = redact::url(&view.url);
         view.problem = view.problem.as_deref().map(redact::problem);
