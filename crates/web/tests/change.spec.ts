@@ -214,7 +214,7 @@ test('a policy names a renamed office by its current name', async () => {
 });
 
 test('the audit report keeps a rejection after a later approval, and prints every version', async () => {
-  await publish('AUDIT', {});
+  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'AUDIT', title: 'AUDIT', start_date: '2024-04-01' } });
   await update(denver, 'AUDIT', { limit: 1, 'fasti:review': 'proposal' });
   await policyAt(core, 'AUDIT').toMatchObject({ changed: true });
   await core.post('/v1/policies/AUDIT/reject', { reason: 'Too low' });

@@ -93,7 +93,8 @@ def compare(history: History, office: str, calendar: list[Occurrence]) -> Iterat
     own = [item for item in shown if item.uid == f"policy-{history.id}"]
     meetings = [item for item in shown if item.start.hour]
     deadlines = [item for item in shown if item.title.startswith("Due ")]
-    markers = [item for item in shown if item not in own + meetings + deadlines]
+    sign_offs = [item for item in shown if "-sign-off-" in item.uid]
+    markers = [item for item in shown if item not in own + meetings + deadlines + sign_offs]
 
     span = []
     if in_force and not model.is_canceled(today):
@@ -127,4 +128,7 @@ def compare(history: History, office: str, calendar: list[Occurrence]) -> Iterat
     marked = {item.day for item in markers}
     yield "days without their marker", set(), (amended | stayed) - marked
     yield "markers without a change", set(), marked - amended - turns.keys() - {history.start}
-    yield "busy days", [], [item for item in deadlines + markers if not item.is_free]
+    for state, prefix in [("open", "Sign-off due"), ("overdue", "Sign-off overdue")]:
+        titled = [item for item in sign_offs if item.title.startswith(prefix)]
+        yield f"{state} sign-offs", history.duties(office).count(state), len(titled)
+    yield "busy days", [], [item for item in deadlines + markers + sign_offs if not item.is_free]
