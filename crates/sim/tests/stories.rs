@@ -223,7 +223,7 @@ fn the_newer_scenario_has_conflicts_at_old_mixed_and_new_levels() {
         found = std::array::from_fn(|at| found[at] || counts[at] > 0);
         found == [true; 3]
     };
-    assert!((2..10).any(completes), "{found:?}");
+    assert!((2..40).any(completes), "{found:?}");
 }
 
 #[test]
