@@ -11,7 +11,7 @@ use crate::report::Message;
 use crate::summary::Summary;
 
 /// Like [`read`](crate::read), but passes all items with the same [`Item::key`] at once, in the order of the file.
-/// After an earlier import, items with one title and start come together too.
+/// Items with one title and start come together too.
 ///
 /// The file is read twice, so that only items with a repeated key wait in memory.
 ///

@@ -23,8 +23,7 @@ pub(crate) struct Recognition {
     pub(crate) options: Options,
     /// See [`Item::list`].
     list: Option<u32>,
-    /// `None` if there is no earlier import that the file could double.
-    namesakes: Option<Namesakes>,
+    namesakes: Namesakes,
     continues: Option<Continued>,
     sequence: u64,
     warnings: Vec<String>,
@@ -56,14 +55,11 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
     let mut found = Recognition {
         options,
         list: None,
-        namesakes: None,
+        namesakes: Namesakes::default(),
         continues,
         sequence,
         warnings: Vec::new(),
     };
-    if !is_known && others.is_empty() && sample.is_empty() {
-        return Ok(found);
-    }
     let mut survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
     let checked =
         found.check_own(&survey, &sample).and_then(|is_certain| match survey.summary.is_export {
@@ -82,25 +78,24 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         found.warnings.push(format!("no row of {name} is canceled, because this file has another name; to cancel its missing rows, add {flag}"));
     }
     // The lender's choices can change each row's key, title and start.
-    if is_lent && !survey.summary.sheets.is_empty() || !survey.is_readable {
+    if is_lent && (!survey.summary.sheets.is_empty() || !survey.is_readable) {
         survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
     }
-    found.namesakes = Some(survey.namesakes());
+    found.namesakes = survey.namesakes();
     Ok(found)
 }
 
 impl Recognition {
     pub(crate) fn mark(&self, item: &mut Item) {
         item.list = self.list;
-        item.namesakes = self.namesakes.as_ref().and_then(|all| all.of(item, self.options.subject));
+        item.namesakes = self.namesakes.of(item, self.options.subject);
         item.first_source = self.options.remembered.lender.clone().filter(|_| self.list.is_none());
     }
 
     /// Equal for the items that can affect each other: those with one key, and those that may be one stored item.
     pub(crate) fn group(&self, item: &Item) -> String {
         let key = item.key(self.options.subject);
-        let namesakes = self.namesakes.as_ref().and_then(|all| all.group(key));
-        namesakes.map_or_else(|| key.to_owned(), |number| format!("\n{number}"))
+        self.namesakes.group(key).map_or_else(|| key.to_owned(), |number| format!("\n{number}"))
     }
 
     pub(crate) fn complete(self, summary: &mut Summary) {

@@ -24,6 +24,7 @@ pub(crate) struct Survey {
 }
 
 /// The keys of a file's rows that share their title and start with another row.
+#[derive(Default)]
 pub(crate) struct Namesakes {
     groups: BTreeMap<[u32; 2], Vec<u32>>,
     /// For each key, the first one in its group.

@@ -43,9 +43,12 @@ fn no_change_of_uids_doubles_a_list() {
         ("csv old", "ics new"),
         ("csv ", "ics "),
     ];
-    for ((first, next), source) in pairs.into_iter().flat_map(|pair| [(pair, "a"), (pair, "b")]) {
-        let (node, context) = (TestNode::start(), format!("{first}, {next}, {source}"));
-        import(&node, "events?source=a", &edition(first, &ROWS));
+    let sources = [("?source=a", "a"), ("?source=a", "b"), ("", "b")];
+    for ((first, next), (earlier, source)) in
+        pairs.into_iter().flat_map(|pair| sources.map(|names| (pair, names)))
+    {
+        let (node, context) = (TestNode::start(), format!("{first}{earlier}, {next}, {source}"));
+        import(&node, &format!("events{earlier}"), &edition(first, &ROWS));
         let before = [member(&node, "/uid"), member(&node, "/description")];
         let mut rows = ROWS;
         rows.reverse();
@@ -134,5 +137,22 @@ fn a_renumbered_register_doubles_no_policy() {
         );
         assert_eq!((counts(&report), missing(&report)), ([0, 2], json!([])), "{report}");
         assert_eq!(member(&node, "/fasti:policy/payload/fee"), json!([fee.to_string(), "5"]));
+    }
+}
+
+#[test]
+fn many_rows_with_one_start_are_all_recognized() {
+    const COUNT: u64 = 300;
+    for (subject, header) in [("events", "UID,Title,Date\n"), ("policies", "ID,Title,Start\n")] {
+        let node = TestNode::start();
+        let list = |prefix: &str| {
+            let row = |number| format!("{prefix}-{number},Item {number},2090-01-01\n");
+            (header.to_owned() + &String::from_iter((0..COUNT).map(row))).into_bytes()
+        };
+        assert_eq!(counts(&import(&node, subject, &list("A"))), [COUNT, 0], "{subject}");
+        let route = format!("{subject}?source=b");
+        assert_eq!(counts(&import(&node, &route, &list("B"))), [0, 0], "{subject}");
+        let report = import(&node, &format!("{route}&changed_ids=keep"), &list("B"));
+        assert_eq!(counts(&report), [0, COUNT], "{subject}");
     }
 }

@@ -6,6 +6,7 @@
 //! Table::Meta   "import/n" name (12)                -> the first two sources with that name
 //! Table::Meta   "import/r" source (12) row key      -> SourceRow
 //! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
+//! Table::Meta   "import/t" title (12) start (12) row -> the UID in the SourceRow with the key `row`
 //! ```
 
 use std::collections::BTreeMap;
@@ -43,6 +44,14 @@ pub(crate) struct SourceRow {
     pub(crate) is_canceled: bool,
     /// Whether it matched another owner's event or another source's policy, which the source does not own.
     pub(crate) is_foreign: bool,
+}
+
+impl SourceRow {
+    /// The key under which [`ImportIndex::marked`] finds this row.
+    fn marks_key(&self, row_key: &[u8]) -> Option<Vec<u8>> {
+        let [title, start] = MARKS.map(|field| self.baseline.get(&Tag::of(field)));
+        Some(key(b't', *title?, &[&start?.0[..], row_key].concat()))
+    }
 }
 
 impl ImportIndex {
@@ -93,17 +102,49 @@ impl ImportIndex {
             let day = row.amendment.as_deref().unwrap_or_default();
             key(b'e', Tag::of(&row.uid), &[&source.0[..], day.as_bytes()].concat())
         };
+        let row_key = key(b'r', source, name.as_bytes());
+        let by_marks = row.marks_key(&row_key);
         match self.row(source, name) {
-            Some(old) if old == *row => return,
-            Some(old) => self.pages.remove(Table::Meta, &by_event(&old)),
+            // Releases up to 0.4 stored rows without that key.
+            Some(old)
+                if old == *row
+                    && by_marks.iter().all(|key| self.pages.read(Table::Meta, key).is_some()) =>
+            {
+                return;
+            }
+            Some(old) => {
+                self.pages.remove(Table::Meta, &by_event(&old));
+                self.remove_row(&row_key);
+            }
             None => {}
         }
         if let Some(other) = self.pages.read(Table::Meta, &by_event(row)) {
-            self.pages.remove(Table::Meta, &other);
+            self.remove_row(&other);
         }
-        let row_key = key(b'r', source, name.as_bytes());
+        if let Some(key) = by_marks {
+            self.pages.put(Table::Meta, &key, row.uid.clone().into_bytes());
+        }
         self.pages.put_as(Table::Meta, &row_key, row);
         self.pages.put(Table::Meta, &by_event(row), row_key);
+    }
+
+    fn remove_row(&mut self, row_key: &[u8]) {
+        let row: Option<SourceRow> = self.pages.read_as(Table::Meta, row_key);
+        if let Some(key) = row.and_then(|row| row.marks_key(row_key)) {
+            self.pages.remove(Table::Meta, &key);
+        }
+        self.pages.remove(Table::Meta, row_key);
+    }
+
+    /// The UIDs in up to `limit` rows, of any source, that were last imported with this title and start.
+    pub(crate) fn marked(&self, [title, start]: [Tag; 2], limit: usize) -> Vec<String> {
+        let (prefix, mut uids) = (key(b't', title, &start.0), Vec::new());
+        let end = [&prefix[..], &[0xff]].concat();
+        self.pages.each_between(Table::Meta, &prefix, &end, |_, uid| {
+            uids.push(String::from_utf8_lossy(uid).into_owned());
+            uids.len() < limit
+        });
+        uids
     }
 
     /// The sources that have a row about an event.
@@ -132,10 +173,13 @@ impl ImportIndex {
         let (prefix, mut keys) = (key(b'e', Tag::of(uid), &[]), Vec::new());
         let end = [&prefix[..], &[0xff; 13]].concat();
         self.pages.each_between(Table::Meta, &prefix, &end, |key, row_key| {
-            keys.extend([key.to_vec(), row_key.to_vec()]);
+            keys.push([key.to_vec(), row_key.to_vec()]);
             true
         });
-        keys.iter().for_each(|key| self.pages.remove(Table::Meta, key));
+        for [key, row_key] in keys {
+            self.pages.remove(Table::Meta, &key);
+            self.remove_row(&row_key);
+        }
     }
 }
 

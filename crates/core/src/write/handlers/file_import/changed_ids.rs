@@ -1,5 +1,7 @@
 //! Keeps a list from doubling when its rows get new UIDs or IDs.
 
+use std::collections::BTreeSet;
+
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::person::Tag;
 use fasti_calendar::ical::{NO_UID, fingerprint};
@@ -14,8 +16,10 @@ use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::meetings;
 use crate::write::transaction::Transaction;
 
-/// The most events with one start among which a row is looked for.
-const SIMULTANEOUS_MAX: usize = 128;
+/// The most earlier rows with one title and start that a row is compared with.
+const NAMESAKES_MAX: usize = 512;
+/// The most other events with its start. They include moved events, and rows that releases up to 0.4 imported.
+const SIMULTANEOUS_MAX: usize = 32;
 
 const UNDECIDED: &str = "an earlier import stored a row with this title and start under another ID; \
                          choose --changed-ids keep to update that one, or --changed-ids new to add another";
@@ -35,7 +39,8 @@ pub(super) fn of_event(
     calendar: Option<&str>,
 ) -> Result<Option<Former>, CommandError> {
     let key = event.get("uid").and_then(Value::as_str).unwrap_or_default();
-    find(tx, source, key, event, |stored, _| {
+    let start = event.get("start").and_then(Value::as_str).unwrap_or_default();
+    find(tx, source, key, event, start, |stored, _| {
         let [location, description] =
             ["locations", "description"].map(|name| merge::repeats(stored.object(), event, name));
         let lacks_location =
@@ -57,7 +62,7 @@ pub(super) fn of_policy(
     let Some((title, day)) = text(TITLE.name).zip(text(START.name)) else { return Ok(None) };
     let members = [("title", json!(title)), ("start", json!(format!("{day}T00:00:00")))];
     let event = Object::from_iter(members.map(|(name, value)| (name.to_owned(), value)));
-    find(tx, source, id, &event, |stored, is_in_source| {
+    find(tx, source, id, &event, day, |stored, is_in_source| {
         let terms = policy::published(stored.object())?;
         let is_same = cells.iter().all(|(name, cell)| {
             name == ID.name || terms.get(name) == Some(cell) || policy::cells::is_unset(name, cell)
@@ -73,6 +78,7 @@ fn find(
     source: &Source<'_>,
     key: &str,
     event: &Object,
+    start_cell: &str,
     likeness: impl Fn(&Event, bool) -> Option<[bool; 2]>,
 ) -> Result<Option<Former>, CommandError> {
     let choice = source.context.keeps_former_ids;
@@ -111,7 +117,9 @@ fn find(
         let key = own_row.map(|(_, key, _)| key.clone());
         Some((is_chosen, likeness, Former { uid, key }))
     };
-    let uids = tx.calendars().projection().starting_with(&event, SIMULTANEOUS_MAX);
+    let marked = tx.calendars().imports().marked([title, Tag::of(start_cell)], NAMESAKES_MAX);
+    let simultaneous = tx.calendars().projection().starting_with(&event, SIMULTANEOUS_MAX);
+    let uids = BTreeSet::from_iter(marked.into_iter().chain(simultaneous));
     let candidates = uids.into_iter().filter_map(candidate);
     match candidates.max_by_key(|(is_chosen, likeness, _)| (*is_chosen, *likeness)) {
         Some((false, ..)) if choice.is_none() => Err(invalid("ID", UNDECIDED)),
