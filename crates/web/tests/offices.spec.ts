@@ -30,6 +30,9 @@ test('rooms are listed by office, and a free room is one of ours', async () => {
   await denver.post('/v1/bookings', { resource: summit, event: event('Board', 1, '14:00') });
 
   await denver.calendar('Day', dayFromToday(1));
+  // The page learns of the new rooms later than its node. Until then, a room's name is part of the title.
+  await page.getByLabel('Add an event').fill('Visit tomorrow 1pm in Back Bay');
+  await expect(page.getByRole('button', { name: /^Back Bay \(Core\)/ })).toBeVisible();
   for (const [line, room] of [['Chess tomorrow 10am in Hall', hall], ['Planning tomorrow 10am in a free room', summit], ['Visit tomorrow 1pm in Back Bay', backBay]]) {
     await denver.add(line);
     await expect.poll(() => rooms(line.split(' ')[0])).toEqual([room]);
