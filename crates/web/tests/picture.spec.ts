@@ -90,9 +90,12 @@ test('a visitor publishes, disconnects an office, moves a date on both sides, re
   await expect(page).toHaveURL(/network\/policy-DEMO/);
   await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '3 of 4 integrations']);
   await expect.poll(async () => (await seattle.get('/v1/deliveries?status=pending')).deliveries[0]?.attempts).toBeGreaterThan(1);
+  const allWell = page.getByText('no integration is failing');
+  await expect(allWell).toBeHidden({ timeout: 40_000 });
   await look(page, 'network-broken', true);
   await core.button('Repair Seattle’s system').click();
   await expect(page.getByRole('definition')).toHaveText(['5 of 5 offices', '4 of 4 integrations']);
+  await expect(allWell).toBeVisible({ timeout: 40_000 });
 
   const { name, password } = await core.post('/v1/users', { name: 'Dana', role: 'approver' });
   const asDana = { authorization: `Basic ${Buffer.from(`${name}:${password}`).toString('base64')}` };

@@ -89,9 +89,7 @@ impl Demo for Controls {
                 Some(UID.to_owned())
             }
             Action::Break { office } => {
-                let dir = &find(&offices, &office)?.dir;
-                std::fs::rename(dir.join(FOLDER), dir.join(MOVED_FOLDER))
-                    .context("that office has no working system")?;
+                find(&offices, &office)?.break_system()?;
                 Some(publish(&offices)?)
             }
             Action::Repair => {
@@ -124,6 +122,13 @@ impl Office {
 
     fn is_broken(&self) -> bool {
         self.dir.join(MOVED_FOLDER).exists()
+    }
+
+    /// A failed test marks the system as failing at once. Failed deliveries take longer.
+    fn break_system(&self) -> anyhow::Result<()> {
+        std::fs::rename(self.dir.join(FOLDER), self.dir.join(MOVED_FOLDER))
+            .context("that office has no working system")?;
+        self.api.ask("POST", &format!("/v1/subscriptions/{NAME}/test"), &[], "").map(drop)
     }
 
     /// Resuming the subscription ends its wait for the next retry.
