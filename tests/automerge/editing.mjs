@@ -3,7 +3,7 @@
 import { deepStrictEqual, match, ok, rejects, strictEqual } from 'node:assert';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { becomes, control, eventually, main, repository } from './harness.mjs';
@@ -218,4 +218,13 @@ async function readOnly(ohio) {
   await rejects(ohio.terms('B'), /404/);
 }
 
-await main({ replication, recovery, isolation, readOnly });
+async function readme(ohio) {
+  await ohio.create('YSP-2024', {});
+  const [, code] = readFileSync(`${repository}/README.md`, 'utf8').match(/```js\n(.*?)```/s);
+  const { websocket } = ohio.cli('feed', 'automerge', '--edit');
+  writeFileSync('readme.mjs', `const secretUrl = ${JSON.stringify(websocket)};\n${code}`);
+  await import(`${process.cwd()}/readme.mjs`);
+  await becomes(async () => (await ohio.terms('YSP-2024')).start_date, '2024-05-01');
+}
+
+await main({ replication, recovery, isolation, readOnly, readme });

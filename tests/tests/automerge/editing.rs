@@ -94,3 +94,9 @@ fn other_clients_never_see_refused_or_pending_values() {
 fn an_edit_through_a_read_only_url_changes_nothing_and_is_reported() {
     run("editing.mjs", "readOnly", &["Ohio"]);
 }
+
+#[test]
+#[ignore = "needs Node.js and @automerge/automerge-repo"]
+fn the_readmes_javascript_moves_a_date() {
+    run("editing.mjs", "readme", &["Ohio"]);
+}
