@@ -209,7 +209,7 @@ pub enum Call {
     },
     /// List calendars
     ///
-    /// Holds, filters, exports and feeds accept a calendar's ID or title. A retention period needs the ID.
+    /// Other commands accept a calendar's ID or title.
     ///
     ///   fasti calendar list
     #[command(verbatim_doc_comment)]
