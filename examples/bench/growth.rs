@@ -17,7 +17,7 @@ use crate::large::memory;
 use crate::network::{count, percentiles, round, wait_for_count};
 use crate::pages;
 
-const ROOMS: u32 = 50;
+pub(crate) const ROOMS: u32 = 50;
 /// The smaller size. Each booking is a meeting with six attendees.
 const BOOKINGS: u32 = 5_000;
 /// All are approved, and two in five have a pending change.
@@ -257,7 +257,7 @@ fn with_webhooks(
     Ok(figures)
 }
 
-fn in_parallel(
+pub(crate) fn in_parallel(
     numbers: Range<u32>,
     write: impl Fn(u32) -> anyhow::Result<()> + Sync,
 ) -> anyhow::Result<()> {
@@ -272,7 +272,7 @@ fn in_parallel(
 }
 
 /// Four meetings per room and day. One in fifty also starts an endless weekly series without a room.
-fn book(api: &Api, number: u32) -> anyhow::Result<()> {
+pub(crate) fn book(api: &Api, number: u32) -> anyhow::Result<()> {
     let (room, slot) = (number % ROOMS, number / ROOMS);
     let day = date(2030, 1, 1).checked_add(i64::from(slot / 4).days())?;
     let attendee = |seat: u32| {
@@ -298,7 +298,7 @@ fn book(api: &Api, number: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn approve(api: &Api, number: u32) -> anyhow::Result<()> {
+pub(crate) fn approve(api: &Api, number: u32) -> anyhow::Result<()> {
     let id = format!("P{number}");
     let publish = |title: &str| {
         let payload = json!({ "policy_id": id, "start_date": "2031-04-01", "end_date": "2031-04-30", "title": title });

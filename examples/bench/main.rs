@@ -20,7 +20,9 @@ mod floor;
 mod follower;
 mod growth;
 mod in_process;
+mod journal;
 mod large;
+mod lists;
 mod machine;
 mod memory;
 mod nats;
@@ -103,6 +105,8 @@ enum What {
     Wan,
     /// Bytes written to disk for each publication
     Disk,
+    /// Propagate and burst with and without the journal
+    Journal,
     /// A fresh node gets everything
     Join,
     /// A node that was away gets 1,000 changes
@@ -131,6 +135,8 @@ enum What {
     Policies,
     /// The overview of 5,000 policies with 10 amendments each, beside 5,000 without
     Amendments,
+    /// Lists and reports of 2,000 policies and an agenda of 3,000 meetings; with --beside, in alternating requests
+    Lists,
     /// Memory and propagation with 5,000 policies, with and without the Automerge document
     Automerge,
     /// An Automerge client's edit at another office, and memory with 32 editors and 5,000 policies
@@ -166,7 +172,11 @@ fn compare(args: &Args) -> anyhow::Result<Value> {
         Some(program) => Fasti::new(program),
         None => Fasti::myself(AS_NODE)?,
     };
-    let figures = measure(args, &fasti)?;
+    let mut figures = measure(args, &fasti)?;
+    if args.what.is_empty() || args.what.contains(&What::Lists) {
+        let beside = args.beside.as_ref().map(Fasti::new);
+        figures["lists"] = lists::measure(&fasti, beside.as_ref()).context("lists")?;
+    }
     let Some(beside) = &args.beside else { return Ok(figures) };
     eprintln!("{}:", beside.display());
     Ok(json!({ "this": figures, "beside": measure(args, &Fasti::new(beside))? }))
@@ -225,6 +235,11 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Disk) {
         note("disk", traffic::disk(fasti).context("disk")?);
+    }
+    if wants(What::Journal) {
+        let all: anyhow::Result<Vec<Value>> =
+            receivers.iter().map(|n| journal::compare(fasti, *n)).collect();
+        note("journal", json!(all.context("journal")?));
     }
     if wants(What::Join) {
         let all: anyhow::Result<Vec<Value>> =

@@ -26,6 +26,13 @@ pub(crate) fn percentiles(times: &mut [Duration]) -> Value {
     json!({ "p50": at(50), "p99": at(99) })
 }
 
+/// The median and the range of repeated measurements.
+pub(crate) fn spread(mut values: Vec<f64>) -> Value {
+    values.sort_by(f64::total_cmp);
+    let [min, median, max] = [0, values.len() / 2, values.len() - 1].map(|at| round(values[at]));
+    json!({ "median": median, "range": [min, max] })
+}
+
 pub(crate) fn cluster(fasti: &Fasti, receivers: usize) -> anyhow::Result<Cluster> {
     let names: Vec<String> = (0..=receivers).map(|at| format!("Office {at}")).collect();
     let cluster = Cluster::of(fasti, &names.iter().map(String::as_str).collect::<Vec<_>>())?;
@@ -53,8 +60,11 @@ pub(crate) fn arrivals(cluster: &Cluster) -> anyhow::Result<mpsc::Receiver<Insta
 /// One publication at a time; each counts until the last of the other nodes has told a follower
 /// that it is durable there.
 pub(crate) fn propagate(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
-    let cluster = cluster(fasti, receivers)?;
-    let arrivals = arrivals(&cluster)?;
+    propagate_in(&cluster(fasti, receivers)?)
+}
+
+pub(crate) fn propagate_in(cluster: &Cluster) -> anyhow::Result<Value> {
+    let (receivers, arrivals) = (cluster.nodes.len() - 1, arrivals(cluster)?);
     let core = cluster.nodes[0].api();
     let before = used(&cluster.nodes);
     let mut answers = Vec::new();
@@ -130,8 +140,11 @@ pub(crate) fn book(fasti: &Fasti) -> anyhow::Result<Value> {
 
 /// Publications as fast as one publisher can hand them in, each its own signed change.
 pub(crate) fn burst(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
-    let cluster = cluster(fasti, receivers)?;
-    let before = used(&cluster.nodes);
+    burst_in(&cluster(fasti, receivers)?)
+}
+
+pub(crate) fn burst_in(cluster: &Cluster) -> anyhow::Result<Value> {
+    let (receivers, before) = (cluster.nodes.len() - 1, used(&cluster.nodes));
     let start = Instant::now();
     publish_many(cluster.nodes[0].api(), 0..BURST)?;
     let answered = start.elapsed();

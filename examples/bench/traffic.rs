@@ -90,7 +90,7 @@ pub(crate) fn disk(fasti: &Fasti) -> anyhow::Result<Value> {
 }
 
 /// The bytes that a process has caused to be written to storage, in whole pages.
-fn written(node: &Node) -> anyhow::Result<u64> {
+pub(crate) fn written(node: &Node) -> anyhow::Result<u64> {
     let counters =
         std::fs::read_to_string(format!("/proc/{}/io", node.pid().context("not running")?))?;
     let bytes = counters.lines().find_map(|line| line.strip_prefix("write_bytes: "));
