@@ -11,7 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use ureq::Agent;
 
-use crate::network::{Network, Process, TIMEOUT, wait_until};
+use crate::network::{Broadcast, Network, Process, TIMEOUT, wait_until};
 
 pub struct Fasti {
     program: PathBuf,
@@ -38,7 +38,7 @@ impl Fasti {
             root: tempfile::tempdir()?,
         };
         network.call(0, &["init", "--office", "Office 0"])?;
-        network.run_next_node()?;
+        network.nodes.push(network.run(0)?);
         for _ in 0..receivers {
             network.add_receiver()?;
         }
@@ -66,8 +66,7 @@ impl Fasti {
         Ok(String::from_utf8(output.stdout)?.trim().into())
     }
 
-    fn run_next_node(&mut self) -> anyhow::Result<()> {
-        let node = self.nodes.len();
+    fn run(&self, node: usize) -> anyhow::Result<Node> {
         let args = ["run", "--http", "127.0.0.1:0", "--listen", "/ip4/127.0.0.1/tcp/0"];
         let process = Process::spawn(self.command(node, &args).stdout(Stdio::null()))?;
         let path = self.dir(node).join("node.json");
@@ -79,8 +78,7 @@ impl Fasti {
         })?;
         let field = |name: &str| file[name].as_str().context("a Fasti node did not start");
         let authorization = format!("Bearer {}", field("token")?);
-        self.nodes.push(Node { process, url: field("http")?.into(), authorization });
-        Ok(())
+        Ok(Node { process, url: field("http")?.into(), authorization })
     }
 
     fn get(&self, node: usize, path: &str) -> anyhow::Result<ureq::Body> {
@@ -129,9 +127,8 @@ impl Network for Fasti {
             let sender = sender.clone();
             std::thread::spawn(move || {
                 // Receipts are entries too, but name no event.
-                for _ in messages.filter(|entry| !entry["uids"][0].is_null()) {
-                    let _ = sender.send(Instant::now());
-                }
+                let mut changes = messages.filter(|entry| !entry["uids"][0].is_null());
+                changes.try_for_each(|_| sender.send(Instant::now()))
             });
         }
         Ok(arrivals)
@@ -147,11 +144,31 @@ impl Network for Fasti {
         let ticket = self.call(0, &["member", "invite", "--office", &format!("Office {node}")])?;
         self.call(node, &["join", &ticket])?;
         let start = Instant::now();
-        self.run_next_node()?;
+        self.nodes.push(self.run(node)?);
         Ok(start)
     }
 
     fn processes(&self) -> Vec<&Process> {
         self.nodes.iter().map(|node| &node.process).collect()
+    }
+}
+
+impl Broadcast for Fasti {
+    /// A refusal fails `publish`, which ends the run.
+    fn refused(&self) -> usize {
+        0
+    }
+
+    /// The publisher's log is a chain, so every node has the policies of the node that has the fewest.
+    fn policies_everywhere(&self) -> anyhow::Result<usize> {
+        (0..self.nodes.len())
+            .try_fold(usize::MAX, |fewest, node| Ok(fewest.min(self.policies(node)?)))
+    }
+
+    fn restart(&mut self, node: usize) -> anyhow::Result<()> {
+        // The killed process left its address behind.
+        std::fs::remove_file(self.dir(node).join("node.json"))?;
+        self.nodes[node] = self.run(node)?;
+        Ok(())
     }
 }

@@ -1,56 +1,55 @@
-//! Compares Fasti with the plain design: one Automerge document that `samod` syncs. Prints one JSON object; progress goes to
-//! stderr. docs/measured.md describes the method. Needs Linux, for the memory figures.
+//! Compares Fasti with two plain designs: one Automerge document that `samod` syncs, and libp2p's gossipsub. Prints one JSON
+//! object; progress goes to stderr. docs/measured.md describes the method. Needs Linux, for the memory and CPU figures.
 
+mod args;
+mod delivery;
 mod fasti;
+mod gossipsub;
 mod measure;
 mod network;
 mod peer;
 mod plain;
 
-use std::path::PathBuf;
-use std::time::Duration;
+use std::collections::BTreeMap;
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use serde_json::{Map, Value, json};
 
+use crate::args::{Args, Rival};
+use crate::delivery::Outage;
 use crate::fasti::Fasti;
+use crate::gossipsub::{Gossipsub, Limits, Variant};
 use crate::measure::{Outcome, Work};
-use crate::network::Network;
+use crate::network::{Broadcast, Network};
 use crate::plain::Plain;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-const USAGE: &str = "usage: plain FASTI [OPTION N]...
-
-FASTI is the path of an optimized `fasti` binary.
-
-  --rounds N        Rounds of each measurement [default: 3]
-  --receivers N     Receivers of propagate and burst [default: 3 and 10]
-  --publications N  Publications of propagate [default: 300]
-  --changes N       Publications of burst and join [default: 10000]
-  --limit N         Seconds for each measurement [default: 12]";
-
-struct Args {
-    fasti: PathBuf,
-    rounds: usize,
-    receivers: Vec<usize>,
-    work: Work,
-}
-
 type Measurement = fn(&mut dyn Network, &Work) -> anyhow::Result<Outcome>;
 
 fn main() -> anyhow::Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    if let Some((first, rest)) = args.split_first()
-        && first == peer::COMMAND
-    {
-        return peer::run(rest);
+    match args.split_first() {
+        Some((first, rest)) if first == peer::COMMAND => return peer::run(rest),
+        Some((first, rest)) if first == gossipsub::node::COMMAND => {
+            return gossipsub::node::run(rest);
+        }
+        _ => {}
     }
-    let args = parse(&args)?;
+    let args = args::parse(&args)?;
+    let figures = match args.rival {
+        Rival::Samod => against_samod(&args)?,
+        Rival::Gossipsub { limits, missed } => against_gossipsub(&args, limits, missed)?,
+    };
+    println!("{figures:#}");
+    Ok(())
+}
+
+fn against_samod(args: &Args) -> anyhow::Result<Value> {
     let mut figures = Map::new();
     let mut add = |name: String, measurement: Measurement, receivers: usize| {
-        let result = compare(&args, &name, measurement, receivers).with_context(|| name.clone())?;
+        let result = compare(args, &name, measurement, receivers).with_context(|| name.clone())?;
         figures.insert(name, result);
         anyhow::Ok(())
     };
@@ -59,27 +58,59 @@ fn main() -> anyhow::Result<()> {
         add(format!("burst_{receivers}"), measure::burst, receivers)?;
     }
     add("join".into(), measure::join, 0)?;
-    println!("{:#}", Value::Object(figures));
-    Ok(())
+    Ok(figures.into())
 }
 
-fn parse(args: &[String]) -> anyhow::Result<Args> {
-    let (fasti, options) =
-        args.split_first().filter(|(path, _)| !path.starts_with('-')).context(USAGE)?;
-    let work = Work { publications: 300, changes: 10_000, limit: Duration::from_secs(12) };
-    let mut args = Args { fasti: fasti.into(), rounds: 3, receivers: vec![3, 10], work };
-    for option in options.chunks(2) {
-        let value = option.get(1).and_then(|text| text.parse::<usize>().ok());
-        match (option[0].as_str(), value.filter(|value| *value > 0)) {
-            ("--rounds", Some(value)) => args.rounds = value,
-            ("--receivers", Some(value)) => args.receivers = vec![value],
-            ("--publications", Some(value)) => args.work.publications = value,
-            ("--changes", Some(value)) => args.work.changes = value,
-            ("--limit", Some(value)) => args.work.limit = Duration::from_secs(value as u64),
-            _ => bail!("invalid option `{}`\n\n{USAGE}", option.join(" ")),
+/// Runs the three systems in turn. To save time, `propagate` and `burst` share a new network in each round, and the outages, which
+/// mostly wait, run once on the smallest network.
+fn against_gossipsub(args: &Args, limits: Limits, missed: usize) -> anyhow::Result<Value> {
+    let systems = [
+        ("fasti", None),
+        ("gossipsub_transport", Some(Variant::Transport)),
+        ("gossipsub_durable", Some(Variant::Durable)),
+    ];
+    let start = |variant, receivers| -> anyhow::Result<Box<dyn Broadcast>> {
+        let network: Box<dyn Broadcast> = match variant {
+            None => Box::new(Fasti::start(&args.fasti, receivers)?),
+            Some(variant) => Box::new(Gossipsub::start(variant, limits, receivers)?),
+        };
+        delivery::warm_up(&*network)?;
+        Ok(network)
+    };
+    let mut outcomes: BTreeMap<String, BTreeMap<&str, Vec<Outcome>>> = BTreeMap::new();
+    let mut add = |name: &str, receivers: usize, system, outcome: anyhow::Result<Outcome>| {
+        let name = format!("{name}_{}_nodes", receivers + 1);
+        let outcome = outcome.with_context(|| format!("{name}, {system}"))?;
+        eprintln!("{name}, {system}: {}", outcome.to_json());
+        outcomes.entry(name).or_default().entry(system).or_default().push(outcome);
+        anyhow::Ok(())
+    };
+    for &receivers in &args.receivers {
+        for _ in 0..args.rounds {
+            for (system, variant) in systems {
+                let network = &mut *start(variant, receivers)?;
+                add("propagate", receivers, system, delivery::propagate(network, &args.work))?;
+                add("burst", receivers, system, delivery::burst(network, &args.work))?;
+            }
         }
     }
-    Ok(args)
+    let receivers = args.receivers[0];
+    for (name, outage) in [("pause", Outage::Pause), ("restart", Outage::Restart)] {
+        for (system, variant) in systems {
+            let network = &mut *start(variant, receivers)?;
+            add(
+                name,
+                receivers,
+                system,
+                delivery::outage(network, outage, missed, args.work.limit),
+            )?;
+        }
+    }
+    let summaries = outcomes.into_iter().map(|(name, systems)| {
+        let systems = systems.into_iter().map(|(system, rounds)| (system, summarize(&rounds)));
+        (name, systems.collect::<Value>())
+    });
+    Ok(summaries.collect())
 }
 
 /// Runs a measurement on both systems in turn, each time on a new network.

@@ -1,6 +1,7 @@
 //! The work of `propagate`, `burst` and `join` in examples/bench/network.rs, for either system.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -14,6 +15,8 @@ const BACKGROUND_WORK: Duration = Duration::from_secs(1);
 
 pub struct Work {
     pub publications: usize,
+    /// The pause after each publication of `propagate`.
+    pub gap: Duration,
     pub changes: usize,
     pub limit: Duration,
 }
@@ -64,6 +67,7 @@ pub fn propagate(network: &mut dyn Network, work: &Work) -> anyhow::Result<Outco
             }
         }
         times.push((last - start).as_secs_f64() * 1e3);
+        std::thread::sleep(work.gap);
     }
     Ok(finished([("p50_ms", percentile(&mut times, 50)), ("p99_ms", percentile(&mut times, 99))]))
 }
@@ -72,7 +76,7 @@ pub fn propagate(network: &mut dyn Network, work: &Work) -> anyhow::Result<Outco
 pub fn burst(network: &mut dyn Network, work: &Work) -> anyhow::Result<Outcome> {
     let start = Instant::now();
     let deadline = start + work.limit;
-    if !publish_many(network, work.changes, deadline)? {
+    if !publish_many(network, 0..work.changes, deadline)? {
         return over_limit(network, "publishing");
     }
     for node in 0..network.processes().len() {
@@ -92,7 +96,7 @@ pub fn burst(network: &mut dyn Network, work: &Work) -> anyhow::Result<Outcome> 
 /// A new node fetches everything from the only other one. The limit includes publishing, but the reported time does not.
 pub fn join(network: &mut dyn Network, work: &Work) -> anyhow::Result<Outcome> {
     let deadline = Instant::now() + work.limit;
-    if !publish_many(network, work.changes, deadline)? {
+    if !publish_many(network, 0..work.changes, deadline)? {
         return over_limit(network, "publishing");
     }
     let start = network.add_receiver()?;
@@ -110,33 +114,34 @@ pub fn percentile(values: &mut [f64], percent: usize) -> f64 {
 }
 
 /// Returns whether all batches were submitted before the deadline.
-fn publish_many(
+pub fn publish_many(
     network: &mut dyn Network,
-    count: usize,
+    numbers: Range<usize>,
     deadline: Instant,
 ) -> anyhow::Result<bool> {
-    for first in (0..count).step_by(BATCH) {
+    for first in numbers.clone().step_by(BATCH) {
         if Instant::now() >= deadline {
             return Ok(false);
         }
-        network.publish(&(first..count.min(first + BATCH)).map(policy).collect())?;
+        network.publish(&(first..numbers.end.min(first + BATCH)).map(policy).collect())?;
     }
     Ok(true)
 }
 
 /// The same publication as in examples/bench/network.rs.
-fn policy(number: usize) -> Value {
+pub fn policy(number: usize) -> Value {
     json!({"type": "policy_start", "payload": {
         "policy_id": format!("YSP-{number}"), "start_date": "2024-04-01", "end_date": "2024-12-31",
         "title": format!("Youth Sports Funding {number}"), "region": "west", "budget_eur": 250_000 + number
     }})
 }
 
-fn finished(figures: [(&'static str, f64); 2]) -> Outcome {
-    Outcome::Finished(figures.map(|(name, value)| (name, (value * 1e3).round() / 1e3)).into())
+pub fn finished(figures: impl IntoIterator<Item = (&'static str, f64)>) -> Outcome {
+    let rounded = figures.into_iter().map(|(name, value)| (name, (value * 1e3).round() / 1e3));
+    Outcome::Finished(rounded.collect())
 }
 
-fn over_limit(network: &dyn Network, phase: &'static str) -> anyhow::Result<Outcome> {
+pub fn over_limit(network: &dyn Network, phase: &'static str) -> anyhow::Result<Outcome> {
     let mut policies = usize::MAX;
     for node in 0..network.processes().len() {
         policies = policies.min(network.policies(node)?);

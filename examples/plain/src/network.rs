@@ -1,10 +1,13 @@
-//! The operations that the measurements need from either system.
+//! The operations that the measurements need from each system.
 
-use std::process::{Child, Command};
+use std::io::{BufRead as _, BufReader};
+use std::process::{Child, ChildStdout, Command};
 use std::sync::mpsc::Receiver;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use rustix::process::{Pid, Signal};
 use serde_json::Value;
 
 /// A node that takes longer than this to start or to answer a request is broken, which ends the run.
@@ -28,6 +31,18 @@ pub trait Network {
     fn processes(&self) -> Vec<&Process>;
 }
 
+/// A network in which lost messages can be counted.
+pub trait Broadcast: Network {
+    /// The number of publications that node 0 had to retry, because its transport refused them.
+    fn refused(&self) -> usize;
+
+    /// The number of policies that every node shows.
+    fn policies_everywhere(&self) -> anyhow::Result<usize>;
+
+    /// Replaces the process of a receiver that was killed before the first publication.
+    fn restart(&mut self, node: usize) -> anyhow::Result<()>;
+}
+
 /// A child process that is killed when it is dropped.
 pub struct Process(pub Child);
 
@@ -42,6 +57,19 @@ impl Process {
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
         let kib: f64 = peak.context("a node has exited")?.trim_end_matches("kB").trim().parse()?;
         Ok(kib * 1024.0 / 1e6)
+    }
+
+    /// User and system time of all threads, including those that have ended.
+    pub fn cpu_seconds(&self) -> anyhow::Result<f64> {
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.0.id()))?;
+        // The name is field 2 and may contain spaces. `utime` and `stime` are fields 14 and 15.
+        let (_, fields) = stat.rsplit_once(')').context("a process has no name")?;
+        let ticks = fields.split_whitespace().skip(11).take(2).map(str::parse::<f64>);
+        Ok(ticks.sum::<Result<f64, _>>()? / rustix::param::clock_ticks_per_second() as f64)
+    }
+
+    pub fn signal(&self, signal: Signal) -> anyhow::Result<()> {
+        Ok(rustix::process::kill_process(Pid::from_child(&self.0), signal)?)
     }
 }
 
@@ -64,4 +92,12 @@ pub fn wait_until(
         std::thread::sleep(Duration::from_millis(2));
     }
     Ok(false)
+}
+
+pub fn lines(output: ChildStdout) -> impl Iterator<Item = String> {
+    BufReader::new(output).lines().map_while(Result::ok)
+}
+
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

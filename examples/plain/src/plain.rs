@@ -1,17 +1,17 @@
 //! A network of samod peers, driven through their standard input and output. Each receiver connects only to the publisher, as to
 //! a sync server.
 
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::Write as _;
 use std::process::{ChildStdout, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, Sender};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use anyhow::{Context as _, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::network::{Network, Process, TIMEOUT, wait_until};
+use crate::network::{Network, Process, TIMEOUT, lines, lock, wait_until};
 use crate::peer;
 
 pub struct Plain {
@@ -109,12 +109,4 @@ fn spawn(root: &TempDir, node: usize, invitation: &str) -> anyhow::Result<(Proce
     let mut process = Process::spawn(&mut command)?;
     let output = process.0.stdout.take().context("a peer has no output")?;
     Ok((process, output))
-}
-
-fn lines(output: ChildStdout) -> impl Iterator<Item = String> {
-    BufReader::new(output).lines().map_while(Result::ok)
-}
-
-fn lock(progress: &Mutex<Progress>) -> MutexGuard<'_, Progress> {
-    progress.lock().unwrap_or_else(PoisonError::into_inner)
 }
