@@ -107,10 +107,19 @@ impl Serialize for SortedObject<'_> {
 
 /// Whether a string is a valid path: within the limits, without empty keys or control characters.
 pub fn is_path(path: &str) -> bool {
-    let is_plain = path.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-    (1..=PATH_BYTES_MAX).contains(&path.len())
-        && path.bytes().filter(|byte| *byte == b'/').count() < DEPTH_MAX
-        && !(path.starts_with('/') || path.ends_with('/') || path.contains("//"))
+    // One pass, because every path of every flattened event is checked.
+    let (mut keys, mut previous, mut is_plain) = (1, b'/', true);
+    for byte in path.bytes() {
+        if byte == b'/' && previous == b'/' {
+            return false;
+        }
+        keys += usize::from(byte == b'/');
+        is_plain &= (b' '..=b'~').contains(&byte);
+        previous = byte;
+    }
+    previous != b'/'
+        && path.len() <= PATH_BYTES_MAX
+        && keys <= DEPTH_MAX
         && (is_plain || !path.chars().any(char::is_control))
 }
 

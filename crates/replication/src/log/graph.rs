@@ -10,6 +10,7 @@
 
 pub mod bodies;
 mod branch;
+mod cache;
 #[cfg(any(test, feature = "testing"))]
 pub mod generated;
 #[cfg(test)]
@@ -29,6 +30,7 @@ pub use crate::log::block::{Clock, Index, Node};
 use crate::log::graph::bodies::Said;
 pub use crate::log::graph::branch::Branch;
 use crate::log::graph::branch::{CHAIN, Dates};
+use crate::log::graph::cache::Cache;
 use crate::log::hashes::Hashes;
 use crate::log::row::{Header, Verdict};
 
@@ -65,32 +67,6 @@ pub(super) struct Stored {
 
 pub(crate) const GRAPH: &str = "graph";
 
-/// A block cache with two generations. A hit moves a block to the recent one.
-#[derive(Clone, Debug, Default)]
-struct Cache {
-    recent: BTreeMap<u32, Arc<Block>>,
-    before: BTreeMap<u32, Arc<Block>>,
-}
-
-impl Cache {
-    fn get(&mut self, number: u32, room: usize) -> Option<Arc<Block>> {
-        if let Some(block) = self.recent.get(&number) {
-            return Some(Arc::clone(block));
-        }
-        let block = self.before.remove(&number)?;
-        self.put(number, Arc::clone(&block), room);
-        Some(block)
-    }
-
-    fn put(&mut self, number: u32, block: Arc<Block>, room: usize) {
-        if self.recent.len() >= room {
-            self.before = std::mem::take(&mut self.recent);
-        }
-        self.before.remove(&number);
-        self.recent.insert(number, block);
-    }
-}
-
 /// A graph's in-memory hash index. With it, opening a later snapshot need not read the recent entries.
 #[derive(Clone, Debug)]
 pub struct RecentHashes {
@@ -113,9 +89,9 @@ pub struct Graph {
     length: Index,
     /// The block of the last entry.
     last: Arc<Block>,
-    cache: RefCell<Cache>,
-    /// The number of blocks in each generation of the cache.
-    room: usize,
+    cache: RefCell<Cache<u32, Arc<Block>>>,
+    /// Full rows of [`Table::Chains`], which never change, by branch and number.
+    chains: RefCell<Cache<[u32; 2], Arc<[Index]>>>,
     hashes: Hashes,
     branches: Vec<Branch>,
     logs: BTreeMap<LogId, Log>,
@@ -134,8 +110,8 @@ pub struct Graph {
     grown: BTreeSet<u32>,
     /// The branches whose last entry before the last block is unsigned: see `bodies`.
     open: BTreeSet<u32>,
-    /// The most recently read block of bodies, with its number.
-    bodies: RefCell<(u32, Arc<[Said]>)>,
+    /// The most recently read blocks of bodies.
+    bodies: RefCell<Cache<u32, Arc<[Said]>>>,
 }
 
 impl Default for Graph {
@@ -155,8 +131,8 @@ impl Graph {
             pages: Pages::new(disk),
             length: 0,
             last: Arc::default(),
-            cache: RefCell::default(),
-            room: (room / BLOCK as usize / 2).max(2),
+            cache: Cache::new((room / BLOCK as usize / 2).max(2)).into(),
+            chains: Cache::new(branch::CACHED_CHAINS).into(),
             hashes: Hashes::new(room, 0, 0),
             branches: Vec::new(),
             logs: BTreeMap::new(),
@@ -168,7 +144,7 @@ impl Graph {
             digest: Cell::new(None),
             grown: BTreeSet::new(),
             open: BTreeSet::new(),
-            bodies: RefCell::default(),
+            bodies: Cache::new(bodies::CACHED_BLOCKS).into(),
         }
     }
 
@@ -278,7 +254,7 @@ impl Graph {
         if number == self.last_block() {
             return Arc::clone(&self.last);
         }
-        if let Some(block) = self.cache.borrow_mut().get(number, self.room) {
+        if let Some(block) = self.cache.borrow_mut().get(number) {
             return block;
         }
         let block = self.read(number).unwrap_or_else(|_| {
@@ -286,7 +262,7 @@ impl Graph {
             self.pages.noted::<()>(Err(DiskError::damaged(Table::Entries)));
             Arc::new(Block::unreadable(number * BLOCK))
         });
-        self.cache.borrow_mut().put(number, Arc::clone(&block), self.room);
+        self.cache.borrow_mut().put(number, Arc::clone(&block));
         block
     }
 
@@ -302,7 +278,7 @@ impl Graph {
         let number = self.last_block();
         let full = std::mem::replace(&mut self.last, Arc::new(Block::new(self.length)));
         self.pages.put(Table::Entries, &block_key(number), full.encode());
-        self.cache.borrow_mut().put(number, full, self.room);
+        self.cache.borrow_mut().put(number, full);
         self.bind(number);
     }
 
@@ -540,7 +516,7 @@ impl Graph {
             let mut block = self.block(number);
             Arc::make_mut(&mut block).set_verdict(index, verdict);
             self.pages.put(Table::Entries, &block_key(number), block.encode());
-            self.cache.borrow_mut().put(number, block, self.room);
+            self.cache.borrow_mut().put(number, block);
         }
         match before {
             Verdict::Deferred => drop(self.deferred.remove(&index)),

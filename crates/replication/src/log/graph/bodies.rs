@@ -20,6 +20,12 @@ const STRETCH_BYTES_MAX: usize = 64 * 1024;
 /// The largest row of bodies that fits into a backup.
 const ROW_BYTES_MAX: usize = 1024 * 1024;
 
+/// The blocks in each generation of their cache. One event's entries are usually in a few of them.
+pub(super) const CACHED_BLOCKS: usize = 4;
+
+/// The cache holds at most one row that is larger.
+const CACHED_ROW_BYTES_MAX: usize = 64 * 1024;
+
 /// A key in [`Table::Meta`]: how often a stored body was erased or filled in. Absent means zero.
 pub(in crate::log) const REPLACED: &[u8] = b"replaced bodies";
 
@@ -106,15 +112,20 @@ impl Graph {
 
     /// An entry's signature, subject and body.
     pub fn said(&self, at: Index) -> Option<Said> {
+        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
+        let cache = &mut *self.bodies.borrow_mut();
+        if let Some(bodies) = cache.get(number) {
+            return bodies.get(place).cloned();
+        }
         if let Some(said) = self.pages.read_as(Table::Young, &at.to_be_bytes()) {
             return Some(said);
         }
-        let (number, place) = (at / BLOCK, (at % BLOCK) as usize);
-        let (known, bodies) = &mut *self.bodies.borrow_mut();
-        if bodies.is_empty() || *known != number {
-            let row = self.pages.read(Table::Bodies, &number.to_be_bytes())?;
-            (*known, *bodies) = (number, self.pages.sound(Table::Bodies, decode(&row))?);
+        let row = self.pages.read(Table::Bodies, &number.to_be_bytes())?;
+        let bodies = self.pages.sound(Table::Bodies, decode(&row))?;
+        if row.len() > CACHED_ROW_BYTES_MAX {
+            cache.clear();
         }
+        cache.put(number, Arc::clone(&bodies));
         bodies.get(place).cloned()
     }
 
@@ -143,7 +154,7 @@ impl Graph {
         let mut all = all.to_vec();
         change(&mut all[place].body);
         self.pages.put(Table::Bodies, &number.to_be_bytes(), encode(&all));
-        *self.bodies.borrow_mut() = Default::default();
+        self.bodies.get_mut().clear();
     }
 
     /// Combines a full block's bodies into one row, unless the row would be too large.

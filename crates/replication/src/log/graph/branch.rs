@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
+use std::sync::Arc;
 
 use fasti_base::disk::Table;
 use fasti_base::ids::{EntryHash, LogId};
@@ -13,6 +14,9 @@ use crate::log::graph::{Graph, Line};
 
 /// The number of entries in a row of [`Table::Chains`].
 pub(super) const CHAIN: u32 = if cfg!(test) { 4 } else { 64 };
+
+/// The rows in each generation of their cache. Binary searches of a branch read the same ones again.
+pub(super) const CACHED_CHAINS: usize = 64;
 
 /// A linear chain of entries within one log. It is also a row in [`Table::Branches`], keyed by its number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -76,8 +80,20 @@ impl Graph {
         let Branch { count, latest, .. } = &self.branches[branch as usize];
         match nth.checked_sub(count - latest.len() as u32) {
             Some(place) => latest.get(place as usize).copied(),
-            None => self.chain(branch, nth / CHAIN).get((nth % CHAIN) as usize).copied(),
+            None => self.full_chain(branch, nth / CHAIN).get((nth % CHAIN) as usize).copied(),
         }
+    }
+
+    fn full_chain(&self, branch: u32, number: u32) -> Arc<[Index]> {
+        let cache = &mut *self.chains.borrow_mut();
+        cache.get([branch, number]).unwrap_or_else(|| {
+            let entries = Arc::<[Index]>::from(self.chain(branch, number));
+            // A failed read gives fewer.
+            if entries.len() == CHAIN as usize {
+                cache.put([branch, number], Arc::clone(&entries));
+            }
+            entries
+        })
     }
 
     /// The entries in one row of a branch.
