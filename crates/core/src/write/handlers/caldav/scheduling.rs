@@ -79,11 +79,17 @@ impl Upload<'_> {
                         let value = resources.get(&address).and_then(|line| line.param(name));
                         set(line, name, value.unwrap_or_default());
                     }
-                } else if has_responded(&address) && line.param(STATUS).is_none() {
-                    // A response replaces the line, and the invitation needs no status after that.
-                } else if !user.has_address(&address) && is_organizer && is_left_to_server(line) {
+                    continue;
+                }
+                // A response replaces the line, and the invitation needs no status after that.
+                if has_responded(&address) && line.param(STATUS).is_none()
+                    || !is_left_to_server(line)
+                {
+                    continue;
+                }
+                if is_organizer && !user.has_address(&address) {
                     set(line, STATUS, self.delivery_status(&address, &users, is_public));
-                } else if is_unassigned && self.is_outsider(&address) && is_left_to_server(line) {
+                } else if is_unassigned && self.is_outsider(&address) {
                     set(line, STATUS, NO_AUTHORITY);
                 }
             }
