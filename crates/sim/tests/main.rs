@@ -6,3 +6,7 @@ mod mutations;
 mod seeds;
 mod settling;
 mod stories;
+
+/// The node's allocator. With the C library's, the histories spend over a tenth of their time allocating.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
