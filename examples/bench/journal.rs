@@ -10,6 +10,9 @@ use crate::network::{self, PUBLISHES};
 use crate::traffic::written;
 
 const ROUNDS: usize = 5;
+/// A round ends when no node has written for this long.
+const QUIET: Duration = Duration::from_secs(2);
+const QUIET_CHECKS_MAX: usize = 10;
 
 const FIGURES: [&str; 5] = ["p50_ms", "p99_ms", "cpu_ms", "written_kb", "burst_per_second"];
 
@@ -35,9 +38,15 @@ fn measure(fasti: &Fasti, receivers: usize, has_journal: bool) -> anyhow::Result
     let bytes = || cluster.nodes.iter().map(written).sum::<anyhow::Result<u64>>();
     let before = bytes()?;
     let single = network::propagate_in(&cluster)?;
-    // Receipts follow their publications.
-    std::thread::sleep(Duration::from_secs(1));
-    let written = (bytes()? - before) as f64;
+    // Receipts follow their publications, later in a larger network.
+    let mut after = bytes()?;
+    for _ in 0..QUIET_CHECKS_MAX {
+        std::thread::sleep(QUIET);
+        if std::mem::replace(&mut after, bytes()?) == after {
+            break;
+        }
+    }
+    let written = (after - before) as f64;
     for node in &cluster.nodes {
         let is_on = node.dir().join("fasti.journal").is_file();
         ensure!(is_on == has_journal, "the journal could not be switched");
