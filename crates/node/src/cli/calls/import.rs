@@ -25,6 +25,8 @@ const FILE_BYTES_MAX: u64 = 256 << 20;
 /// The items in one request.
 const BATCH: usize = 200;
 
+const OLDER_NODE: &str = "the node runs an older release, which adds a row again if its UID or ID has changed; upgrade the node";
+
 /// One import.
 struct Job<'a> {
     file: &'a Path,
@@ -286,10 +288,26 @@ impl Job<'_> {
             return Ok(());
         }
         let (client, progress) = (client()?, Progress::start());
+        // Release 0.4 refuses the field `namesakes`.
+        let level = client.get("/v1/status")?["level"]["supported"].as_u64();
+        let is_older_node = level.is_none_or(|level| level < 4);
+        if is_older_node {
+            let reason = OLDER_NODE.into();
+            report.warnings.push(Message {
+                source: None,
+                line: 0,
+                item: None,
+                reason,
+                is_error: false,
+            });
+        }
         while groups.peek().is_some() {
             let mut batch = Vec::new();
             while let Some(group) = groups.next_if(|_| batch.len() < BATCH) {
                 batch.extend(group);
+            }
+            if is_older_node {
+                batch.iter_mut().for_each(|item| item.namesakes = None);
             }
             self.send(&client, &batch, report).map_err(|(line, error)| {
                 let (name, count) = (self.file.display(), self.counted(report.created + report.updated));
