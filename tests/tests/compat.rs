@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod deliveries;
+mod imports;
 mod interface;
 pub(crate) mod policies;
 mod release;

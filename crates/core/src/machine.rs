@@ -339,6 +339,10 @@ impl Core {
                 .is_pending()
                 .then(|| (Instant::default(), "merge events anew")),
             self.calendars.people().backfill().map(|_| (Instant::default(), "index older events")),
+            self.calendars
+                .imports()
+                .is_indexing()
+                .then(|| (Instant::default(), "index older imports")),
             self.has_unprojected().then(|| (Instant::default(), "project salvaged private events")),
             self.upkeep.next_due(&self.calendars, is_active, may_write),
         ];

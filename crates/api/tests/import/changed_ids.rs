@@ -156,3 +156,35 @@ fn many_rows_with_one_start_are_all_recognized() {
         assert_eq!(counts(&report), [0, COUNT], "{subject}");
     }
 }
+
+#[test]
+fn private_recurring_and_edited_events_are_recognized() {
+    let list = |prefix: &str| {
+        let event = |(number, line): (usize, &str)| {
+            format!(
+                "BEGIN:VEVENT\nUID:{prefix}-{number}@example.org\nSUMMARY:Item {number}\nDTSTART:20900105T090000Z\n{line}\nEND:VEVENT\n"
+            )
+        };
+        let lines = [
+            "CLASS:PRIVATE",
+            "CLASS:CONFIDENTIAL",
+            "RRULE:FREQ=WEEKLY",
+            "LOCATION:Hall",
+            "LOCATION:Annex",
+        ];
+        String::from_iter(lines.into_iter().enumerate().map(event)).into_bytes()
+    };
+    let node = TestNode::start();
+    assert_eq!(counts(&import(&node, "events?source=a", &list("old"))), [5, 0]);
+    let mut boston = node.boston();
+    boston.patch("old-3@example.org", &json!({ "start": "2090-02-01T09:00:00" }));
+    boston.patch("old-4@example.org", &json!({ "title": "Renamed" }));
+    drop(boston);
+    let fields = || ["/uid", "/title", "/start", "/privacy"].map(|field| member(&node, field));
+    let before = fields();
+    assert!(json!(before).to_string().contains("Renamed"), "{before:?}");
+
+    assert_eq!(counts(&import(&node, "events?source=a", &list("new"))), [0, 0]);
+    assert_eq!(counts(&import(&node, "events?source=a&changed_ids=keep", &list("new"))), [0, 5]);
+    assert_eq!(fields(), before);
+}

@@ -16,9 +16,9 @@ use fasti_policy::parts;
 use fasti_replication::notice::SignedNotice;
 
 use super::{Config, Core, Input, OpenError, backup};
-use crate::state::calendars::people;
 use crate::state::calendars::private::{Overlay, UNPROJECTED};
 use crate::state::calendars::rows::Stored;
+use crate::state::calendars::{imports, people};
 
 /// The prefixes of the rows in [`Table::Meta`] that the log cannot rebuild. Such a row must not contain an entry's index.
 const LOCAL_ROWS: &[&[u8]] = &[
@@ -194,6 +194,8 @@ impl Repair<'_> {
         let is_per_user = self.lacks_values || people::is_private_per_user(self.salvaged)?;
         batch.push(people::visibility_row(is_per_user));
         batch.push(Write { table: Table::Meta, key: UNPROJECTED.into(), value: Some(Vec::new()) });
+        // The salvaged index may be incomplete, or absent in an older store.
+        batch.push(Write { table: Table::Meta, key: imports::INDEXED.into(), value: None });
         (self.commit)(&batch)
     }
 

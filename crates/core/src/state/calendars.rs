@@ -114,6 +114,7 @@ impl CalendarState {
     pub(crate) fn open(network: NetworkId, disk: &Arc<dyn Disk>) -> Self {
         let mut state = Self::open_without_conflicts(network, disk);
         state.conflicts.load();
+        state.imports.load();
         state
     }
 
@@ -317,6 +318,11 @@ impl CalendarState {
         if self.approvals.knows(uid) {
             self.conflicts.recheck_policies([uid.to_owned()]);
         }
+    }
+
+    /// Indexes one batch of the imported rows that an older release stored.
+    pub(crate) fn backfill_imports(&mut self) {
+        self.imports.backfill(&self.projection);
     }
 
     /// Whether offices record their evidence for an event's versions.

@@ -162,6 +162,7 @@ pub(crate) fn finish_step(log: &mut Replica, calendars: &mut CalendarState) -> F
         }
         note_rebooking(log, calendars, &uid);
     }
+    calendars.backfill_imports();
     calendars.documents_mut().close();
     finished
 }

@@ -7,17 +7,24 @@
 //! Table::Meta   "import/r" source (12) row key      -> SourceRow
 //! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
 //! Table::Meta   "import/t" title (12) start (12) row -> the UID in the SourceRow with the key `row`
+//! Table::Meta   "import/x"                          -> nothing; present once every row has its "import/t" key
 //! ```
 
 use std::collections::BTreeMap;
 
 use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, key_text};
+use fasti_base::error::Object;
 use fasti_base::person::Tag;
 use serde::{Deserialize, Serialize};
 
+use super::projection::Projection;
 use crate::model::{ImportSample, ImportSource, ImportSourcePage};
 
 const SECRET: &[u8] = b"import/k";
+const ROWS: &[u8] = b"import/r";
+pub(crate) const INDEXED: &[u8] = b"import/x";
+/// The rows of an older store that one step indexes.
+const BACKFILL_BATCH: usize = 500;
 const PAGE_ROWS: usize = 5000;
 const SAMPLE_ROWS: usize = 128;
 /// The entries of a baseline by which a row is recognized.
@@ -26,6 +33,8 @@ pub(crate) const MARKS: [&str; 2] = ["title", "start_date"];
 #[derive(Clone)]
 pub(crate) struct ImportIndex {
     pages: Pages,
+    /// The key from which rows may lack their "import/t" keys, which releases up to 0.4 did not store.
+    unindexed: Option<Vec<u8>>,
 }
 
 /// One row of a source, as of its last import.
@@ -47,6 +56,14 @@ pub(crate) struct SourceRow {
 }
 
 impl SourceRow {
+    /// The baseline of a row about an event.
+    pub(crate) fn marks_of(event: &Object) -> BTreeMap<Tag, Tag> {
+        let mark = |(mark, member): (&str, &str)| {
+            Some((Tag::of(mark), Tag::of(event.get(member)?.as_str()?)))
+        };
+        MARKS.into_iter().zip(["title", "start"]).filter_map(mark).collect()
+    }
+
     /// The key under which [`ImportIndex::marked`] finds this row.
     fn marks_key(&self, row_key: &[u8]) -> Option<Vec<u8>> {
         let [title, start] = MARKS.map(|field| self.baseline.get(&Tag::of(field)));
@@ -56,7 +73,55 @@ impl SourceRow {
 
 impl ImportIndex {
     pub(super) fn open(pages: Pages) -> Self {
-        Self { pages }
+        Self { pages, unindexed: None }
+    }
+
+    /// Checks whether the store needs [`Self::backfill`].
+    pub(super) fn load(&mut self) {
+        if self.pages.read(Table::Meta, INDEXED).is_none() {
+            self.set_unindexed(self.rows_from(ROWS, 1).pop().map(|(key, _)| key));
+        }
+    }
+
+    /// Whether [`Self::marked`] can miss rows.
+    pub(crate) fn is_indexing(&self) -> bool {
+        self.unindexed.is_some()
+    }
+
+    /// Indexes one batch of an older store's rows. A restart begins again.
+    pub(crate) fn backfill(&mut self, projection: &Projection) {
+        let Some(from) = &self.unindexed else { return };
+        let mut rows = self.rows_from(from, BACKFILL_BATCH + 1);
+        let next = rows.get(BACKFILL_BATCH).map(|(key, _)| key.clone());
+        rows.truncate(BACKFILL_BATCH);
+        for (row_key, mut row) in rows {
+            // Release 0.3 stored no marks for events.
+            if row.baseline.is_empty()
+                && let Some(copy) = projection.working_copy(&row.uid)
+                && copy.event.policy().is_none()
+            {
+                row.baseline = SourceRow::marks_of(copy.event.object());
+            }
+            self.put_row(&row_key, &row);
+        }
+        self.set_unindexed(next);
+    }
+
+    fn set_unindexed(&mut self, from: Option<Vec<u8>>) {
+        if from.is_none() {
+            self.pages.put(Table::Meta, INDEXED, Vec::new());
+        }
+        self.unindexed = from;
+    }
+
+    /// Up to `limit` rows of all sources, with their keys.
+    fn rows_from(&self, from: &[u8], limit: usize) -> Vec<(Vec<u8>, SourceRow)> {
+        let (end, mut rows) = ([ROWS, &[0xff; 13]].concat(), Vec::new());
+        self.pages.each_between(Table::Meta, from, &end, |key, row| {
+            rows.extend(self.pages.noted(decoded(Table::Meta, row)).map(|row| (key.to_vec(), row)));
+            rows.len() < limit
+        });
+        rows
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -103,15 +168,8 @@ impl ImportIndex {
             key(b'e', Tag::of(&row.uid), &[&source.0[..], day.as_bytes()].concat())
         };
         let row_key = key(b'r', source, name.as_bytes());
-        let by_marks = row.marks_key(&row_key);
         match self.row(source, name) {
-            // Releases up to 0.4 stored rows without that key.
-            Some(old)
-                if old == *row
-                    && by_marks.iter().all(|key| self.pages.read(Table::Meta, key).is_some()) =>
-            {
-                return;
-            }
+            Some(old) if old == *row => return,
             Some(old) => {
                 self.pages.remove(Table::Meta, &by_event(&old));
                 self.remove_row(&row_key);
@@ -121,11 +179,15 @@ impl ImportIndex {
         if let Some(other) = self.pages.read(Table::Meta, &by_event(row)) {
             self.remove_row(&other);
         }
-        if let Some(key) = by_marks {
+        self.put_row(&row_key, row);
+        self.pages.put(Table::Meta, &by_event(row), row_key);
+    }
+
+    fn put_row(&mut self, row_key: &[u8], row: &SourceRow) {
+        if let Some(key) = row.marks_key(row_key) {
             self.pages.put(Table::Meta, &key, row.uid.clone().into_bytes());
         }
-        self.pages.put_as(Table::Meta, &row_key, row);
-        self.pages.put(Table::Meta, &by_event(row), row_key);
+        self.pages.put_as(Table::Meta, row_key, row);
     }
 
     fn remove_row(&mut self, row_key: &[u8]) {

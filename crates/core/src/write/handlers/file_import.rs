@@ -39,7 +39,7 @@ use crate::model::{
     ItemContext, ItemImport, ItemImported, Predictions, RowStatus, SourceItem, SourceOutcome,
 };
 use crate::query::views;
-use crate::state::calendars::imports::{MARKS, SourceRow};
+use crate::state::calendars::imports::SourceRow;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::{meetings, policies};
 use crate::write::interpret::{Change, Interpretation, booked_room};
@@ -54,6 +54,7 @@ const REPEALED: &str =
 const ENDED: &str = "fasti:ended";
 const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
 const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
+const INDEXING: &str = "it is still indexing earlier imports; try again in a minute";
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
 const NOT_FROM_EXPORT: &str = "no such policy, and a status export cannot add one, because spreadsheets turn IDs such as 007 \
                                into numbers; use the policy workbook";
@@ -63,6 +64,9 @@ pub(crate) fn import(
     tx: &mut Transaction<'_>,
     request: ItemImport,
 ) -> Result<ItemImported, CommandError> {
+    if tx.calendars().imports().is_indexing() {
+        return Err(CommandError::Unavailable(INDEXING.into()));
+    }
     let source = Source::new(tx, &request.context)?;
     let mut notes = Notes::default();
     let outcome = match *request.item {
@@ -218,10 +222,8 @@ fn import_event(
         tx.set_owner(&uid, owner);
     }
     if is_listed {
-        let marks = MARKS.into_iter().zip(["title", "start"]).filter_map(|(mark, member)| {
-            Some((Tag::of(mark), Tag::of(incoming.event.get(member)?.as_str()?)))
-        });
-        let row = SourceRow { uid, is_foreign, baseline: marks.collect(), ..SourceRow::default() };
+        let baseline = SourceRow::marks_of(&incoming.event);
+        let row = SourceRow { uid, is_foreign, baseline, ..SourceRow::default() };
         source.record(tx, key, row);
     }
     Ok(outcome)

@@ -18,7 +18,7 @@ use crate::write::transaction::Transaction;
 
 /// The most earlier rows with one title and start that a row is compared with.
 const NAMESAKES_MAX: usize = 512;
-/// The most other events with its start. They include moved events, and rows that releases up to 0.4 imported.
+/// The most other events with its start. They include events that were moved or renamed since their import.
 const SIMULTANEOUS_MAX: usize = 32;
 
 const UNDECIDED: &str = "an earlier import stored a row with this title and start under another ID; \
@@ -87,14 +87,18 @@ fn find(
         return Ok(None);
     };
     let (event, own_key) = (Event::new(event.clone()), fingerprint(&[key]));
-    let (mark, title) = (Tag::of(TITLE.name), Tag::of(event.title()));
-    let is_listed = |key: &str| namesakes.iter().any(|start| key.starts_with(start));
+    let (title, start) = (Tag::of(event.title()), Tag::of(start_cell));
+    let is_listed = |key: &str| namesakes.iter().any(|prefix| key.starts_with(prefix));
     // The keys of rows without a UID are positions among their twins, and identify nothing.
     let identity = key.ends_with(NO_UID).then(|| key.split(['-', '@']).next()).flatten();
     let is_twin = |row: &SourceRow| identity.is_some_and(|hash| row.traits.starts_with(hash));
     let candidate = |uid: String| {
         let rows = tx.calendars().imports().rows_about(&uid);
-        let titles = || rows.iter().map(|(.., row)| row.baseline.get(&mark));
+        let marks = |field: &str| {
+            let field = Tag::of(field);
+            rows.iter().map(move |(.., row)| row.baseline.get(&field))
+        };
+        let titles = || marks(TITLE.name);
         let own_row = rows.iter().find(|(tag, ..)| *tag == source.tag);
         let is_ruled_out = titles().all(|other| other.is_some_and(|other| *other != title))
             || is_listed(&fingerprint(&[&uid]))
@@ -104,7 +108,8 @@ fn find(
             || meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid).is_err();
         let stored = (!is_ruled_out).then(|| tx.working_copy(&uid)).flatten()?;
         let has_title = stored.title() == event.title() || titles().any(|it| it == Some(&title));
-        let has_start = stored.object().get("start") == event.object().get("start");
+        let has_start = stored.object().get("start") == event.object().get("start")
+            || marks(START.name).any(|mark| mark == Some(&start));
         let likeness = likeness(&stored, own_row.is_some()).filter(|_| has_title && has_start)?;
         // Another edition may already have chosen this item for this row.
         let is_chosen = match rows.iter().any(|(.., row)| is_twin(row)) {
@@ -117,7 +122,7 @@ fn find(
         let key = own_row.map(|(_, key, _)| key.clone());
         Some((is_chosen, likeness, Former { uid, key }))
     };
-    let marked = tx.calendars().imports().marked([title, Tag::of(start_cell)], NAMESAKES_MAX);
+    let marked = tx.calendars().imports().marked([title, start], NAMESAKES_MAX);
     let simultaneous = tx.calendars().projection().starting_with(&event, SIMULTANEOUS_MAX);
     let uids = BTreeSet::from_iter(marked.into_iter().chain(simultaneous));
     let candidates = uids.into_iter().filter_map(candidate);
