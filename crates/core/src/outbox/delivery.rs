@@ -17,7 +17,7 @@ use crate::model::PolicyView;
 use crate::model::systems::{Delivery, DeliveryState, Owed, Subscription, TargetKind};
 use crate::query::views;
 use crate::state::present::RoomNotes;
-use crate::state::rules::{invitations, room_status};
+use crate::state::rules::{conflicts, invitations, room_status};
 
 /// `selected` is the type that the subscription's filter selects now, if any.
 pub(super) fn build(
@@ -89,6 +89,7 @@ pub(super) fn build(
         payload,
         event,
         conflict: current.has_conflict(),
+        has_rival_edits: conflicts::has_rival_edits(log, calendars, uid),
         base: None,
         is_erased: false,
     }

@@ -70,8 +70,7 @@ impl Mirror {
     /// Whether the delivery must wait for a conflict's resolution, which delivers the event again.
     /// Deleting the organizer's copy cancels the meeting for every guest, and cannot be undone.
     pub(super) fn defers_deletion(&self, receipt: &Receipt, delivery: &Delivery) -> bool {
-        let must_wait = delivery.conflict
-            && delivery.state != DeliveryState::Displaced
+        let must_wait = delivery.has_rival_edits
             && receipt.owner == CopyOwner::Organizer
             && receipt.etag.is_some()
             && event_in(&receipt.text).is_ok_and(|copy| cancels(&copy, &delivery.event));

@@ -254,6 +254,7 @@ pub(crate) fn delivery(uid: &str, version: u64) -> Delivery {
         room_taken: None,
         payload: None,
         conflict: false,
+        has_rival_edits: false,
         made: 1_780_000_000_000,
         changed: None,
         attempt: 1,

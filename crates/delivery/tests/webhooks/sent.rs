@@ -36,6 +36,7 @@ pub(crate) fn delivery(version: u64) -> Delivery {
         room_taken: None,
         payload: None,
         conflict: false,
+        has_rival_edits: false,
         made: 1_764_304_000_123,
         changed: None,
         attempt: 1,

@@ -48,6 +48,8 @@ pub struct Delivery {
     pub payload: Option<Object>,
     /// Whether the event has an open conflict.
     pub conflict: bool,
+    /// Whether a conflict is about the event's own values, and not only its bookings, so that a decision can undo this state.
+    pub has_rival_edits: bool,
     /// For a policy: the opaque name of this delivery, which a write-back returns.
     pub base: Option<String>,
     /// For a cancellation: whether the event or its history was erased, so that a copy must not keep earlier text.

@@ -46,6 +46,13 @@ pub(crate) fn has_conflicting_edits(log: &Replica, calendars: &CalendarState, ui
     calendars.conflicts().marks_of(uid).any(|mark| from_mark(log, calendars, uid, mark).is_some())
 }
 
+/// Like [`has_conflicting_edits`], without the bookings that did not follow their event. Deciding those changes no edit.
+pub(crate) fn has_rival_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+    let marks = calendars.conflicts().marks_of(uid);
+    let mut marks = marks.filter(|mark| !matches!(mark, Mark::Moved { .. }));
+    marks.any(|mark| from_mark(log, calendars, uid, mark).is_some())
+}
+
 pub(crate) fn has_orphans(calendars: &CalendarState, uid: &str) -> bool {
     calendars.conflicts().marks_of(uid).any(|mark| matches!(mark, Mark::Orphan(_)))
 }
