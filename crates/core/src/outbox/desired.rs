@@ -33,8 +33,12 @@ pub(super) fn desired<'a>(subscription: &'a Subscription, current: &'a Current<'
     let interest = Interest::from(subscription);
     let (facts, mut kind) = (current.facts(interest), current.kind_for(interest));
     // A system that switched to approved versions may still have others.
-    let is_unapproved =
-        filter.approved && !facts.approved && (current.is_policy() || parts::is_part(uid));
+    let is_unapproved = filter.approved
+        && match parts::is_part(uid) {
+            // A new proposal replaces the parts that outlasted a revocation.
+            true => !facts.approved || current.source != *uid && !current.has_approval(),
+            false => !facts.approved && current.is_policy(),
+        };
     let has_policy_uid = policy::candidate_id(uid).is_some();
     let presence = match facts.gone {
         _ if is_unapproved || current.is_absent(interest) => Presence::Withheld,
