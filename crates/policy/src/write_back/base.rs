@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
 use fasti_calendar::three_way::normalized;
-use fasti_events::event::{Flat, Leaf};
+use fasti_events::event::{Flat, Leaf, join};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -109,10 +109,14 @@ impl Base {
         self.has(salt, &self.schedule, path, value)
     }
 
-    /// Whether this is one of the other values that the author has seen.
+    /// Whether this is one of the other values that the author has seen, whole or member by member.
     pub(super) fn has_seen(&self, path: &str, value: Option<&Value>) -> bool {
-        let value = || normalized(value.unwrap_or(&Value::Null));
-        self.seen.iter().any(|(other, seen)| other == path && normalized(seen) == value())
+        let whole = || normalized(value.unwrap_or(&Value::Null));
+        let members = value.and_then(Value::as_object).filter(|members| !members.is_empty());
+        let is_seen =
+            |(name, member): (&String, &Value)| self.has_seen(&join(path, name), Some(member));
+        self.seen.iter().any(|(other, seen)| other == path && normalized(seen) == whole())
+            || members.is_some_and(|members| members.iter().all(is_seen))
     }
 
     /// Records a change to a path of the record, which writes `target`.

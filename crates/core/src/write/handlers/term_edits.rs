@@ -120,6 +120,12 @@ fn seen_values(
                 Leaf::of(&value).and_then(|leaf| history.stored_form(paths::split(path).1, &leaf));
             all.push((paths::target(path, from), stored.unwrap_or(value)));
         }
+        // The author has seen the members of an object that the edit replaces.
+        let base = edited.base.iter().map(|(name, leaf)| (name, leaf.to_json()));
+        let members = base.chain(request.seen.iter().map(|(name, value)| (name, value.clone())));
+        let prefix = format!("{path}/");
+        let members = members.filter(|(name, _)| name.starts_with(&prefix));
+        all.extend(members.map(|(name, value)| (paths::target(name, from), value)));
     }
     all
 }
