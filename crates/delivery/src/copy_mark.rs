@@ -12,6 +12,8 @@ use sha2::{Digest as _, Sha256};
 const PROPERTY: &str = "X-FASTI-COPY";
 /// Earlier releases remove the whole line, and ignore its parameters.
 const PARAMETER: &str = "X-PART=";
+/// It has a line of its own, because earlier releases cannot remove a folded one.
+const SEAL: &str = "X-SEAL=";
 /// The property's value on an item that is not a copy.
 const ORIGINAL: &str = "original";
 /// The lengths of the hashes in the mark's two parts. The iCalendar line stays short enough that servers do not fold it.
@@ -33,6 +35,8 @@ pub(crate) struct CopyMark {
     pub(crate) copy: Option<String>,
     /// `EVENT-FIELDS-DIGESTS`: a [`Partial`]. Once an item has it, it stays, even without fields.
     pub(crate) partial: Option<String>,
+    /// A digest of the values that the office wrote to its copy. Only iCalendar has it.
+    pub(crate) seal: Option<String>,
 }
 
 /// The fields that an item has only in part, and the location that Fasti added.
@@ -82,7 +86,7 @@ impl CopyMark {
             let letters: String = letters.map(|(_, letter)| letter).collect();
             format!("{}-{letters}-{digest}{room}", hash(uid, PARTIAL_DIGITS))
         });
-        Self { copy, partial }
+        Self { copy, partial, seal: None }
     }
 
     /// The start of the writer's ID. `None` for another UID.
@@ -113,7 +117,7 @@ impl CopyMark {
             None => return None,
         };
         let copy = self.copy.clone().or_else(|| old.copy.clone());
-        (partial != old.partial).then_some(Self { copy, partial })
+        (partial != old.partial).then_some(Self { copy, partial, seal: None })
     }
 
     /// Separates an iCalendar text from its mark, which must never become part of the event.
@@ -132,9 +136,15 @@ impl CopyMark {
                 tail.push_str(folded.trim());
             }
             let (parameters, value) = tail.rsplit_once(':').unwrap_or_default();
-            let partial = parameters.split(';').find_map(|one| one.strip_prefix(PARAMETER));
+            let parameter = |name: &str| {
+                let found = parameters.split(';').find_map(|one| one.strip_prefix(name));
+                found.map(|text| text.trim_matches('"').to_owned())
+            };
             mark.copy = Some(value.trim().to_owned()).filter(|value| value != ORIGINAL);
-            mark.partial = partial.map(|partial| partial.trim_matches('"').to_owned());
+            match parameter(SEAL) {
+                Some(seal) => mark.seal = Some(seal),
+                None => mark.partial = parameter(PARAMETER),
+            }
         }
         (rest, mark)
     }
@@ -142,11 +152,12 @@ impl CopyMark {
     /// Adds the mark to each component of an iCalendar text.
     pub(crate) fn add_to(&self, text: &str) -> String {
         let value = self.copy.as_deref().unwrap_or(ORIGINAL);
-        let mark = match &self.partial {
+        let mut mark = match &self.partial {
             Some(partial) => format!("{PROPERTY};{PARAMETER}{partial}:{value}\r\n"),
             None if self.copy.is_some() => format!("{PROPERTY}:{value}\r\n"),
             None => String::new(),
         };
+        mark.extend(self.seal.iter().map(|seal| format!("{PROPERTY};{SEAL}{seal}:{value}\r\n")));
         let mut marked = String::with_capacity(text.len());
         for line in text.split_inclusive('\n') {
             marked.push_str(line);

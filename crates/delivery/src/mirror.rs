@@ -14,6 +14,7 @@ mod preview;
 mod replay;
 mod roles;
 mod room;
+mod seal;
 mod shorten;
 mod unconfirmed;
 
@@ -111,6 +112,9 @@ struct Receipt {
     /// The start of the ID of the office that marked the item as its copy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     writer: Option<String>,
+    /// See [`seal`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seal: Option<String>,
     /// `None` if the item has never had a partial field, or an earlier release wrote it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     partial: Option<Partial>,
@@ -438,8 +442,9 @@ impl Mirror {
         let is_taken = &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid);
         let is_copy = before.as_ref().is_none_or(|before| before.origin == Some(Provenance::Copy));
         let (certain, planned) = self.plan_partial(uid, outgoing, before.as_ref());
-        let mark =
+        let mut mark =
             CopyMark::new(uid, is_copy.then_some(attempt.delivery.source.1), planned.as_ref());
+        mark.seal = is_copy.then(|| seal::of(text, planned.as_ref())).flatten();
         let (mark, is_mailed) = (&mark, attempt.delivery.is_mailed);
         let write = Write { uid, text, href, etag, expected, mark, is_mailed, is_taken };
         let written = self.remote.write(write).await;
@@ -556,6 +561,7 @@ impl Mirror {
             revision: identity.revision,
             origin: is_copy.then_some(Provenance::Copy),
             writer,
+            seal: identity.mark.seal.clone(),
             partial: identity.mark.partial(uid),
             local: LocalFields::default(),
             trail: Trail::default(),

@@ -800,6 +800,7 @@ impl Dispatcher<'_> {
         if subscription.target.is_import_only() {
             import::keep_redactions(tx, &mut edit, !subscription.target.is_calendar())?;
         }
+        import::skip_members_write(tx, &mut edit, &observed);
         let undone = if is_stand_in { None } else { import::keep_whole(tx, &mut edit, &observed) };
         let redelivers =
             observed.needs_delivery || import::is_edited_invitation(tx, &edit, &observed);

@@ -47,6 +47,8 @@ pub struct Observation {
     pub writer: Option<String>,
     /// Like [`Self::writer`], for any marked item.
     pub last_writer: Option<String>,
+    /// Whether [`Self::last_writer`] has written the item since its earlier version, and no user has changed it afterward.
+    pub is_sealed: bool,
     /// Whether another of this office's calendars has an unmarked item with this UID.
     pub has_rival: bool,
     /// Whether the item names an organizer.

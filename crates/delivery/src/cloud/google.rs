@@ -323,7 +323,7 @@ impl Google {
         let mut stored = Stored::new(self.item(main, None)?, uid);
         let [copy, partial] = [MARK, PARTIAL]
             .map(|name| main["extendedProperties"]["shared"][name].as_str().map(str::to_owned));
-        stored.identity.mark = CopyMark { copy, partial };
+        stored.identity.mark = CopyMark { copy, partial, seal: None };
         stored.identity.is_ignored =
             matches!(text(&main["eventType"]), "birthday" | "workingLocation");
         if outlook_uid::is_global_id(uid) {

@@ -470,7 +470,7 @@ impl Microsoft {
             },
         };
         let [copy, partial] = [MARK, PARTIAL].map(|id| property(id).map(str::to_owned));
-        stored.identity.mark = CopyMark { copy, partial };
+        stored.identity.mark = CopyMark { copy, partial, seal: None };
         // This also marks unsent changes to a meeting, so it is not a deletion.
         stored.identity.is_ignored = said["isDraft"] == true;
         stored.identity.series =

@@ -12,7 +12,7 @@ use fasti_core::query::Reader;
 use fasti_core::scheduling::is_redacted;
 
 use super::shorten::{content, cut_at_limit, cut_fields, shorten};
-use super::{Mirror, Receipt, for_calendars};
+use super::{Mirror, Receipt, for_calendars, seal};
 use crate::copy_mark::{CopyMark, Partial};
 use crate::remote::{Limits, Resource, Write, Written, event_in};
 
@@ -167,11 +167,12 @@ impl Mirror {
             .then(|| partial(fields, &item).with_room_of(planned.as_ref()));
         if actual != planned {
             let partial = CopyMark::new(write.uid, None, actual.as_ref()).partial;
+            let seal = write.mark.seal.as_ref().and_then(|_| seal::of(write.text, actual.as_ref()));
             let again = Write {
                 href: Some(href),
                 etag: Some(&stored.etag),
                 expected: Some((&stored.text, &stored.owner)),
-                mark: &CopyMark { partial, ..write.mark.clone() },
+                mark: &CopyMark { partial, seal, ..write.mark.clone() },
                 ..write
             };
             let result = self.remote.write(again).await;

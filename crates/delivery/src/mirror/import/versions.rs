@@ -14,7 +14,7 @@ use super::{Importer, uid_of};
 use crate::error::ImportError;
 use crate::import::Refusal;
 use crate::mirror::identity::Claim;
-use crate::mirror::{Receipt, lock, shorten};
+use crate::mirror::{Receipt, lock, seal, shorten};
 use crate::remote::{Limits, Resource, is_same};
 
 impl Importer {
@@ -127,6 +127,9 @@ impl Importer {
         observed.needs_delivery =
             self.rereads.contains(&receipt.href) && receipt.is_busy_policy(&uid);
         let last = agreed.as_ref().map(|(last, _)| last);
+        // A rollback that an operator accepts returns to older seals.
+        observed.is_sealed =
+            !self.is_resolving && last.is_some_and(|last| seal::is_new_write(&receipt, last));
         mirror.observe_partial(&uid, &mut receipt, last, &mut observed);
         let became_placeholder = observed.partial.contains(&CopyField::Details)
             && last.is_some_and(|last| !mirror.is_placeholder(&uid, last));

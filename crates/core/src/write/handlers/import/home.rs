@@ -112,7 +112,7 @@ fn has_details(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation) 
     let is_detailed = |item: &Object| !Status::has_cancellation(item) && !is_redacted(item);
     edit.before.is_none()
         && edit.event.as_ref().is_some_and(is_detailed)
-        && other_writer(tx, observed).is_none()
+        && other_writer(tx, observed.writer.as_deref()).is_none()
 }
 
 /// The home by where the event began.
@@ -173,21 +173,35 @@ fn level_of(tx: &Transaction<'_>, at: Index) -> Level {
     tx.log().levels().at(tx.log().graph(), &[at])
 }
 
-/// The office that marked a newly found item as its copy.
-fn writer(tx: &Transaction<'_>, observed: &Observation) -> Option<OfficeId> {
-    let prefix = observed.writer.as_deref()?;
+/// The office that a mark names by the start of its ID.
+fn writer(tx: &Transaction<'_>, prefix: Option<&str>) -> Option<OfficeId> {
+    let prefix = prefix?;
     tx.log().roster().offices().find(|office| office.to_string().starts_with(prefix)).copied()
 }
 
 /// Like [`writer`], if that is another member.
-fn other_writer(tx: &Transaction<'_>, observed: &Observation) -> Option<OfficeId> {
+fn other_writer(tx: &Transaction<'_>, prefix: Option<&str>) -> Option<OfficeId> {
     let log = tx.log();
-    writer(tx, observed).filter(|office| log.roster().has_member(office) && !log.is_own_key(office))
+    writer(tx, prefix).filter(|office| log.roster().has_member(office) && !log.is_own_key(office))
 }
 
 /// Whether this office wrote a newly found item, and has lost its receipt, as in a restore.
 pub(crate) fn is_forgotten_copy(tx: &Transaction<'_>, observed: &Observation) -> bool {
-    writer(tx, observed).is_some_and(|office| tx.log().is_own_key(&office))
+    writer(tx, observed.writer.as_deref()).is_some_and(|office| tx.log().is_own_key(&office))
+}
+
+/// Makes another member's write the item's earlier version, so that it is no edit. The log brings that member's changes.
+pub(crate) fn skip_members_write(
+    tx: &Transaction<'_>,
+    edit: &mut ImportEdit,
+    observed: &Observation,
+) {
+    if observed.is_sealed
+        && other_writer(tx, observed.last_writer.as_deref()).is_some()
+        && let (Some((before, _)), Some(written)) = (&mut edit.before, &edit.event)
+    {
+        before.clone_from(written);
+    }
 }
 
 /// Refuses to create an event from another member's copy of it. The copy may be edited, outdated or without its
@@ -197,7 +211,7 @@ pub(super) fn check_arrived(
     edit: &ImportEdit,
     observed: &Observation,
 ) -> Result<(), CommandError> {
-    if let Some(office) = other_writer(tx, observed)
+    if let Some(office) = other_writer(tx, observed.writer.as_deref())
         && edit.event.as_ref().is_some_and(|copy| !Status::has_cancellation(copy))
         && !parts::is_part(&edit.uid)
         && tx.event(&edit.uid).is_err()
