@@ -179,7 +179,6 @@ fn private_recurring_and_edited_events_are_recognized() {
     let mut boston = node.boston();
     boston.patch("old-3@example.org", &json!({ "start": "2090-02-01T09:00:00" }));
     boston.patch("old-4@example.org", &json!({ "title": "Renamed" }));
-    drop(boston);
     let fields = || ["/uid", "/title", "/start", "/privacy"].map(|field| member(&node, field));
     let before = fields();
     assert!(json!(before).to_string().contains("Renamed"), "{before:?}");

@@ -20,7 +20,7 @@ pub(crate) const ORIGINAL: Date = Date::ZERO;
 pub(crate) struct WorkingCopies(BTreeMap<(&'static str, &'static str), Field>);
 
 /// One field of one policy.
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Field {
     /// The passages of the original terms, and of each amendment that sets the field.
     pub(crate) periods: BTreeMap<Date, Vec<String>>,

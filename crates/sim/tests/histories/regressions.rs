@@ -5,11 +5,11 @@ use serde_json::json;
 use super::oracles::{Fault, copies, meetings};
 use super::passages::TEXT;
 use super::run::run;
-use super::sample::{approve, bob, replace, start, update, webhook};
+use super::sample::{approve, bob, decide, replace, start, update, webhook};
 use super::step::Office::{Boston, Core, Denver};
 use super::step::{
-    Actor, Connection, Crash, Edit, Fidelity, Filter, Format, Invitation, Item, Place,
-    ROOM_ADDRESS, Revision, Step, User, Version, Writer,
+    Actor, Connection, Crash, Edit, Ending, Fidelity, Filter, Format, Invitation, Item, Operation,
+    Place, ROOM_ADDRESS, Revision, Session, Step, User, Version, Writer,
 };
 use super::{known, long_text};
 
@@ -201,6 +201,107 @@ fn a_crash_during_an_import_loses_no_move() {
     }));
     let outcome = run(&history, None);
     assert_eq!((outcome.findings.found, outcome.crashes), (vec![], points.len()));
+}
+
+#[test]
+fn a_cancellation_does_not_wait_for_its_booking() {
+    let invitation = Invitation {
+        title: "Workshop".into(),
+        start: "2090-03-28T13:00".parse().unwrap(),
+        organizer: Core.address(),
+        attendees: vec![ROOM_ADDRESS.into()],
+    };
+    let edit = |place, edit| Step::EditCalendar { place, item: Item::Event("workshop"), edit };
+    assert_passes(&[
+        Step::SyncCalendar(Core),
+        Step::AddRoom(Core),
+        edit(Place::Synced(Core), Edit::Invite(invitation)),
+        edit(Place::App(bob(Boston)), Edit::Delete),
+    ]);
+}
+
+#[test]
+fn another_offices_write_to_a_shared_calendar_undoes_no_edit() {
+    let edit = Edit::Revise(vec![Revision::Replace(0, "Mine.".into())]);
+    assert_passes(&[
+        Step::SyncCalendar(Core),
+        Step::Connect(Connection { office: Denver, ..Connection::new(Core) }),
+        start(),
+        Step::Isolate(Core),
+        approve(),
+        Step::EditCalendar { place: Place::App(bob(Core)), item: Item::Policy("A"), edit },
+    ]);
+}
+
+#[test]
+fn another_offices_write_to_a_shared_calendar_removes_no_note() {
+    let own = Connection { fidelity: Fidelity::ShortensText, ..Connection::new(Denver) };
+    let edit = Edit::Revise(vec![Revision::Replace(0, "Mine.".into())]);
+    assert_passes(&[
+        Step::Connect(own),
+        Step::Connect(Connection { office: Core, ..own }),
+        start(),
+        Step::Isolate(Denver),
+        update(&json!({ TEXT: long_text::sentence("One. Two") })),
+        Step::EditCalendar { place: Place::Synced(Denver), item: Item::Policy("A"), edit },
+    ]);
+}
+
+#[test]
+fn a_filter_by_calendar_hides_no_removal_of_an_approved_meeting() {
+    let filter = Filter { calendars: vec!["policies"], ..Filter::default() };
+    assert_passes(&[
+        Step::FilteredWebhook(Boston, Version::Approved, Format::CloudEvents, filter),
+        Step::Webhook(Boston, Version::Approved, Format::CloudEvents),
+        start(),
+        approve(),
+        decide(Actor(Denver, User::Ann), "revoke"),
+        update(&json!({ "fasti:review": "proposal" })),
+    ]);
+}
+
+#[test]
+fn a_client_removes_its_own_pending_object_without_a_conflict() {
+    let session = Session::new(bob(Boston));
+    let edit = |session: Session, limits| {
+        let operations = vec![
+            Operation::set("limits", limits),
+            Operation::set("fasti:from", "2090-04-03"),
+            Operation::set("fasti:review", "proposal"),
+        ];
+        Step::EditInClient(session.edit("A", operations))
+    };
+    assert_passes(&[
+        start(),
+        edit(
+            Session { ending: Ending::AnswerDelayed, ..session },
+            json!({ "meals": 1, "hotel": 2 }),
+        ),
+        edit(Session { is_stale: true, ..session }, json!(null)),
+    ]);
+}
+
+#[test]
+fn resolving_an_amendments_clash_warns_of_an_earlier_change_that_it_lacks() {
+    let amend = |office, position, days| {
+        replace(Writer::Publication(bob(office)), TEXT, position, Some(days))
+    };
+    let history = [
+        Step::ActivateLevel4,
+        start(),
+        approve(),
+        Step::Isolate(Denver),
+        Step::Isolate(Boston),
+        amend(Denver, 0, 20),
+        amend(Boston, 0, 20),
+        amend(Core, 2, 14),
+        Step::Reconnect,
+        Step::Resolve { by: bob(Core), choice: 0 },
+    ];
+    let outcome = run(&history, None);
+    assert_eq!(outcome.findings.found, []);
+    let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
+    assert!(notes.contains("undoes a concurrent change to the earlier text"), "{notes}");
 }
 
 #[track_caller]

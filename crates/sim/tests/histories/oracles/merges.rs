@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use jiff::civil::Date;
 use serde_json::Value;
 
 use super::{Fault, Findings, Rule, copies};
@@ -128,7 +129,18 @@ impl Partition {
         let has_outdated = merged.conflicts.iter().any(is_about_amendment);
         for day in days.iter().filter(|day| **day == ORIGINAL || self.is_level_4 && !has_outdated) {
             let mut missing = sides.iter().flat_map(|side| without(side.on(*day), merged.on(*day)));
-            if let Some(lost) = missing.find(|passage| !excused.contains(*passage)) {
+            // An amendment lists one conflict at a time. Resolving it warns of an earlier period's missing change.
+            let amendment = merged.periods.range(..=day).next_back().map(|(from, _)| from);
+            let is_contested = |from: &&Date| {
+                let path = format!("amendments/{from}/");
+                merged.conflicts.iter().any(|conflict| text(&conflict["path"]).contains(&path))
+            };
+            let earlier =
+                amendment.filter(is_contested).map(|from| merged.on(from.yesterday().unwrap()));
+            let is_excused = |passage: &String| {
+                excused.contains(passage) || earlier.is_some_and(|all| all.contains(passage))
+            };
+            if let Some(lost) = missing.find(|passage| !is_excused(passage)) {
                 let sides = sides.map(|side| &side.periods);
                 let evidence = format!(
                     "{subject} lacks {lost:?} on {day}\n  sides  {sides:?}\n  merged {merged:?}"

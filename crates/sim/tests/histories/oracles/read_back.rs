@@ -259,9 +259,16 @@ impl CalendarEdit<'_> {
             !self.working_copy.is_null() && self.original.is_some_and(Calendar::is_series);
         let has = |text: String| self.working_copy.to_string().contains(&text);
         let first = added.first().map(|(start, _)| *start).unwrap_or_default();
+        // This reason holds for every edit, and a note stays until the event changes.
+        if self.input == UNINVITED_COPY && note.contains("only the event's organizer") {
+            return true;
+        }
         let is_submitted = match self.edit {
             // Calendars can change only a meeting's time and rule.
             Edit::Rename(_) | Edit::Delete | Edit::DeleteOne(_) if is_meeting => {
+                return self.is_repeat && note.contains("was undone");
+            }
+            Edit::Delete if self.working_copy.is_null() => {
                 return self.is_repeat && note.contains("was undone");
             }
             Edit::CutAndPaste { .. } if self.is_repeat && note.contains("was undone") => {

@@ -136,10 +136,11 @@ pub(crate) fn marks(policy: &str, before: &Snapshot, after: &Snapshot, findings:
 }
 
 /// An amendment changes no earlier day, and overwrites no value of another amendment of its day.
+/// It `may_overwrite` if it has a base, or its response names the other user's change.
 /// `terms` has the payloads of [`days_around`], before and after the write.
 pub(crate) fn amendment(
     fields: &Fields,
-    has_base: bool,
+    may_overwrite: bool,
     terms: [[Value; 3]; 2],
     findings: &mut Findings,
 ) {
@@ -160,7 +161,7 @@ pub(crate) fn amendment(
         ["title", "description", "limit"].into_iter().filter(|name| fields.contains_key(*name))
     {
         let was_amended = old.contains_key(name) && old.get(name) != old_eve.get(name);
-        if was_amended && !has_base && old.get(name) != new.get(name) {
+        if was_amended && !may_overwrite && old.get(name) != new.get(name) {
             findings.add(
                 fault("an amendment is overwritten"),
                 format!("{name}: {} -> {:?}", old[name], new.get(name)),

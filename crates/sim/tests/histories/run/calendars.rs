@@ -180,14 +180,25 @@ impl Run {
         };
         let (base, sent) = (original.sentences(), saved.sentences());
         let state = self.world.find(place.office().operator(), &format!("/v1/policies/{policy}"));
-        let merges = self.world.is_level_4(place.office()) && state["state"] == "approved";
+        // A user can edit and save the text that another office wrote there, although this office has yet to get it.
+        let knows_rival = self.is_shared_in_partition(place);
+        let merges =
+            self.world.is_level_4(place.office()) && state["state"] == "approved" && !knows_rival;
         let input = if matches!(place, Place::App(_)) {
             "a save in an app"
         } else {
             "an edit in a synced calendar"
         };
-        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges, knows_rival: false }
+        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges, knows_rival }
             .check([before, after], &mut self.findings);
+    }
+
+    fn is_shared_in_partition(&self, place: Place) -> bool {
+        let Place::Synced(host) = place else { return false };
+        let systems = self.world.systems.borrow();
+        let mut all = systems.connections.values();
+        all.any(|other| other.host == host && other.office != host)
+            && !self.world.network.is_connected()
     }
 
     /// Whether a server's copy cannot hold its event's text.

@@ -10,7 +10,8 @@ use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::{documents, quiet, roles};
 use crate::histories::passages::{self, FIELDS, WorkingCopies};
 use crate::histories::step::{Actor, ClientEdit, Ending, Fields, Session, policy_uid};
-use crate::histories::world::{Response, items, text};
+use crate::histories::stored::Terms;
+use crate::histories::world::{Response, day, items, text};
 
 const INPUT: &str = "an Automerge edit";
 
@@ -152,10 +153,17 @@ impl Run {
                 merges: merges && upload.amendments().next().is_none(),
                 knows_rival: is_known && passages::split(&current) != base,
             };
-            save.check(
-                [before, &after].map(|side| side.field(upload.policy, name)),
-                &mut self.findings,
-            );
+            let mut before = before.field(upload.policy, name).clone();
+            // An amendment that takes effect at once starts from the adopted value, and not from a pending one.
+            if let Some(from) = day(&upload.terms()[FROM]).filter(|_| !response.is_pending())
+                && !answered.before.adopted.is_null()
+            {
+                let adopted = Terms::of(&answered.before.adopted).on(from, name);
+                let is_own = |passage: &String| base.contains(passage) && sent.contains(passage);
+                let kept = passages::split(&adopted).into_iter().filter(is_own);
+                before.periods.entry(from).or_insert_with(|| kept.collect());
+            }
+            save.check([&before, after.field(upload.policy, name)], &mut self.findings);
         }
     }
 

@@ -507,7 +507,9 @@ impl Run {
         surprises::Write { policy, fields: &named, before: &before, after: &after, old_terms }
             .check(&mut self.findings);
         if is_dated && before.is_adopted(policy) {
-            surprises::amendment(fields, base.is_some(), [old, new], &mut self.findings);
+            let may_overwrite =
+                base.is_some() || response.overwrites().contains(&format!("from {day}"));
+            surprises::amendment(fields, may_overwrite, [old, new], &mut self.findings);
         }
         Some(Applied { before, after, response })
     }
