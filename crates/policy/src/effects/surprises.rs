@@ -96,6 +96,7 @@ pub(super) fn find(
     warnings.extend(offices.duties.iter().filter_map(|(change, at)| check.duty(change, at)));
     if let Some(after) = after.filter(|_| !named.covers_all) {
         warnings.extend(check.deadlines(after));
+        warnings.extend(check.early_deadlines(after));
         warnings.extend(check.meetings(after));
         warnings.extend(check.overwrites(after));
     }
@@ -197,6 +198,28 @@ impl Check<'_> {
             ))
         };
         BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter_map(warning).collect()
+    }
+
+    /// A deadline before the first day follows the standing on that day, so it can change although no past standing does.
+    fn early_deadlines(&self, after: &Facts) -> Vec<String> {
+        let (old, new) = (&self.before.timeline, &after.timeline);
+        let kept = parts::deadlines(&after.content);
+        let early = parts::deadlines(&self.before.content).into_iter().filter(|deadline| {
+            deadline.1 < old.first
+                && self.unnamed.iter().any(|past| past.contains(deadline.1))
+                && kept.contains(deadline)
+        });
+        let warning = |(name, day): (&str, Date)| {
+            let offices = self.offices.select(|office| {
+                old.deadline_applies(office, day) != new.deadline_applies(office, day)
+            })?;
+            Some(format!(
+                "this changes whether the deadline {name:?} of {:?} applies, after it has passed: {}, on {day}",
+                after.id,
+                office_list(self.offices.names(&offices).as_deref())
+            ))
+        };
+        early.filter_map(warning).collect()
     }
 
     /// Names the first past meeting that changes.
