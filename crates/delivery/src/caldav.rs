@@ -128,7 +128,11 @@ impl Remote for CalDav {
                 let old = self.fetch_one(&href).await?.map(|old| old.identity).unwrap_or_default();
                 body = schedule_agent::claim(&body, &old.left_to_server);
             }
-            let there = self.put(&href, write.etag, &text, &body).await?;
+            let mut there = self.put(&href, write.etag, &text, &body).await?;
+            // A write that was confirmed by its ETag is not read back.
+            if there.identity.mark.seal.is_none() {
+                there.identity.mark.seal.clone_from(&write.mark.seal);
+            }
             Ok(Written::There(href, there))
         })
     }

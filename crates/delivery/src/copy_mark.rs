@@ -35,7 +35,7 @@ pub(crate) struct CopyMark {
     pub(crate) copy: Option<String>,
     /// `EVENT-FIELDS-DIGESTS`: a [`Partial`]. Once an item has it, it stays, even without fields.
     pub(crate) partial: Option<String>,
-    /// A digest of the values that the office wrote to its copy. Only iCalendar has it.
+    /// Identifies the last write to a copy, and its values. Only iCalendar has it.
     pub(crate) seal: Option<String>,
 }
 

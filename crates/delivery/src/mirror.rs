@@ -444,7 +444,9 @@ impl Mirror {
         let (certain, planned) = self.plan_partial(uid, outgoing, before.as_ref());
         let mut mark =
             CopyMark::new(uid, is_copy.then_some(attempt.delivery.source.1), planned.as_ref());
-        mark.seal = is_copy.then(|| seal::of(text, planned.as_ref())).flatten();
+        if is_copy {
+            mark.seal = seal::new(attempt.subscription.id, before.as_ref(), text, planned.as_ref());
+        }
         let (mark, is_mailed) = (&mark, attempt.delivery.is_mailed);
         let write = Write { uid, text, href, etag, expected, mark, is_mailed, is_taken };
         let written = self.remote.write(write).await;

@@ -167,7 +167,11 @@ impl Mirror {
             .then(|| partial(fields, &item).with_room_of(planned.as_ref()));
         if actual != planned {
             let partial = CopyMark::new(write.uid, None, actual.as_ref()).partial;
-            let seal = write.mark.seal.as_ref().and_then(|_| seal::of(write.text, actual.as_ref()));
+            let seal = write
+                .mark
+                .seal
+                .as_ref()
+                .and_then(|own| seal::with_values(own, write.text, actual.as_ref()));
             let again = Write {
                 href: Some(href),
                 etag: Some(&stored.etag),

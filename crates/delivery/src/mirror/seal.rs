@@ -1,10 +1,11 @@
-//! Tells another office's write from a user's edit in a calendar that both offices sync.
+//! Tells Fasti's writes to a copy from users' edits, where no receipt records the write.
 //!
-//! During a partition the offices have different versions. If each imported the other's writes, an older version would
-//! undo an edit. A copy's mark therefore has a seal: a digest of the values that its office wrote.
+//! That is so after a crash, and for another office that shares the calendar. Importing such a write would let an older
+//! or approved version undo an edit. A copy's mark therefore has a seal: an ID of the write, and a digest of its values.
 
-use fasti_calendar::Object;
+use fasti_calendar::{Object, ical};
 use fasti_core::command::CopyField;
+use fasti_core::outbox::SubscriptionId;
 use serde_json::{Value, json};
 
 use super::Receipt;
@@ -12,6 +13,8 @@ use super::shorten::content;
 use crate::copy_mark::Partial;
 use crate::remote::{event_in, hashed};
 
+/// With these lengths, the mark's line has 74 bytes, which servers do not fold.
+const ID_DIGITS: usize = 8;
 const DIGITS: usize = 12;
 const TEXTS: [CopyField; 3] = [CopyField::Title, CopyField::Location, CopyField::Description];
 const MEMBERS: [&str; 8] = [
@@ -25,8 +28,66 @@ const MEMBERS: [&str; 8] = [
     "participants",
 ];
 
-/// The seal for an item's text. It omits the `partial` fields, which the server may change.
-pub(super) fn of(text: &str, partial: Option<&Partial>) -> Option<String> {
+/// The source of an item's new version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Source {
+    User,
+    /// This subscription, which did not store the write's receipt.
+    Unconfirmed,
+    /// The office that the mark names.
+    Writer,
+}
+
+/// The seal for a subscription's write over an item's `last` version.
+pub(super) fn new(
+    subscription: SubscriptionId,
+    last: Option<&Receipt>,
+    text: &str,
+    partial: Option<&Partial>,
+) -> Option<String> {
+    Some(write_id(subscription, last) + &digest(text, partial)?)
+}
+
+/// The seal of the same write with these values.
+pub(super) fn with_values(seal: &str, text: &str, partial: Option<&Partial>) -> Option<String> {
+    Some(seal.get(..ID_DIGITS)?.to_owned() + &digest(text, partial)?)
+}
+
+/// An unchanged seal proves nothing, because a user can return to the sealed values.
+pub(super) fn source(subscription: SubscriptionId, receipt: &Receipt, last: &Receipt) -> Source {
+    let new = receipt.seal.as_deref().filter(|_| receipt.seal != last.seal);
+    let intact = new
+        .filter(|seal| with_values(seal, &receipt.text, receipt.partial.as_ref()) == receipt.seal);
+    match intact {
+        Some(seal) if seal.starts_with(&write_id(subscription, Some(last))) => Source::Unconfirmed,
+        Some(_) => Source::Writer,
+        None => Source::User,
+    }
+}
+
+/// A sealed item as Fasti wrote it. A user may have changed the members that no seal covers, so they have their `last` values.
+pub(super) fn as_written(item: &Object, last: &Object) -> Object {
+    let others =
+        ["title", "locations", "description", "recurrenceOverrides", "sequence", ical::KEPT];
+    let mut written = item.clone();
+    for name in ical::changed(last, item) {
+        match last.get(name) {
+            _ if MEMBERS.contains(&name) || others.contains(&name) => None,
+            Some(value) => written.insert(name.into(), value.clone()),
+            None => written.shift_remove(name),
+        };
+    }
+    written
+}
+
+/// Derived from stored values, so that the subscription recognizes it after a restart.
+fn write_id(subscription: SubscriptionId, last: Option<&Receipt>) -> String {
+    let replaced = last.map(|last| [&last.etag, &last.seal]);
+    hashed(&json!([subscription.0, replaced]).to_string()).chars().take(ID_DIGITS).collect()
+}
+
+/// Omits the `partial` fields and minor members, which the server may change or drop.
+fn digest(text: &str, partial: Option<&Partial>) -> Option<String> {
     let item = event_in(text).ok()?;
     let texts = TEXTS.iter().filter(|field| partial.is_none_or(|own| !own.fields.contains(field)));
     let texts = Vec::from_iter(texts.map(|field| content(&item, *field)));
@@ -40,11 +101,43 @@ pub(super) fn of(text: &str, partial: Option<&Partial>) -> Option<String> {
     Some(hashed(&values.to_string()).chars().take(DIGITS).collect())
 }
 
-/// Whether an office has written the item since its `last` version, and no user has changed it afterward.
-/// An old seal proves nothing, because a user can return to the sealed values.
-pub(super) fn is_new_write(receipt: &Receipt, last: &Receipt) -> bool {
-    receipt.seal.is_some()
-        && (&receipt.writer, &receipt.seal, &receipt.partial)
-            != (&last.writer, &last.seal, &last.partial)
-        && receipt.seal == of(&receipt.text, receipt.partial.as_ref())
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OWN: SubscriptionId = SubscriptionId(1);
+
+    fn version(etag: &str, lines: &str, seal: Option<String>) -> Receipt {
+        let text = format!(
+            "BEGIN:VCALENDAR\r\nBEGIN:VEVENT\r\nUID:a\r\nDTSTART:20300506T090000Z\r\n{lines}\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
+        );
+        let state = json!({ "calendar": "c", "href": "a.ics", "etag": etag });
+        Receipt { text, seal, ..serde_json::from_value(state).unwrap() }
+    }
+
+    fn write(by: SubscriptionId, last: &Receipt, lines: &str) -> Receipt {
+        let written = version("written", lines, None);
+        Receipt { seal: new(by, Some(last), &written.text, None), ..written }
+    }
+
+    #[test]
+    fn restored_values_are_an_edit_only_if_a_user_restored_them() {
+        let first = write(OWN, &version("1", "SUMMARY:Draft", None), "SUMMARY:Approved");
+        let edited = version("2", "SUMMARY:Edited", first.seal.clone());
+        let [own, other] =
+            [OWN, SubscriptionId(2)].map(|by| write(by, &edited, "SUMMARY:Approved"));
+        let edited_again = version("3", "SUMMARY:Again", own.seal.clone());
+        assert_eq!(
+            [&first, &own, &other, &edited_again].map(|found| source(OWN, found, &edited)),
+            [Source::User, Source::Unconfirmed, Source::Writer, Source::User]
+        );
+    }
+
+    #[test]
+    fn a_minor_edit_of_an_unconfirmed_write_is_still_imported() {
+        let read = |lines| event_in(&version("1", lines, None).text).unwrap();
+        let found = read("SUMMARY:Approved\r\nPRIORITY:1");
+        let written = as_written(&found, &read("SUMMARY:Edited\r\nCATEGORIES:Travel"));
+        assert_eq!(ical::changed(&written, &found), ["keywords", "priority"].into());
+    }
 }

@@ -6,7 +6,7 @@ use super::oracles::{Fault, copies, meetings};
 use super::passages::TEXT;
 use super::run::run;
 use super::sample::{approve, bob, decide, replace, start, update, webhook};
-use super::step::Office::{Boston, Core, Denver};
+use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
     Actor, Connection, Crash, Edit, Ending, Fidelity, Filter, Format, Invitation, Item, Operation,
     Place, ROOM_ADDRESS, Revision, Session, Step, User, Version, Writer,
@@ -302,6 +302,72 @@ fn resolving_an_amendments_clash_warns_of_an_earlier_change_that_it_lacks() {
     assert_eq!(outcome.findings.found, []);
     let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
     assert!(notes.contains("undoes a concurrent change to the earlier text"), "{notes}");
+}
+
+#[test]
+fn a_smaller_audience_names_a_passed_deadline_before_the_first_day() {
+    assert_passes(&[
+        start(),
+        update(
+            &json!({ "start_date": "2090-03-27", "fasti:deadlines": { "Due one": "2090-03-06" } }),
+        ),
+        update(&json!({ "fasti:offices": ["Denver", "Boston"] })),
+        update(&json!({ "fasti:offices": null })),
+    ]);
+}
+
+#[test]
+fn a_write_before_a_crash_undoes_no_pending_change() {
+    let edit = Edit::Revise(vec![Revision::Delete(0)]);
+    assert_survives_crashes(
+        Core,
+        &[
+            Step::SyncCalendar(Core),
+            Step::Connect(Connection { office: Denver, ..Connection::new(Core) }),
+            start(),
+            approve(),
+            update(&json!({ TEXT: "Four. Five." })),
+            Step::EditCalendar { place: Place::Synced(Core), item: Item::Policy("A"), edit },
+        ],
+    );
+}
+
+#[test]
+fn a_write_before_a_crash_keeps_its_note_on_a_server_that_drops_fields() {
+    let invitation = Invitation {
+        title: "Briefing".into(),
+        start: "2090-03-21T09:00".parse().unwrap(),
+        organizer: "bob@boston.fasti.invalid".into(),
+        attendees: vec![Boston.address(), ROOM_ADDRESS.into()],
+    };
+    let edit = |place, edit| Step::EditCalendar { place, item: Item::Event("briefing"), edit };
+    assert_survives_crashes(
+        Boston,
+        &[
+            Step::Connect(Connection {
+                fidelity: Fidelity::DropsFields,
+                ..Connection::new(Boston)
+            }),
+            Step::AddRoom(Denver),
+            edit(Place::App(bob(Boston)), Edit::Invite(invitation)),
+            edit(Place::Synced(Boston), Edit::Reschedule(11)),
+        ],
+    );
+}
+
+/// Repeats a history with a crash before each of the office's commits in the last step.
+#[track_caller]
+fn assert_survives_crashes(office: Office, steps: &[Step]) {
+    let (last, earlier) = steps.split_last().unwrap();
+    for commits in 0.. {
+        let crash = Crash { office, commits, is_durable: false };
+        let last = Step::Crash(crash, Box::new(last.clone()));
+        let outcome = run(&[&[Step::ActivateLevel4], earlier, &[last]].concat(), None);
+        assert_eq!(outcome.findings.found, [], "{crash}");
+        if outcome.crashes == 0 {
+            return assert!(commits > 2, "the step has only {commits} commits");
+        }
+    }
 }
 
 #[track_caller]

@@ -14,7 +14,8 @@ use super::{Importer, uid_of};
 use crate::error::ImportError;
 use crate::import::Refusal;
 use crate::mirror::identity::Claim;
-use crate::mirror::{Receipt, lock, seal, shorten};
+use crate::mirror::seal::{self, Source};
+use crate::mirror::{Receipt, lock, shorten};
 use crate::remote::{Limits, Resource, is_same};
 
 impl Importer {
@@ -128,8 +129,10 @@ impl Importer {
             self.rereads.contains(&receipt.href) && receipt.is_busy_policy(&uid);
         let last = agreed.as_ref().map(|(last, _)| last);
         // A rollback that an operator accepts returns to older seals.
-        observed.is_sealed =
-            !self.is_resolving && last.is_some_and(|last| seal::is_new_write(&receipt, last));
+        let source = last
+            .filter(|_| !self.is_resolving)
+            .map_or(Source::User, |last| seal::source(self.subscription.id, &receipt, last));
+        observed.is_sealed = source == Source::Writer;
         mirror.observe_partial(&uid, &mut receipt, last, &mut observed);
         let became_placeholder = observed.partial.contains(&CopyField::Details)
             && last.is_some_and(|last| !mirror.is_placeholder(&uid, last));
@@ -153,6 +156,10 @@ impl Importer {
             }
             observed.needs_delivery = true;
             before = Some((written, heads));
+        } else if let Some((before, _)) = before.as_mut().filter(|_| source == Source::Unconfirmed)
+        {
+            observed.needs_delivery = true;
+            *before = seal::as_written(&event, before);
         } else if let Some((before, _)) = before.as_mut().filter(|_| became_organizer) {
             // Another calendar has organized the meeting since that version, so this copy replaces it as a whole.
             observed.became_organizer = true;
