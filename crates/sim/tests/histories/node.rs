@@ -18,6 +18,7 @@ use fasti_core::{
 };
 use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 use tokio::sync::{mpsc, oneshot};
 
 use super::step::Office;
@@ -53,7 +54,9 @@ pub(crate) fn office_id(office: Office) -> OfficeId {
 impl Node {
     /// Needs a Tokio runtime. `starts` makes the seed of each start unique.
     pub(crate) fn start(network: NetworkId, storage: Arc<Storage>, now: Now, starts: u8) -> Self {
-        let mut config = Config::new(network, signer(storage.office), [starts; 32]);
+        // The core combines the seed's words by XOR, so repeated bytes would give all nodes the same random IDs.
+        let seed = Sha256::digest([starts]).into();
+        let mut config = Config::new(network, signer(storage.office), seed);
         if storage.office != Office::Core {
             config.bootstrap.insert(office_id(Office::Core), Vec::new());
         }
