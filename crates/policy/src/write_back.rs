@@ -72,15 +72,14 @@ pub struct Merged {
     pub after: Base,
 }
 
-/// Merges a returned record into the working copy. The system's record `held` began as `delivered`. Without a `history`,
-/// values are replaced whole.
+/// Merges a returned record into the working copy. The system's record `held` began as `delivered`.
 pub fn merge(
     salt: Salt,
     [delivered, held]: [&Base; 2],
     request: &PolicyEvent,
     (working_copy, today): (&Object, Date),
     sender: &mut Sender,
-    history: Option<&dyn History>,
+    history: &dyn History,
 ) -> Result<Merged, CommandError> {
     let payload = payload_of(salt, delivered, request)?;
     let record = paths::flatten(payload.clone())?;
@@ -137,8 +136,14 @@ pub fn merge(
         let current = current.filter(|day| target != END.name || *day != super::NO_END);
         let is_base = |value: Option<&Value>| held.knows(salt, &target, value);
         let outcome = three_way::merge(current, value(&target, leaf).as_ref(), is_base);
+        // A payload can name offices and rooms, which are stored with their IDs.
+        let is_same = || {
+            let sent = history.stored_form(paths::split(path).1, leaf);
+            sent.is_some_and(|sent| Some(&sent) == current)
+        };
         // The system changed the field, so its value is not stale.
         if matches!(outcome, Outcome::Stale | Outcome::Conflict)
+            && !is_same()
             && !is_own_doing(salt, held, &target, working_copy, correctable)
         {
             collisions.insert(path.clone(), leaf.clone());
@@ -146,7 +151,7 @@ pub fn merge(
         }
     }
     let (mut merges, mut partial) = (Vec::new(), Vec::new());
-    if let Some(history) = history.filter(|_| !collisions.is_empty()) {
+    if history.merges_parts() && !collisions.is_empty() {
         let adopted = history.protected().map(record_in);
         let sides =
             values::Sides { salt, held, stored: &stored, adopted: adopted.as_ref(), history };
@@ -175,7 +180,7 @@ pub fn merge(
     }
     collisions.retain(|path, _| !seen.contains(path));
     let mut undoing = Vec::new();
-    if let Some((history, from)) = history.zip(from) {
+    if let Some(from) = from.filter(|_| history.merges_parts()) {
         let amendment = values::NewAmendment { salt, held, from, working_copy, history };
         for (path, leaf) in changes.iter_mut().filter(|(path, _)| paths::split(path).0.is_none()) {
             let Some((result, clashes)) = amendment.merge(path, leaf) else { continue };

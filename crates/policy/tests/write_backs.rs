@@ -16,6 +16,10 @@ const TEXT: &str = "Meals are $50. Submit by May.";
 struct Log;
 
 impl History for Log {
+    fn merges_parts(&self) -> bool {
+        true
+    }
+
     fn protected(&self) -> Option<&Object> {
         None
     }
@@ -61,7 +65,7 @@ impl System {
             &request,
             (&self.policy, day("2024-02-01")),
             sender,
-            Some(&Log),
+            &Log,
         )
         .unwrap();
         self.held = merged.after.clone();

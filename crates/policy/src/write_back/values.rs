@@ -11,8 +11,10 @@ use super::base::{Base, record_of};
 use super::fingerprint::Salt;
 use crate::{amendments, carry, paths};
 
-/// The data that a write-back needs from the log to merge a value by its parts.
+/// The data that a write-back needs from the log to compare a value, and to merge it by its parts.
 pub trait History {
+    /// False below feature level 4, where values are replaced whole.
+    fn merges_parts(&self) -> bool;
     /// The adopted version, if the write-back takes effect at once. A merge must not put a pending passage in force.
     fn protected(&self) -> Option<&Object>;
     /// The stored form of a value from a payload, for the field with this path within an amendment.

@@ -355,6 +355,20 @@ fn a_write_before_a_crash_keeps_its_note_on_a_server_that_drops_fields() {
     );
 }
 
+#[test]
+fn another_spelling_of_a_concurrent_value_is_no_conflict() {
+    let session = Session { is_stale: true, ..Session::new(bob(Denver)) };
+    let names = Operation::set("fasti:offices", json!(["Denver", "Boston"]));
+    let steps = [
+        start(),
+        Step::SyncClient(session.by),
+        update(&json!({ "fasti:offices": ["Boston", "Denver"] })),
+        Step::EditInClient(session.edit("A", vec![names])),
+    ];
+    assert_passes(&steps);
+    assert_eq!(run(&steps, None).findings.found, [], "at level 3");
+}
+
 /// Repeats a history with a crash before each of the office's commits in the last step.
 #[track_caller]
 fn assert_survives_crashes(office: Office, steps: &[Step]) {

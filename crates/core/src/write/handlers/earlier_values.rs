@@ -39,6 +39,10 @@ impl<'a, 't> Earlier<'a, 't> {
 }
 
 impl History for Earlier<'_, '_> {
+    fn merges_parts(&self) -> bool {
+        self.tx.is_level_4()
+    }
+
     fn protected(&self) -> Option<&Object> {
         let Self { tx, request, .. } = *self;
         let find = || {

@@ -78,15 +78,8 @@ pub(super) fn apply(
     let (uid, first_new) = (request.uid(), tx.log().graph().len());
     let current = tx.event(&uid)?.event.into_object();
     let run = |tx: &Transaction<'_>, bases, sender: &mut _| {
-        let history = tx.is_level_4().then(|| Earlier::new(tx, request, values));
-        merge(
-            salt,
-            bases,
-            request,
-            (&current, tx.calendars().today()),
-            sender,
-            history.as_ref().map(|found| found as _),
-        )
+        let history = Earlier::new(tx, request, values);
+        merge(salt, bases, request, (&current, tx.calendars().today()), sender, &history)
     };
     let Merged { write, mut outcomes, after } = run(tx, [delivered, held], &mut sender)?;
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
