@@ -369,6 +369,11 @@ fn another_spelling_of_a_concurrent_value_is_no_conflict() {
     assert_eq!(run(&steps, None).findings.found, [], "at level 3");
 }
 
+#[test]
+fn a_policy_can_end_after_the_compared_days() {
+    assert_passes(&[start(), update(&json!({ "end_date": "2091-06-30" }))]);
+}
+
 /// Repeats a history with a crash before each of the office's commits in the last step.
 #[track_caller]
 fn assert_survives_crashes(office: Office, steps: &[Step]) {

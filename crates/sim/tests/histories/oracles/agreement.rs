@@ -8,7 +8,6 @@ use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule, copies, documents, meetings};
-use crate::histories::icalendar::LAST_COMPARED;
 use crate::histories::step::{Actor, Format, Office, POLICIES, User, Version, policy_uid};
 use crate::histories::systems::{Record, Webhook};
 use crate::histories::views::{self, Periods, Snapshot, plain, without_label};
@@ -273,9 +272,10 @@ impl Subject {
         if ["in_force", "upcoming", "suspended", "ended"].contains(&self.standing()) && !is_canceled
         {
             // A policy without an end appears on its first day only.
-            let span = in_force.first().zip(in_force.last());
-            let span = span
-                .map(|(first, last)| (*first, if *last == LAST_COMPARED { *first } else { *last }));
+            let last_period = self.periods.0.iter().rfind(|period| period.2 == "in_force");
+            let span = in_force.first().zip(last_period).map(|(first, (_, last, _))| {
+                (*first, if *last == Date::MAX { *first } else { *last })
+            });
             let shown = shown.map(|shown| (shown.start.date(), shown.end.date() - 1.day()));
             findings.compare(fault("a policy's days in calendars"), &self.name, span, shown);
         } else if self.standing() == "cancelled" {
