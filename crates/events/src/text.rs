@@ -1,4 +1,4 @@
-//! The line-based merge of concurrent texts through an Automerge Text, below feature level 4.
+//! The line-based merge of concurrent texts, below feature level 4.
 //!
 //! The result is part of the protocol, so the line diff is specified exactly and uses no
 //! heuristics. `docs/protocol.md` has the rules.
@@ -6,10 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use automerge::transaction::Transactable as _;
-use automerge::{ActorId, AutoCommit, AutomergeError, ObjType, ROOT, ReadDoc as _, TextEncoding};
-
-use super::document::{Author, caught};
+use super::document::Author;
 use super::overrides;
 
 /// The limit on concurrent versions that are merged.
@@ -32,10 +29,23 @@ pub fn is_mergeable(path: &str) -> bool {
 /// Applies each side's changes to the base. `None` if they overlap or exceed a limit.
 pub fn merge(base: Version<'_>, sides: &[Version<'_>]) -> Option<String> {
     let terminated = format!("{}\n", base.1);
-    let lines: Vec<&str> = terminated.split_inclusive('\n').collect();
+    // The hunks are disjoint, so their order is the base's. An Automerge Text would need an operation per character.
+    let (mut merged, mut copied) = (String::new(), 0);
+    for hunk in hunks(&terminated, sides)?.keys() {
+        merged.extend([&terminated[copied..hunk.start], &hunk.text]);
+        copied = hunk.end;
+    }
+    merged += &terminated[copied..];
+    merged.pop();
+    (merged.len() <= BYTES_MAX).then_some(merged)
+}
+
+/// All sides' changes to a base that ends in a line feed, each with the first side that made it.
+fn hunks(base: &str, sides: &[Version<'_>]) -> Option<BTreeMap<Hunk, Author>> {
+    let lines: Vec<&str> = base.split_inclusive('\n').collect();
     let mut offsets = vec![0];
     for line in &lines {
-        offsets.push(offsets[offsets.len() - 1] + line.chars().count());
+        offsets.push(offsets[offsets.len() - 1] + line.len());
     }
 
     let mut hunks: BTreeMap<Hunk, Author> = BTreeMap::new();
@@ -48,15 +58,11 @@ pub fn merge(base: Version<'_>, sides: &[Version<'_>]) -> Option<String> {
             hunks.entry(hunk).or_insert(*author);
         }
     }
-    if hunks.keys().zip(hunks.keys().skip(1)).any(|(first, next)| first.overlaps(next)) {
-        return None;
-    }
-    let mut merged = caught(|| apply((base.0, &terminated), sides, &hunks)).ok()?;
-    merged.pop();
-    (merged.len() <= BYTES_MAX).then_some(merged)
+    let overlap = hunks.keys().zip(hunks.keys().skip(1)).any(|(first, next)| first.overlaps(next));
+    (!overlap).then_some(hunks)
 }
 
-/// Whole lines that replace a range of the base's characters.
+/// Whole lines that replace a range of the base's bytes.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Hunk {
     start: usize,
@@ -73,31 +79,6 @@ impl Hunk {
     fn overlaps(&self, next: &Self) -> bool {
         next.start < self.end || next.insertion_point() == self.insertion_point()
     }
-}
-
-fn apply(
-    base: Version<'_>,
-    sides: &[Version<'_>],
-    hunks: &BTreeMap<Hunk, Author>,
-) -> Result<String, AutomergeError> {
-    let actor = |author: &Author| ActorId::from(&author[..]);
-    let mut original =
-        AutoCommit::new_with_encoding(TextEncoding::UnicodeCodePoint).with_actor(actor(&base.0));
-    let text = original.put_object(ROOT, "text", ObjType::Text)?;
-    original.splice_text(&text, 0, 0, base.1)?;
-    let mut merged = original.fork();
-    for (author, _) in sides {
-        let mut side = original.fork().with_actor(actor(author));
-        // From the end, so that the offsets of the remaining hunks stay valid.
-        for (hunk, _) in hunks.iter().rev().filter(|(_, by)| *by == author) {
-            let point = hunk.insertion_point();
-            side.splice_text(&text, point, (hunk.end - point) as isize, "")?;
-            side.splice_text(&text, point, 0, &hunk.text)?;
-            side.splice_text(&text, hunk.start, (point - hunk.start) as isize, "")?;
-        }
-        merged.merge(&mut side)?;
-    }
-    merged.text(&text)
 }
 
 /// The ranges of old lines that are replaced by ranges of new lines, around a longest common subsequence.
@@ -142,6 +123,11 @@ fn diff(old: &[&str], new: &[&str]) -> Option<Vec<(Range<usize>, Range<usize>)>>
 
 #[cfg(test)]
 mod tests {
+    use automerge::transaction::Transactable as _;
+    use automerge::{
+        ActorId, AutoCommit, AutomergeError, ObjType, ROOT, ReadDoc as _, TextEncoding,
+    };
+
     use super::*;
 
     /// The base, two sides and the result, with `|` for a line feed. Changing one changes the protocol.
@@ -175,6 +161,63 @@ mod tests {
                 assert_eq!(merged.as_deref(), *expected, "{base:?} {one:?} {other:?}");
             }
         }
+    }
+
+    /// How releases up to 0.4 apply the hunks. The offsets are right only for ASCII.
+    fn apply_in_automerge(
+        base: Version<'_>,
+        sides: &[Version<'_>],
+        hunks: &BTreeMap<Hunk, Author>,
+    ) -> Result<String, AutomergeError> {
+        let actor = |author: &Author| ActorId::from(&author[..]);
+        let mut original = AutoCommit::new_with_encoding(TextEncoding::UnicodeCodePoint)
+            .with_actor(actor(&base.0));
+        let text = original.put_object(ROOT, "text", ObjType::Text)?;
+        original.splice_text(&text, 0, 0, base.1)?;
+        let mut merged = original.fork();
+        for (author, _) in sides {
+            let mut side = original.fork().with_actor(actor(author));
+            // From the end, so that the offsets of the remaining hunks stay valid.
+            for (hunk, _) in hunks.iter().rev().filter(|(_, by)| *by == author) {
+                let point = hunk.insertion_point();
+                side.splice_text(&text, point, (hunk.end - point) as isize, "")?;
+                side.splice_text(&text, point, 0, &hunk.text)?;
+                side.splice_text(&text, hunk.start, (point - hunk.start) as isize, "")?;
+            }
+            merged.merge(&mut side)?;
+        }
+        merged.text(&text)
+    }
+
+    #[test]
+    fn results_equal_those_of_an_automerge_text() {
+        let mut compared = 0;
+        for lines in [["a", "bb", "c"], ["a", "", "a"], ["", "", "b"]] {
+            // Each line is kept, deleted, replaced, or followed by a new one. The last bit adds a first line.
+            let edited = |choices: usize, new: &'static str| {
+                let edit = |(at, line)| match choices >> (2 * at) & 3 {
+                    0 => vec![line],
+                    1 => vec![],
+                    2 => vec![new],
+                    _ => vec![line, new],
+                };
+                let first = (choices >= 64).then_some(new).into_iter();
+                Vec::from_iter(first.chain(lines.into_iter().enumerate().flat_map(edit))).join("\n")
+            };
+            let base = lines.join("\n");
+            let terminated = format!("{base}\n");
+            for pair in 0..128 * 128 {
+                let [one, other] = [edited(pair / 128, "x"), edited(pair % 128, "yy")];
+                let sides = [([1; 16], one.as_str()), ([2; 16], other.as_str())];
+                let Some(hunks) = hunks(&terminated, &sides) else { continue };
+                let mut expected =
+                    apply_in_automerge(([9; 16], &terminated), &sides, &hunks).unwrap();
+                expected.pop();
+                assert_eq!(merge(([9; 16], &base), &sides), Some(expected), "{base:?} {sides:?}");
+                compared += 1;
+            }
+        }
+        assert!(compared > 1000, "{compared}");
     }
 
     #[test]
