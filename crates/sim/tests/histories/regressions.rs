@@ -374,6 +374,23 @@ fn a_policy_can_end_after_the_compared_days() {
     assert_passes(&[start(), update(&json!({ "end_date": "2091-06-30" }))]);
 }
 
+#[test]
+fn a_client_ends_a_stay_from_today_and_hears_of_a_later_one() {
+    for (from, is_later) in [("2090-03-20", false), ("2090-03-27", true)] {
+        let removal = Operation::set("fasti:suspended", json!(null));
+        let history = [
+            start(),
+            update(&json!({ "start_date": "2090-03-27" })),
+            update(&json!({ "fasti:suspended": ["Boston"], "fasti:from": from })),
+            Step::EditInClient(Session::new(bob(Core)).edit("A", vec![removal])),
+        ];
+        let outcome = run(&history, None);
+        assert_eq!(outcome.findings.found, []);
+        let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
+        assert_eq!(notes.contains("from 2090-03-27 overrides"), is_later, "{notes}");
+    }
+}
+
 /// Repeats a history with a crash before each of the office's commits in the last step.
 #[track_caller]
 fn assert_survives_crashes(office: Office, steps: &[Step]) {

@@ -12,6 +12,7 @@ use super::world::{day, text};
 pub(crate) const DAYS: [&str; 2] = ["start_date", "end_date"];
 pub(crate) const STATUS: &str = "fasti:status";
 pub(crate) const AMENDMENTS: &str = "fasti:amendments";
+pub(crate) const STAY: &str = "fasti:suspended";
 pub(crate) const MEETING: &str = "fasti:meeting";
 
 /// The members of `fasti:policy`, and their names in a payload.

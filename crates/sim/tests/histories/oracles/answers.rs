@@ -9,7 +9,7 @@ use super::{Fault, Findings, Rule, documents};
 use crate::histories::client::{Change, Client};
 use crate::histories::passages::{self, FIELDS, ORIGINAL, TEXT};
 use crate::histories::step::{Actor, Fields, User, policy_uid};
-use crate::histories::stored::{self, DAYS, MEETING, STATUS, Terms, at};
+use crate::histories::stored::{self, DAYS, MEETING, STATUS, STAY, Terms, at};
 use crate::histories::world::{Response, World, day, items, text};
 
 pub(crate) const INCOMPLETE: Fault = Fault(Rule::WritesReadBack, "an incomplete answer");
@@ -60,6 +60,7 @@ pub(crate) struct Answered {
     pub(crate) answers: Vec<Value>,
     pub(crate) before: Policy,
     pub(crate) after: Policy,
+    pub(crate) day: Date,
 }
 
 impl Policy {
@@ -85,7 +86,7 @@ impl Answered {
     ) -> Self {
         let answers = upload.changes.iter().map(|made| client.shown["edits"][&made.hash].clone());
         let after = Policy::read(world, upload.by, upload.policy);
-        Self { answers: answers.collect(), before, after }
+        Self { answers: answers.collect(), before, after, day: world.today() }
     }
 }
 
@@ -216,7 +217,7 @@ impl Upload {
 
     pub(crate) fn check(&self, answered: &Answered, findings: &mut Findings) {
         let mut add = |fault, problem: String| {
-            let Answered { answers, before, after } = answered;
+            let Answered { answers, before, after, .. } = answered;
             let [before, after] = [before, after].map(|policy| Terms::of(&policy.event));
             let evidence = format!(
                 "{problem}\n  base    {}\n  answers {}\n  before  {before:?}\n  after   {after:?}",
@@ -238,7 +239,7 @@ impl Upload {
         for outcome in self.outcomes(answered) {
             self.fault(outcome, answered).into_iter().for_each(|one| add(one, outcome.to_string()));
         }
-        let Answered { answers, before, after } = answered;
+        let Answered { answers, before, after, .. } = answered;
         let mut warnings = answers.iter().flat_map(|answer| items(&answer["warnings"]));
         // A merge keeps an open conflict open, and has the same warning.
         let (fields, mut open) =
@@ -367,14 +368,24 @@ impl Upload {
         let is_repeated = outcome["policy"] == self.policy
             && outcome["value"] == *sent
             && outcome["from"] == self.terms()[FROM];
-        if !is_right || !is_repeated || is_comparable && self.values(answered, path)[1] != *sent {
+        let from = day(&self.terms()[FROM]);
+        let is_stored = match path {
+            // A stay ends on a day, and is never corrected.
+            STAY if sent.is_null() => {
+                matches!(
+                    new.on(from.unwrap_or(answered.day), path),
+                    Value::Null | Value::Bool(false)
+                )
+            }
+            _ => self.values(answered, path)[1] == *sent,
+        };
+        if !is_right || !is_repeated || is_comparable && !is_stored {
             return Some(UNTRUE);
         }
         if kind != "conflict" && !is_outdated(outcome) {
             return None;
         }
         // A day also meets a change to the other day, and an amendment meets its removal.
-        let from = day(&self.terms()[FROM]);
         let is_new_in_amendment = from.is_some_and(|from| old.amended(from, path).is_none());
         let rivals = if DAYS.contains(&name) { &DAYS[..] } else { &[path] };
         let has_rival = rivals.iter().any(|path| !self.has_seen(answered, path))
