@@ -95,6 +95,8 @@ pub fn merge(
         let days = [START.name, END.name].map(|name| record.get_key_value(name));
         changes.extend(days.into_iter().flatten().map(|(path, day)| (path.clone(), day.clone())));
     }
+    // As in a publication without a base, a malformed value is an error even if a newer one would hold it back.
+    request.with_fields(kind, &changes)?;
     let returned = ignored::Returned { salt, delivered, held, record: &record, changes: &changes };
     let mut outcomes = returned.outcomes(request.kind, &payload, working_copy);
     let periods = Periods::of(salt, held, &changes);
