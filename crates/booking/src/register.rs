@@ -272,6 +272,13 @@ impl<'a> ResourceBookings<'a> {
         })
     }
 
+    /// Whether an entry only releases other offices' claims, as a resource's owner can.
+    pub fn only_releases_others(self, booked: &Booked) -> bool {
+        booked.claims.is_empty()
+            && booked.released().next().is_some()
+            && booked.released().all(|key| self.author(key) != booked.author)
+    }
+
     /// Whether [`Self::is_adopted`] holds for any office.
     pub fn is_adopted_by_any(self, uid: &str) -> bool {
         let mut books = self.books(uid).map(|book| self.book(book));

@@ -88,8 +88,10 @@ fn last_moves(
     }
     let graph = log.graph();
     let books = register.books(uid).map(|book| register.book(book));
-    let books: Vec<Index> =
-        books.filter(|book| book.author == *office).map(|book| book.at).collect();
+    let books: Vec<Index> = books
+        .filter(|book| book.author == *office && !register.only_releases_others(book))
+        .map(|book| book.at)
+        .collect();
     let booked = tips(graph, books.iter().copied().rev());
     let entries = history::entries(calendars, uid).into_iter().rev();
     let mut moves =
