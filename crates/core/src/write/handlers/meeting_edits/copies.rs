@@ -15,10 +15,10 @@ use crate::state::rules::effective;
 use crate::write::interpret::meeting::as_in_calendars;
 use crate::write::transaction::Transaction;
 
-/// An event's claim to be required by a policy that has meetings or deadlines.
+/// An event's claim to be required by a known policy.
 pub(crate) struct Claim {
     id: String,
-    /// The events that the policy requires. Never empty.
+    /// The events that the policy requires. A copy can outlast them.
     originals: Vec<WorkingCopy>,
 }
 
@@ -37,7 +37,9 @@ impl Claim {
             let all = tx.calendars().projection().parts_of(&policy::uid(id));
             let mut originals = Vec::from_iter(all.iter().filter_map(|uid| tx.event(uid).ok()));
             originals.retain(|part| parts::is_required(part.event.object()));
-            (!originals.is_empty()).then(|| Self { id: id.to_owned(), originals })
+            tx.working_copy(&policy::uid(id))
+                .is_some()
+                .then(|| Self { id: id.to_owned(), originals })
         })
     }
 
@@ -87,8 +89,11 @@ impl Claim {
         );
         tx.set_note(uid, Some(&EditNote::new(uid, event.object(), text, tx.time())));
         // The row must reveal nothing about a private event.
-        if is_new && !tx.calendars().private().contains(uid) {
-            halves::remember_copy(tx, &self.originals[0].uid, uid, event.object());
+        if is_new
+            && !tx.calendars().private().contains(uid)
+            && let Some(original) = self.originals.first()
+        {
+            halves::remember_copy(tx, &original.uid, uid, event.object());
         }
     }
 }
