@@ -49,7 +49,9 @@ pub(crate) fn dated(
     let changed_terms = base.map(|base| changes(scope, base, &policy.content)).unwrap_or_default();
     let proposals = policy.proposed.iter().map(|old| changes(scope, &old.content, &policy.content));
     let changed_since_proposal = proposals.min_by_key(Vec::len).unwrap_or_default();
-    let is_edited = policy.changed || !changed_terms.is_empty();
+    let is_edited = policy.changed
+        || !changed_terms.is_empty()
+        || base.is_some_and(|base| policy::effects::differs(base, &policy.content));
     let adopted = record.adopted.as_ref().filter(|_| policy.approved.is_empty() && is_edited).map(
         |content| ApprovalView {
             version: approvals::version(&approvals::content(content)),
