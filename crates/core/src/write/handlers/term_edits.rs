@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Object, Written, invalid};
-use fasti_events::event::Leaf;
 use fasti_events::event::LeafExt as _;
+use fasti_events::event::{Leaf, unflatten};
 use fasti_policy::fields::{FROM, ID, REVIEW};
 use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use fasti_policy::sender_time::{Sender, Sent};
 use fasti_policy::term_edits::{Edited, shown_amendments, value_within};
-use fasti_policy::write_back::{Base, History as _, Salt};
+use fasti_policy::write_back::{Base, History as _, Salt, record_of};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, amendments, paths};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
@@ -145,7 +145,7 @@ fn merges_of_seen(
         }
     }
     let merge = |(path, writes): (&String, &Vec<FieldWrite>)| {
-        let name = amendments::locate(path)?.1;
+        let (day, name) = amendments::locate(path)?;
         let target = |leaf: Option<&Leaf>| {
             let value = leaf?.to_json();
             seen.iter()
@@ -157,7 +157,12 @@ fn merges_of_seen(
         // The value before a merge can itself be a merge of concurrent edits, which no entry has.
         let starts_from_seen = |(first, ..): &(Index, _, _)| {
             let before = history::fields_at(log, tx.calendars(), uid, |at| at < *first);
-            before.is_some_and(|fields| target(fields.get(path)).is_some())
+            before.is_some_and(|fields| {
+                // A field that is new to an amendment was merged with the preceding period's value.
+                let event = unflatten(&fields);
+                let terms = record_of(&amendments::on(&event, day), &event);
+                target(fields.get(path).or(terms.get(name))).is_some()
+            })
         };
         let has_seen_result =
             writes[..count].iter().any(|(_, leaf, _)| target(leaf.as_ref()).is_some());
