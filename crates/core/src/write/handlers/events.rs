@@ -7,6 +7,7 @@ use fasti_events::meeting::Meeting;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
 use fasti_policy::fields::{FROM, SUSPENDED};
+use fasti_policy::marks::under;
 use fasti_policy::write_back::record_of;
 use fasti_policy::{
     OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes, paths,
@@ -117,7 +118,12 @@ fn repeats_pending(tx: &Transaction<'_>, publication: &PolicyEvent) -> Option<St
     let day = paths::from_day(&fields).unwrap_or(record.today);
     let [adopted, working] = [record.protected()?, record.working().event.object()]
         .map(|version| record_of(&amendments::on(version, day), version));
-    let pending = fields.keys().filter(|path| adopted.get(*path) != working.get(*path));
+    let differs = |path: &String| adopted.get(path) != working.get(path);
+    // Null also removes an object's members.
+    let removes_member = |path: &String| {
+        fields[path] == amendments::null() && under(&adopted, &format!("{path}/")).any(differs)
+    };
+    let pending = fields.keys().filter(|path| differs(path) || removes_member(path));
     let pending =
         Vec::from_iter(pending.map(|path| OutcomeKind::Pending.of(path, Some(STILL_PENDING))));
     outcomes::warnings(&pending).pop()
