@@ -17,6 +17,31 @@ fn a_time_counts_only_where_both_sides_changed_a_field() {
 }
 
 #[test]
+fn a_malformed_value_refuses_its_change_although_a_newer_one_wins() {
+    let edit =
+        in_old_copy(vec![Operation::set("end_date", INVALID_DAY), Operation::set("title", "New")]);
+    let history =
+        [sync(), update(&json!({ "end_date": "2090-05-01" })), Step::Timed(3600, Box::new(edit))];
+    assert_outcomes(&history, &["not_applied, not_applied"]);
+}
+
+#[test]
+fn an_amendment_that_merged_only_own_passages_is_no_rival() {
+    let amend = |from: &str, position, sentence| {
+        in_old_copy(vec![reword(position, sentence), Operation::set(FROM, from)])
+    };
+    let history = [
+        approve(),
+        sync(),
+        amend("2090-03-13", 2, "Approved."),
+        approve(),
+        amend("2090-04-03", 0, "Pending."),
+        amend("2090-04-10", 0, "Later."),
+    ];
+    assert_outcomes(&history, &["pending"; 3]);
+}
+
+#[test]
 fn an_older_edit_merges_the_passages_that_do_not_clash() {
     let edit = in_old_copy(vec![reword(0, "Mine."), reword(2, "Also mine.")]);
     let other = replace(Writer::Publication(bob(Denver)), TEXT, 0, None);

@@ -391,6 +391,64 @@ fn a_client_ends_a_stay_from_today_and_hears_of_a_later_one() {
     }
 }
 
+#[test]
+fn a_revoked_policy_shows_a_pending_end_of_a_stay() {
+    assert_passes(&[
+        start(),
+        decide(Actor(Denver, User::Ann), "revoke"),
+        update(&json!({ "fasti:suspended": false })),
+    ]);
+}
+
+#[test]
+fn a_copy_that_outlasts_a_policys_meetings_is_not_required() {
+    let edit = Edit::CutAndPaste { nth: 1, uid: "pasted".into(), pause_seconds: 5 };
+    assert_passes(&[
+        Step::SyncCalendar(Boston),
+        start(),
+        Step::Outage(Boston),
+        Step::EditCalendar { place: Place::Synced(Boston), item: Item::MeetingOf("A"), edit },
+        update(&json!({ "fasti:meeting": null })),
+    ]);
+}
+
+#[test]
+fn canceling_another_offices_booking_leaves_the_owners_conflict_open() {
+    let connect =
+        |office| Step::Connect(Connection { office, has_address: true, ..Connection::new(Core) });
+    let edit = Edit::Invite(Invitation {
+        title: "Workshop".into(),
+        start: "2090-03-28T09:00".parse().unwrap(),
+        organizer: Core.address(),
+        attendees: vec![ROOM_ADDRESS.into()],
+    });
+    let patch = json!({ "start": "2090-03-21T09:00:00" }).as_object().unwrap().clone();
+    assert_passes(&[
+        connect(Core),
+        connect(Boston),
+        Step::AddRoom(Core),
+        Step::EditCalendar { place: Place::Synced(Core), item: Item::Event("workshop"), edit },
+        Step::EditEvent { by: bob(Denver), uid: "workshop".into(), patch, is_whole: false },
+        Step::Resolve { by: Actor(Core, User::Ann), choice: 1 },
+    ]);
+}
+
+#[test]
+fn repeating_the_pending_removal_of_an_object_gets_a_warning() {
+    for field in ["fasti:deadlines", "dates"] {
+        let history = [
+            start(),
+            update(&json!({ field: { "Due one": "2090-04-24" } })),
+            update(&json!({ field: null, "fasti:review": "proposal" })),
+            update(&json!({ field: null, "limit": 2 })),
+        ];
+        let outcome = run(&history, None);
+        assert_eq!(outcome.findings.found, []);
+        let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
+        assert!(notes.contains(field), "{notes}");
+    }
+}
+
 /// Repeats a history with a crash before each of the office's commits in the last step.
 #[track_caller]
 fn assert_survives_crashes(office: Office, steps: &[Step]) {

@@ -62,8 +62,13 @@ fn check_drafts(world: &mut World, staff: Actor, findings: &mut Findings) {
         let mut outputs = Vec::from_iter(paths.map(read));
         let in_app = views::app_calendar(world, staff).values().map(ToString::to_string).collect();
         outputs.push(("a calendar app", in_app));
-        // Only a generated title is unique.
-        let shows_title = |output: &str| title.contains("zq") && output.contains(title);
+        // Only a generated title is unique, unless a user pasted it while the policy was a public proposal.
+        let events = world.get(staff.0.operator(), "/v1/events?limit=1000");
+        let is_pasted = items(&events["events"]).iter().any(|view| {
+            text(&view["uid"]).starts_with("copy-") && view.to_string().contains(title)
+        });
+        let shows_title =
+            |output: &str| title.contains("zq") && !is_pasted && output.contains(title);
         if let Some((path, _)) = outputs.iter().find(|(_, output)| shows_title(output)) {
             findings.add(fault("staff see a draft"), format!("{staff} reads {title:?} in {path}"));
         }
