@@ -1,6 +1,8 @@
 //! Feature level 4 on real nodes: merged values, the author's time, and rejected passages.
 #![allow(clippy::unwrap_used)]
 
+mod stored;
+
 use std::sync::mpsc;
 use std::time::Duration;
 
