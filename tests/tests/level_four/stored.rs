@@ -22,7 +22,8 @@ fn the_data_directory_backup_and_bundle_keep_their_merges() {
         node
     };
     tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
-    let report = says(home.path(), &["report", "verify", path("bundle").to_str().unwrap()]);
+    let report =
+        says(home.path(), &["report", "verify", "--json", path("bundle").to_str().unwrap()]);
     assert!(report.contains(REASON) && report.contains("2090-06-01"), "{report}");
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     assert_merged(&start("restored"));
