@@ -16,7 +16,7 @@ use fasti_core::statement::{Role, Statement};
 use fasti_core::{Answer, OfficeId, TicketId};
 use serde_json::{Value, json};
 
-use crate::oracles::deliveries::Known;
+use crate::oracles::deliveries::{Known, is_draft};
 use crate::oracles::views::Part;
 use crate::oracles::{Oracles, accepted};
 use crate::world::World;
@@ -137,7 +137,8 @@ impl Oracles {
                 accepted::outdated(subscription, policies, policy, has(&policy.uid))
             });
         }
-        for view in events {
+        let is_draft = |uid: &str| is_draft(&world.offices[at].disk.rows, uid);
+        for view in events.iter().filter(|view| !is_draft(&view.uid)) {
             let policy = policies.iter().find(|it| it.uid == view.uid);
             let Some(touched) = touched.get(&view.uid).filter(|it| wants(known, view, it)) else {
                 continue;
@@ -184,7 +185,7 @@ impl Oracles {
                 ));
             }
         }
-        let shown = |uid: &str| events.iter().any(|it| it.uid == uid);
+        let shown = |uid: &str| events.iter().any(|it| it.uid == uid) && !is_draft(uid);
         let gone = |it: &Delivery| it.state == DeliveryState::Cancelled;
         let mut left =
             system.copies.keys().filter(|uid| !shown(uid) && !has(uid).is_some_and(gone));

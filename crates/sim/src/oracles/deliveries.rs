@@ -11,8 +11,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use fasti_core::approval::Approval;
 use fasti_core::collection::is_calendar;
 use fasti_core::command::{DeliveryStatus, DeliveryView};
+use fasti_core::event::Leaf;
 use fasti_core::outbox::{
     self, Attempt, Delivery, DeliveryState, Filter, Start, SubscriptionId, Tried,
 };
@@ -117,6 +119,34 @@ fn last_author(rows: &[Rc<Kept>], uid: &str) -> Option<OfficeId> {
     };
     let sets_field = |row: &&Rc<Kept>| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.fields.iter().any(|(path, _)| path != "fasti:policy/type"));
     rows.iter().rev().find(changed).filter(sets_field).map(|row| row.entry.log.author)
+}
+
+/// Whether a policy was made a draft, as by an erasure of its history, and has no approval since. No system gets it.
+pub(crate) fn is_draft(rows: &[Rc<Kept>], uid: &str) -> bool {
+    let mut accepted = rows.iter().rev().filter(|row| row.verdict == Verdict::Accepted);
+    let latest = accepted.find_map(|row| match &*row.said {
+        Some(Statement::Approval(Approval::Approve(approval))) if approval.uid == uid => {
+            Some(false)
+        }
+        Some(Statement::Edit(edit)) if edit.uid == uid => {
+            let (_, review) =
+                edit.fields.iter().find(|(path, _)| path == "fasti:policy/fasti:review")?;
+            Some(matches!(review, Some(Leaf::Text(text)) if text == "draft"))
+        }
+        _ => None,
+    });
+    latest == Some(true)
+}
+
+/// Whether a change is a removal that left a booked event's entries valid. It may change no more than the
+/// room in the location, which only calendars get. `delivered` checks the booking's state in the end.
+fn may_only_relocate(rows: &[Rc<Kept>], change: &Appended, uid: &str) -> bool {
+    let cause = rows.iter().rev().find(|row| row.hash == change.hash);
+    let books = |row: &Kept| matches!(&*row.said, Some(Statement::Reservation(Reservation::Book(book))) if book.uid == uid);
+    let edits = |row: &Kept| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.uid == uid);
+    cause.is_some_and(|row| matches!(&*row.said, Some(Statement::Remove(_))))
+        && rows.iter().any(|row| books(row))
+        && rows.iter().all(|row| row.verdict == Verdict::Accepted || !books(row) && !edits(row))
 }
 
 impl Oracles {
@@ -234,9 +264,13 @@ impl Oracles {
         if disk.outbox.subscriptions.is_empty() || disk.owes_refolds() {
             return Ok(());
         }
-        let changed: BTreeSet<&String> =
-            appended.iter().flat_map(|it| &it.uids).filter(|uid| !is_calendar(uid)).collect();
-        for uid in changed {
+        let named = appended.iter().flat_map(|change| {
+            change
+                .uids
+                .iter()
+                .filter(|uid| !is_calendar(uid) && !may_only_relocate(&disk.rows, change, uid))
+        });
+        for uid in BTreeSet::from_iter(named).into_iter().filter(|uid| !is_draft(&disk.rows, uid)) {
             let Some(by) = last_author(&disk.rows, uid) else { continue };
             let wanting = disk.outbox.subscriptions.values();
             for subscription in wanting.filter(|it| is_wanted(&it.filter, by)) {

@@ -9,7 +9,7 @@ use fasti_core::outbox::{Attempt, Filter, SubscriptionId};
 use fasti_core::policy::PolicyKind;
 use fasti_core::row::Verdict;
 
-use crate::oracles::deliveries::Known;
+use crate::oracles::deliveries::{Known, is_draft};
 use crate::world::World;
 
 /// The acknowledged publications, with their policy's UID, by the entry that each one wrote.
@@ -61,7 +61,8 @@ impl Publications {
             let confirmed = world.systems.all.get(&id).and_then(|system| system.confirmed.get(uid));
             let is_lost = row.verdict == Verdict::Accepted
                 && types.contains(kind.as_str())
-                && !confirmed.is_some_and(|all| all.values().any(|attempt| covers(attempt)));
+                && !confirmed.is_some_and(|all| all.values().any(|attempt| covers(attempt)))
+                && !is_draft(rows, uid);
             is_lost.then(|| {
                 format!(
                     "{id} of office {} never got the {} of {uid} in entry {index}",
