@@ -138,13 +138,15 @@ pub(crate) fn is_draft(rows: &[Rc<Kept>], uid: &str) -> bool {
     latest == Some(true)
 }
 
-/// Whether a change is a removal that left a booked event's entries valid. It may change no more than the
-/// room in the location, which only calendars get. `delivered` checks the booking's state in the end.
+/// Whether a change reaches a booked event through neither a grant nor one of its own entries. It may then change no
+/// more than the room in the location, which only calendars get. `delivered` checks the booking's state in the end.
 fn may_only_relocate(rows: &[Rc<Kept>], change: &Appended, uid: &str) -> bool {
     let cause = rows.iter().rev().find(|row| row.hash == change.hash);
     let books = |row: &Kept| matches!(&*row.said, Some(Statement::Reservation(Reservation::Book(book))) if book.uid == uid);
     let edits = |row: &Kept| matches!(&*row.said, Some(Statement::Edit(edit)) if edit.uid == uid);
-    cause.is_some_and(|row| matches!(&*row.said, Some(Statement::Remove(_))))
+    let grants =
+        |row: &Kept| matches!(&*row.said, Some(Statement::Reservation(Reservation::Grant(_))));
+    cause.is_some_and(|row| !books(row) && !edits(row) && !grants(row))
         && rows.iter().any(|row| books(row))
         && rows.iter().all(|row| row.verdict == Verdict::Accepted || !books(row) && !edits(row))
 }
@@ -278,8 +280,14 @@ impl Oracles {
                 let version = disk.outbox.owed.get(&key).map(|it| it.version);
                 let told = self.deliveries.last.get(&key).map(|it| it.attempt.delivery.version);
                 if !owed.contains(&key) || version <= told {
+                    let change = appended.iter().find(|change| change.uids.contains(uid));
+                    let cause = disk
+                        .rows
+                        .iter()
+                        .find(|row| change.is_some_and(|change| change.hash == row.hash));
+                    let cause = cause.map(|row| &row.said);
                     return broken(format!(
-                        "office {at} stores a change of {uid}, of which {} was told {told:?}, and owes it {version:?}",
+                        "office {at} stores a change of {uid}, of which {} was told {told:?}, and owes it {version:?}; its entry is {cause:?}",
                         subscription.id
                     ));
                 }
