@@ -88,8 +88,13 @@ impl Systems {
         let (office, system) = self.0.first_mut().context("no systems")?;
         let office = office.clone();
         show.act(&format!("Stop {office}'s scheduling system, and move the policy to June 1"));
-        // A failing system is retried with its oldest pending delivery.
-        let is_idle = || Ok(node.api().get("/v1/status")?["deliveries"]["pending"] == 0);
+        // A failing system is retried with its oldest pending delivery, and each earlier change is delivered again when it settles.
+        let is_idle = || {
+            let status = node.api().get("/v1/status")?;
+            let events = system.taken().events;
+            let is_final = events.values().all(|(_, state, _)| state != "tentative");
+            Ok(is_final && status["deliveries"]["pending"] == 0)
+        };
         wait_for("the earlier deliveries", is_idle)?;
         system.stop();
         let payload = json!({ "policy_id": "YSP-2024", "start_date": "2024-06-01" });
