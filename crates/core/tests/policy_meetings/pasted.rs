@@ -216,6 +216,18 @@ fn a_users_own_words_about_a_policy_stay() {
 }
 
 #[test]
+fn naming_a_draft_does_not_reveal_it() {
+    for route in CALENDARS {
+        let mut meeting = Meeting::weekly(route);
+        let draft = json!({ "policy_id": "NEW", "title": "New", "start_date": "2030-01-01", "fasti:review": "draft" });
+        meeting.offices.publish("policy_start", draft).unwrap();
+        let own = [(CLAIM, "DESCRIPTION:Required by policy NEW.")];
+        assert_eq!(meeting.save_all([meeting.pasted("own", "1129T09", &own)]), "");
+        assert_eq!(meeting.event("own").unwrap()["description"], "Required by policy NEW.");
+    }
+}
+
+#[test]
 fn a_renamed_continuation_joins_in_either_order() {
     for (route, is_reversed) in routes_and_orders() {
         let mut meeting = Meeting::weekly(route);

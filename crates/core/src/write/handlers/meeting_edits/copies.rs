@@ -37,8 +37,9 @@ impl Claim {
             let all = tx.calendars().projection().parts_of(&policy::uid(id));
             let mut originals = Vec::from_iter(all.iter().filter_map(|uid| tx.event(uid).ok()));
             originals.retain(|part| parts::is_required(part.event.object()));
-            tx.working_copy(&policy::uid(id))
-                .is_some()
+            // The note would reveal a draft to staff.
+            let is_draft = tx.calendars().projection().is_draft(&policy::uid(id));
+            (!is_draft && tx.working_copy(&policy::uid(id)).is_some())
                 .then(|| Self { id: id.to_owned(), originals })
         })
     }
