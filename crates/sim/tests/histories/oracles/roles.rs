@@ -57,21 +57,39 @@ fn check_drafts(world: &mut World, staff: Actor, findings: &mut Findings) {
             &format!("{policy}/terms"),
             &format!("{policy}/compare"),
         ];
-        let read =
-            |path| (path, world.send(staff, &format!("GET /v1/{path}"), &Value::Null).text());
+        let read = |path| {
+            let output = world.send(staff, &format!("GET /v1/{path}"), &Value::Null).text();
+            (
+                path,
+                serde_json::from_str(&output)
+                    .map_or(output, |json| without_pasted(json).to_string()),
+            )
+        };
         let mut outputs = Vec::from_iter(paths.map(read));
-        let in_app = views::app_calendar(world, staff).values().map(ToString::to_string).collect();
-        outputs.push(("a calendar app", in_app));
-        // Only a generated title is unique, unless a user pasted it while the policy was a public proposal.
-        let events = world.get(staff.0.operator(), "/v1/events?limit=1000");
-        let is_pasted = items(&events["events"]).iter().any(|view| {
-            text(&view["uid"]).starts_with("copy-") && view.to_string().contains(title)
-        });
-        let shows_title =
-            |output: &str| title.contains("zq") && !is_pasted && output.contains(title);
+        let mut in_app = views::app_calendar(world, staff);
+        in_app.retain(|path, _| !path.rsplit('/').next().is_some_and(is_pasted));
+        outputs.push(("a calendar app", in_app.values().map(ToString::to_string).collect()));
+        // Only a generated title is unique.
+        let shows_title = |output: &str| title.contains("zq") && output.contains(title);
         if let Some((path, _)) = outputs.iter().find(|(_, output)| shows_title(output)) {
             findings.add(fault("staff see a draft"), format!("{staff} reads {title:?} in {path}"));
         }
+    }
+}
+
+/// Whether a user created an event by pasting. It keeps the title that its policy had while it was public.
+fn is_pasted(uid: &str) -> bool {
+    uid.starts_with("copy-") || uid.starts_with("pasted")
+}
+
+fn without_pasted(value: Value) -> Value {
+    match value {
+        _ if value["uid"].as_str().is_some_and(is_pasted) => Value::Null,
+        Value::Array(items) => items.into_iter().map(without_pasted).collect(),
+        Value::Object(members) => {
+            members.into_iter().map(|(name, member)| (name, without_pasted(member))).collect()
+        }
+        other => other,
     }
 }
 
