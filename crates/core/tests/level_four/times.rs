@@ -80,6 +80,18 @@ fn a_queued_publication_loses_to_a_newer_write_back() {
 }
 
 #[test]
+fn a_write_back_that_repeats_a_pending_value_reports_it_as_pending() {
+    let mut network = Network::new(json!({"limit": 0, "rate": 0}));
+    let delivery = network.subscribe(network.erie, Filter::default());
+    network.propose(network.waco, "dana", json!({"limit": 1}));
+    let result =
+        network.write_back(network.erie, (&delivery, None), json!({"limit": 1, "rate": 2}));
+    assert_eq!(outcomes(&result), json!({"limit": "pending", "rate": "applied"}));
+    let terms = network.subscribe(network.reno, Filter::default()).payload.unwrap();
+    assert_eq!([&terms["limit"], &terms["rate"]], [0, 2]);
+}
+
+#[test]
 fn a_queued_write_back_loses_to_a_newer_edit_that_its_node_lacks() {
     let (mut network, start) = Network::aged(json!({}));
     let delivery = network.subscribe(network.erie, Filter::default());

@@ -10,7 +10,8 @@ use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
 use fasti_policy::write_back::record_of;
 use fasti_policy::{
-    OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes, paths,
+    FieldOutcome, OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes,
+    paths,
 };
 use fasti_replication::log::graph::Index;
 use serde_json::Value;
@@ -101,18 +102,24 @@ pub(super) fn publish_as(
         let overridden = advice::on_dated(publication, after.event.object()).into_iter();
         warnings.extend(overridden.filter(|warning| !written.warnings.contains(warning)));
     }
-    // Beside a pending change, the response has a warning already.
-    if !written.pending && !written.warnings.is_empty() {
-        warnings.extend(repeats_pending(tx, publication));
-    }
+    warnings
+        .extend(outcomes::warnings(&still_pending(tx, publication, &written).unwrap_or_default()));
     if dating::is_proposal(publication) {
         submission::submit(tx, &uid, true)?;
     }
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
 }
 
-/// The warning for fields that did not take effect with the others, because they only repeat a pending change.
-fn repeats_pending(tx: &Transaction<'_>, publication: &PolicyEvent) -> Option<String> {
+/// The fields that did not take effect with the others, because they only repeat a pending change.
+pub(super) fn still_pending(
+    tx: &Transaction<'_>,
+    publication: &PolicyEvent,
+    written: &Written,
+) -> Option<Vec<FieldOutcome>> {
+    // Beside a pending change, the response has a warning already.
+    if written.pending || written.warnings.is_empty() {
+        return None;
+    }
     let (record, fields) =
         (tx.policy(&publication.uid()), paths::flatten(publication.fields()).ok()?);
     let day = paths::from_day(&fields).unwrap_or(record.today);
@@ -124,9 +131,7 @@ fn repeats_pending(tx: &Transaction<'_>, publication: &PolicyEvent) -> Option<St
         fields[path] == amendments::null() && under(&adopted, &format!("{path}/")).any(differs)
     };
     let pending = fields.keys().filter(|path| differs(path) || removes_member(path));
-    let pending =
-        Vec::from_iter(pending.map(|path| OutcomeKind::Pending.of(path, Some(STILL_PENDING))));
-    outcomes::warnings(&pending).pop()
+    Some(pending.map(|path| OutcomeKind::Pending.of(path, Some(STILL_PENDING))).collect())
 }
 
 /// Writes a calendar app's copy, and books the resources that it invites.

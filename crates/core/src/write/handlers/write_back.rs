@@ -1,12 +1,14 @@
 //! Applies a publication that returns a delivery's base.
 
+use std::collections::BTreeSet;
+
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::EntryHash;
 use fasti_events::event::{FieldEdits, Flat};
 use fasti_events::overwrite;
 use fasti_policy::sender_time::{OUTDATED, Sender};
 use fasti_policy::write_back::{Base, Merged, Salt, merge};
-use fasti_policy::{FieldOutcome, PolicyEvent, paths};
+use fasti_policy::{FieldOutcome, OutcomeKind, PolicyEvent, paths};
 use serde_json::Value;
 
 use super::earlier_values::Earlier;
@@ -85,7 +87,15 @@ pub(super) fn apply(
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
     let is_echo = write.is_none() && after == *held && held.matches(delivered);
     let mut written = if let Some(changes) = &write {
-        events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?
+        let written = events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?;
+        let pending = events::still_pending(tx, &changes.publication, &written).unwrap_or_default();
+        let pending = BTreeSet::from_iter(pending.iter().map(|change| &change.field));
+        for change in &mut outcomes {
+            if change.outcome == OutcomeKind::Applied && pending.contains(&change.field) {
+                change.outcome = OutcomeKind::Pending;
+            }
+        }
+        written
     } else {
         let written =
             events::write(tx, &uid, Change::Fields(FieldEdits::new()), &Condition::Always)?;
