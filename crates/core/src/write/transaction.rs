@@ -25,7 +25,9 @@ use fasti_replication::bodies::resource::Reservation;
 use fasti_replication::log::entry::BODY_BYTES_MAX;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::{Branch, Draft, Replica};
-use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
+use fasti_replication::statement::annotation::{
+    ANNOTATIONS, Annotation, Cause, FieldNote, FieldNotes,
+};
 use fasti_replication::statement::{
     Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
@@ -503,26 +505,44 @@ impl<'a> Transaction<'a> {
     // ---- Erasure and retention, which remove data and are not edits ----
 
     /// Writes fields that were already shared again, after an erasure of the event's history. With `review`, they await approval.
+    /// A field with a value in `rivals` is a conflict.
     pub(crate) fn rewrite(
         &mut self,
         uid: &str,
         fields: FieldEdits,
+        rivals: &Flat,
         review: Option<&str>,
     ) -> Result<(), CommandError> {
         let mark = review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into()))));
-        let restored = Annotation { cause: Cause::Restored, ..Annotation::default() };
-        let (mut edits, mut bytes) = (FieldEdits::new(), 0);
+        let restored =
+            |fields| Annotation { cause: Cause::Restored, fields, ..Annotation::default() };
+        let (mut edits, mut notes, mut bytes) = (FieldEdits::new(), FieldNotes::new(), 0);
         for (path, leaf) in fields {
-            let size = path.len() + postcard::to_stdvec(&leaf).map_or(0, |encoded| encoded.len());
+            let size_of =
+                |leaf| path.len() + postcard::to_stdvec(&leaf).map_or(0, |encoded| encoded.len());
+            // The value must be written, even if no entry can hold its rival too.
+            let own = size_of(leaf.as_ref());
+            let fits = |rival: &_| {
+                own + size_of(Some(*rival)) + REWRITE_BYTES <= self.log.capacity().bytes
+            };
+            let rival = rivals.get(&path).filter(fits);
+            let size = own + rival.map_or(0, |rival| size_of(Some(rival)));
             if bytes + size > REWRITE_BYTES && bytes > 0 {
-                self.append_edit(uid, std::mem::take(&mut edits), restored.clone(), None)?;
+                let annotation = restored(std::mem::take(&mut notes));
+                self.append_edit(uid, std::mem::take(&mut edits), annotation, None)?;
                 bytes = 0;
             }
             bytes += size;
+            if rival.is_some() {
+                notes.insert(
+                    path.clone(),
+                    FieldNote { rival: rival.cloned(), ..FieldNote::default() },
+                );
+            }
             edits.extend(mark.clone().into_iter().chain([(path, leaf)]));
         }
         if !edits.is_empty() {
-            self.append_edit(uid, edits, restored, None)?;
+            self.append_edit(uid, edits, restored(notes), None)?;
         }
         Ok(())
     }

@@ -1,8 +1,10 @@
 //! Amendments store whole values, so a change to an earlier period has to be carried into later ones.
 
-use fasti_core::command::{FourEyes, Policy, Undo};
+use fasti_core::command::{Erase, FourEyes, Policy, Undo};
+use fasti_core::statement::Role;
 
 use super::*;
+use crate::common::records::{hold, set};
 
 const FEBRUARY: &str = "2024-02-01";
 const MARCH: &str = "2024-03-01";
@@ -27,6 +29,12 @@ impl Network {
     fn pending_authors(&mut self) -> Value {
         let policy = self.world.ask(self.reno, Policy { policy: "A".into() }).unwrap();
         policy.changed_by.into_iter().map(|by| by.person).collect()
+    }
+
+    fn erase_history(&mut self) {
+        let erase = Erase { uids: [UID.to_owned()].into(), keep: true };
+        self.ask_as(self.core, "lee", erase).unwrap();
+        self.world.settle();
     }
 
     /// The amendments that are in force, as a system receives them.
@@ -124,6 +132,80 @@ fn a_clash_is_a_conflict_that_blocks_approval() {
             assert_eq!(network.terms()[MARCH], text(expected));
         }
     }
+}
+
+#[test]
+fn an_erasure_resolves_no_conflict_that_blocks_approval() {
+    const OWN: &str = "Meals: $65. Mileage: 70 cents. Hotels: $100.";
+    let clash = |is_approved| {
+        let mut network = Network::with_pending_amendments(is_approved, OWN);
+        network.reject(FEBRUARY);
+        (network, ORIGINAL)
+    };
+    let concurrent = |is_approved| {
+        let february = "Meals: $50. Mileage: 60 cents. Hotels: $120.";
+        let mut network = Network::new(text(ORIGINAL));
+        if is_approved {
+            network.approve(&[]).unwrap();
+        }
+        network.partition();
+        network.propose(network.erie, "dana", amended(FEBRUARY, "description", february));
+        network.propose(network.waco, "maria", amended(MARCH, "description", OWN));
+        network.heal();
+        (network, february)
+    };
+    for conflict in [clash, concurrent] {
+        for (is_approved, choice) in
+            [(true, "as-written"), (true, "earlier"), (false, "as-written"), (false, "earlier")]
+        {
+            let (mut network, preceding) = conflict(is_approved);
+            for _ in 0..2 {
+                network.erase_history();
+                assert_eq!(network.disputed(), json!([[OWN, preceding]]));
+                let error = network.approve(&[]).unwrap_err().to_string();
+                assert!(error.contains("2024-03-01 had a conflict"), "{error}");
+            }
+            network.resolve(network.waco, choice);
+            assert_eq!(network.disputed(), json!([]));
+            assert_eq!(network.adopted_amendments(), json!({}));
+            network.approve(&[]).unwrap();
+            let expected = if choice == "earlier" { preceding } else { OWN };
+            assert_eq!(network.terms()[MARCH], text(expected));
+        }
+    }
+}
+
+#[test]
+fn a_policy_that_a_hold_saves_from_an_erasure_keeps_its_conflict() {
+    let own = "Meals: $65. Mileage: 70 cents. Hotels: $100.";
+    let mut network = Network::with_pending_amendments(true, own);
+    network.reject(FEBRUARY);
+    let admin = network.world.join_as(network.core, 9, &[Role::Admin, Role::Office]);
+    heal(&mut network.world);
+    isolate(&mut network.world, admin);
+    set(&mut network.world, admin, hold("policies", Some("case 12")));
+    network
+        .ask_as(network.core, "lee", Erase { uids: [UID.to_owned()].into(), keep: false })
+        .unwrap();
+    assert_eq!(network.disputed(), json!([[own, ORIGINAL]]));
+}
+
+#[test]
+fn an_erasure_keeps_the_conflicts_that_wait_behind_an_earlier_one() {
+    let meals = |dollars: usize| format!("Meals: ${dollars}. Mileage: 60 cents. Hotels: $100.");
+    let mut network = Network::new(text(ORIGINAL));
+    network.partition();
+    let authors = [(network.erie, FEBRUARY), (network.waco, MARCH), (network.reno, APRIL)];
+    for (nth, (office, day)) in authors.into_iter().enumerate() {
+        network.propose(office, "dana", amended(day, "description", meals(60 + nth)));
+    }
+    network.heal();
+    network.erase_history();
+    for dollars in [61, 62] {
+        assert_eq!(network.disputed(), json!([[meals(dollars), meals(dollars - 1)]]));
+        network.resolve(network.waco, "as-written");
+    }
+    network.approve(&[]).unwrap();
 }
 
 #[test]

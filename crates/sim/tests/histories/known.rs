@@ -1,16 +1,13 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::{Fault, rejections};
+use super::oracles::Fault;
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[
-    // Erasing a policy's history ends the conflict that kept a removed passage from being approved.
-    (rejections::IN_FORCE, &[1_000_017_988_195_550]),
-];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
 use fasti_base::person::is_author;
+use fasti_events::document::Written;
 use fasti_events::event::{self, Flat};
 use fasti_policy::days::{self, Authority};
 use fasti_policy::{self as policy, TIMELINES};
@@ -86,9 +87,18 @@ impl<'a> Scope<'a> {
 
     /// The fields that some of the edits merge to, as users saw them. `None` if `selects` accepts none.
     pub(crate) fn fields(self, uid: &str, selects: impl Fn(Index) -> bool) -> Option<Flat> {
+        self.values(uid, selects).map(history::visible)
+    }
+
+    /// Like [`Self::fields`], as they are stored and with their writers.
+    pub(crate) fn values(
+        self,
+        uid: &str,
+        selects: impl Fn(Index) -> bool,
+    ) -> Option<BTreeMap<String, Written>> {
         let read =
             |at| (selects(at) && self.counts(at)).then(|| history::surviving_edit(self.log, at))?;
-        self.calendars.documents().fields_of(self.log.graph(), uid, read).map(history::visible)
+        self.calendars.documents().fields_of(self.log.graph(), uid, read)
     }
 
     /// The fields of a published policy, without the edits that await approval.

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::state::calendars::conflicts::Mark;
 use crate::state::rules::adoption::{Basis, Scope};
-use crate::state::rules::conflicts::outdated::{self, Kind, Outdated};
+use crate::state::rules::conflicts::outdated::{self, Outdated};
 use crate::state::rules::history;
 use crate::write::interpret::{Change, Edit, Effect, Interpretation};
 use crate::write::transaction::Transaction;
@@ -29,7 +29,7 @@ pub(super) fn commit(
 ) -> Result<(EntryHash, Effect), CommandError> {
     let uid = edit.uid().to_owned();
     let mut clashes = outdated::open(Scope::now(tx.log(), tx.calendars()), &uid);
-    clashes.retain(|clash| clash.kind() == Kind::Withdrawn);
+    clashes.retain(Outdated::is_stored);
     let clashes = Vec::from_iter(clashes.iter().map(Outdated::path));
     let (entry, mut effect) = tx.commit(edit)?;
     let Carried { edits, notes, mut warnings } =

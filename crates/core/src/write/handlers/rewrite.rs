@@ -14,11 +14,11 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
-use fasti_events::event::{self, Flat};
+use fasti_events::event::{self, Flat, Leaf, LeafExt as _};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_policy::timeline::Timeline;
-use fasti_policy::{self as policy, TIMELINES, marks};
+use fasti_policy::{self as policy, TIMELINES, amendments, carry, marks};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::ERASED_MAX;
 
@@ -34,6 +34,8 @@ pub(super) struct Rewrite {
     /// Oldest first.
     pub(super) versions: Vec<Flat>,
     pub(super) warnings: Vec<String>,
+    /// The paths of the amendments' values that a conflict keeps from being approved.
+    blocked: Vec<String>,
     is_draft: bool,
     is_proposed: bool,
 }
@@ -69,7 +71,10 @@ impl Rewrite {
                 true => Some(marks::DRAFT),
                 false => (!previous.is_empty()).then_some(marks::PROPOSAL),
             };
-            tx.rewrite(uid, event::replace(&previous, &fields), review)?;
+            let blocked = self.blocked.iter().filter(|_| review.is_some());
+            let rivals =
+                blocked.filter_map(|path| Some((path.clone(), rival(&fields, path)?))).collect();
+            tx.rewrite(uid, event::replace(&previous, &fields), &rivals, review)?;
             previous = fields;
         }
         if self.is_proposed {
@@ -121,7 +126,8 @@ impl Rewrite {
             let was_running = record.basis.is_adopted() && !is_canceled;
             let is_proposed = adopted.is_some() || after.is_draft && was_running;
             let versions = adopted.into_iter().chain([working]).collect();
-            return Self { versions, warnings, is_draft: after.is_draft, is_proposed };
+            let blocked = conflicts::outdated::paths(record.scope, uid);
+            return Self { versions, warnings, blocked, is_draft: after.is_draft, is_proposed };
         }
         if let Some(adopted) = adopted {
             warnings.push(format!(
@@ -134,7 +140,7 @@ impl Rewrite {
             working.extend(event::flatten(&Status::cancellation(kind)).unwrap_or_default());
         }
         let is_proposed = after.is_draft && (is_policy || !is_canceled);
-        Self { versions: vec![working], warnings, is_draft: false, is_proposed }
+        Self { versions: vec![working], warnings, is_proposed, ..Self::default() }
     }
 }
 
@@ -146,6 +152,14 @@ pub(crate) fn warnings(
 ) -> Vec<String> {
     let uids = uids.iter().take(ERASED_MAX);
     uids.flat_map(|uid| Rewrite::before_erasure(log, calendars, uid).warnings).collect()
+}
+
+/// The other value of an amendment's conflict: the preceding period's, because any other could have erased text.
+fn rival(fields: &Flat, path: &str) -> Option<Leaf> {
+    let (day, name) = amendments::locate(path)?;
+    let preceding = carry::preceding(&carry::periods(fields, name), day);
+    let rival = Leaf::of(&preceding).unwrap_or_else(amendments::null);
+    (*fields.get(path)? != rival).then_some(rival)
 }
 
 /// The timeline that the adopted version would have if it were published again today, without its entries.

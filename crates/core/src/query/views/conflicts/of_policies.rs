@@ -116,6 +116,16 @@ pub(super) fn outdated_amendment(
                 choice(EARLIER, "take the other passages, without the amendment's edits of them"),
             ],
         ),
+        Kind::Erased => (
+            "before the amendment",
+            vec![
+                choice(AS_WRITTEN, "keep the amendment's value"),
+                choice(
+                    EARLIER,
+                    "take the earlier value, without any of the amendment's changes to it",
+                ),
+            ],
+        ),
         _ => (
             "before the amendment",
             found.merged().map(|_| choice(BOTH, both)).into_iter().chain([own]).collect(),

@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 use super::{is_covered, moved};
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
-use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::documents::ranking::Authorship;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history;
@@ -58,6 +57,8 @@ pub(crate) enum Kind {
     Concurrent(Option<Shape>),
     /// It changes a passage of a change that was rejected or removed.
     Withdrawn,
+    /// It had one of those conflicts when the policy's history was erased.
+    Erased,
     /// Its meeting no longer has a day that was moved concurrently.
     LostMove,
 }
@@ -69,6 +70,11 @@ impl Outdated {
 
     pub(crate) fn kind(&self) -> Kind {
         self.kind
+    }
+
+    /// Whether the amendment's entry has the other value. Any new value decides such a conflict.
+    pub(crate) fn is_stored(&self) -> bool {
+        matches!(self.kind, Kind::Withdrawn | Kind::Erased)
     }
 
     pub(crate) fn is_stay(&self) -> bool {
@@ -84,6 +90,9 @@ impl Outdated {
             }
             (Kind::Withdrawn, _) => {
                 format!("clashes with a rejected or removed change to {label:?}")
+            }
+            (Kind::Erased, _) => {
+                format!("had a conflict in {label:?} when the policy's history was erased")
             }
             (_, text::FIELD) => "undoes a concurrent change to the earlier text".into(),
             _ if self.lifts_stay() => "lifts a stay that was entered concurrently".into(),
@@ -123,7 +132,7 @@ impl Outdated {
             Kind::Concurrent(_) => {
                 carry::apply(name, base, preceding, value).map(|value| [value.clone(), value])
             }
-            Kind::Withdrawn | Kind::LostMove => None,
+            Kind::Withdrawn | Kind::Erased | Kind::LostMove => None,
         }
     }
 
@@ -173,8 +182,7 @@ pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> 
 pub(crate) fn warnings(scope: Scope<'_>, uid: &str, edits: &FieldEdits) -> Vec<String> {
     let warning = |mut found: Outdated| {
         found.value = edits.get(&found.path())?.as_ref()?.to_json();
-        // Any value decides a clash with a withdrawn change.
-        (found.kind != Kind::Withdrawn && found.lacks_change()).then(|| {
+        (!found.is_stored() && found.lacks_change()).then(|| {
             format!("this edit closes a conflict, so check the result: {}", found.problem())
         })
     };
@@ -183,20 +191,33 @@ pub(crate) fn warnings(scope: Scope<'_>, uid: &str, edits: &FieldEdits) -> Vec<S
 
 /// The earliest outdated amendment of each field. Later ones wait, because they must merge with its resolution.
 pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
-    let (Scope { log, calendars, includes, .. }, edits) = (scope, scope.edits(uid));
+    search(scope, uid, 1)
+}
+
+/// The paths of all amendments' values that conflict with an earlier period, including those that wait.
+pub(crate) fn paths(scope: Scope<'_>, uid: &str) -> Vec<String> {
+    let all = search(scope, uid, usize::MAX).into_iter();
+    all.filter(|found| found.kind != Kind::LostMove).map(|found| found.path).collect()
+}
+
+fn search(scope: Scope<'_>, uid: &str, max_per_field: usize) -> Vec<Outdated> {
+    let (Scope { log, calendars, .. }, edits) = (scope, scope.edits(uid));
     let rules = calendars.documents().rules(log.graph());
-    let has_rival = |at: &Index| {
-        matches!(rules.authorship(*at), Authorship { cause: Cause::Carried, has_rival: true, .. })
+    let stored_kind = |at: Index| match rules.authorship(at) {
+        Authorship { cause: Cause::Carried, has_rival: true, .. } => Some(Kind::Withdrawn),
+        Authorship { cause: Cause::Restored, has_rival: true, .. } => Some(Kind::Erased),
+        _ => None,
     };
+    let has_rival = |at: &Index| stored_kind(*at).is_some();
     if edits.is_sorted_by(|a, b| scope.precedes(*a, *b)) && !edits.iter().any(has_rival) {
         return Vec::new();
     }
-    let values = history::values_at(log, calendars, uid, includes).unwrap_or_default();
+    let values = scope.values(uid, |_| true).unwrap_or_default();
     let stored: Flat =
         values.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect();
     let (fields, mut writes) = (marks::visible(stored), Vec::new());
     for at in edits {
-        let written = edit_of(log.graph(), at).into_iter().flat_map(|edit| edit.fields);
+        let written = history::surviving_edit(log, at).into_iter().flat_map(|edit| edit.fields);
         writes.extend(written.map(|(path, _)| (at, path)));
     }
     let shapes = carry::with_parts(&fields);
@@ -208,7 +229,8 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             let may_revive = field == marks::EDITED && periods.contains_key(&day);
             (field == name || field == marks::REMOVED || may_revive).then_some((*at, day))
         }));
-        periods.iter().filter(|(day, _)| **day != ORIGINAL).find_map(|(&day, leaf)| {
+        let amended = periods.iter().filter(|(day, _)| **day != ORIGINAL);
+        let all = amended.filter_map(|(&day, leaf)| {
             let writer = log.graph().index_by_prefix(&values.get(&path_in(day, name))?.by)?;
             let (path, value) = (path_in(day, name), leaf.to_json());
             let annotation = has_rival(&writer).then(|| Annotation::read(log.graph(), writer));
@@ -217,7 +239,7 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
                 return Some(Outdated {
                     day,
                     name: name.to_owned(),
-                    kind: Kind::Withdrawn,
+                    kind: stored_kind(writer)?,
                     path,
                     value,
                     writer,
@@ -239,9 +261,7 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
             let &(rival, _) = changes
                 .iter()
                 .rfind(|(at, from)| *from < day && log.is_concurrent(*at, &[writer]))?;
-            let known = history::fields_at(log, calendars, uid, |at| {
-                includes(at) && scope.precedes(at, writer)
-            })?;
+            let known = scope.fields(uid, |at| scope.precedes(at, writer))?;
             let is_level_4 = unseen.iter().chain([&writer]).all(|at| rules.is_level_4(*at));
             let shape = shapes.get(name).copied().filter(|_| is_level_4);
             if shape.is_none() && !FIELDS.contains(&name) {
@@ -262,7 +282,8 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
                 unseen,
             };
             found.lacks_change().then_some(found)
-        })
+        });
+        Vec::from_iter(all.take(max_per_field))
     };
     let writer = |path: &str| log.graph().index_by_prefix(&values.get(path)?.by);
     let policy = event::unflatten(&fields);
@@ -286,7 +307,7 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Outdated> {
         })
     });
     let others = shapes.keys().map(String::as_str).filter(|name| !FIELDS.contains(name));
-    let mut found = Vec::from_iter(FIELDS.into_iter().chain(others).filter_map(earliest));
+    let mut found = Vec::from_iter(FIELDS.into_iter().chain(others).flat_map(earliest));
     // A path has one conflict at a time.
     found.extend(lost_move.filter(|lost| found.iter().all(|other| other.path != lost.path)));
     found
