@@ -160,7 +160,7 @@ fn previous_release_relays_advertisements_and_activated_work() {
     denver.call(&FORCE).unwrap();
     denver.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
     wait_for_event(austin, "policy-YSP");
-    assert_eq!(status(austin)["level"]["active"], 3);
+    assert_eq!(status(austin)["level"]["active"], 4);
     assert_eq!(status(denver)["peers"], json!([relay.office]));
 }
 
