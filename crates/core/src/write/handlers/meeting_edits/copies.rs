@@ -11,7 +11,7 @@ use fasti_policy::{self as policy, parts, pasted};
 use super::halves;
 use crate::model::ImportEdit;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::effective;
+use crate::state::rules::{effective, history};
 use crate::write::interpret::meeting::as_in_calendars;
 use crate::write::transaction::Transaction;
 
@@ -37,9 +37,11 @@ impl Claim {
             let all = tx.calendars().projection().parts_of(&policy::uid(id));
             let mut originals = Vec::from_iter(all.iter().filter_map(|uid| tx.event(uid).ok()));
             originals.retain(|part| parts::is_required(part.event.object()));
-            // The note would reveal a draft to staff.
-            let is_draft = tx.calendars().projection().is_draft(&policy::uid(id));
-            (!is_draft && tx.working_copy(&policy::uid(id)).is_some())
+            // The note would reveal a draft to staff. One that an erasure left may have been in calendars before.
+            let owner = policy::uid(id);
+            let is_secret = tx.calendars().projection().is_draft(&owner)
+                && history::erasures(tx.log(), tx.calendars(), &owner).is_empty();
+            (!is_secret && tx.working_copy(&owner).is_some())
                 .then(|| Self { id: id.to_owned(), originals })
         })
     }
