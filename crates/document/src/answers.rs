@@ -56,7 +56,8 @@ fn record_write(batch: &mut Batch, authors: &Authors, edit: &Edit, result: Write
     let from = from.filter(|day| day.len() <= "YYYY-MM-DD".len()).map(String::from);
     let mut by_name = BTreeMap::<_, Vec<_>>::new();
     for FieldResult { field, outcome, reason } in fields {
-        let pending = is_pending && matches!(outcome, OutcomeKind::Pending | OutcomeKind::Conflict);
+        let pending =
+            outcome == OutcomeKind::Pending || is_pending && outcome == OutcomeKind::Conflict;
         let stated = EditOutcome::new(Some(&edit.policy), &field, outcome);
         let stated = EditOutcome {
             value: edit.value(&field),

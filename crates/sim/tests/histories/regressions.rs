@@ -449,6 +449,41 @@ fn repeating_the_pending_removal_of_an_object_gets_a_warning() {
     }
 }
 
+#[test]
+fn a_copy_of_a_meeting_whose_policy_became_a_draft_is_not_required() {
+    let edit = Edit::CutAndPaste { nth: 1, uid: "pasted".into(), pause_seconds: 5 };
+    assert_passes(&[
+        Step::RequireApproval(true),
+        Step::SyncCalendar(Boston),
+        start(),
+        Step::Outage(Boston),
+        Step::EditCalendar { place: Place::Synced(Boston), item: Item::MeetingOf("A"), edit },
+        Step::Erase { uid: "policy-A".into(), only_history: true },
+    ]);
+}
+
+#[test]
+fn a_clients_value_is_pending_only_if_it_repeats_the_pending_one() {
+    for (limit, expected) in [(7, "outcomes: pending, applied"), (8, "outcomes: applied, applied")]
+    {
+        let edits =
+            vec![Operation::set("limit", json!(limit)), Operation::set("title", json!("New"))];
+        let mut proposal = json!({ "limit": 7, "fasti:review": "proposal" });
+        if limit != 7 {
+            proposal["fasti:from"] = json!("2090-03-20");
+        }
+        let history = [
+            start(),
+            update(&proposal),
+            Step::EditInClient(Session::new(bob(Core)).edit("A", edits)),
+        ];
+        let outcome = run(&history, None);
+        assert_eq!(outcome.findings.found, []);
+        let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
+        assert!(notes.contains(expected), "{notes}");
+    }
+}
+
 /// Repeats a history with a crash before each of the office's commits in the last step.
 #[track_caller]
 fn assert_survives_crashes(office: Office, steps: &[Step]) {

@@ -3,12 +3,13 @@
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
 use fasti_events::address;
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
+use fasti_events::event::Flat;
 use fasti_events::meeting::Meeting;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
 use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
-use fasti_policy::write_back::record_of;
+use fasti_policy::write_back::{record_of, value};
 use fasti_policy::{
     FieldOutcome, OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes,
     paths,
@@ -110,7 +111,7 @@ pub(super) fn publish_as(
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
 }
 
-/// The fields that did not take effect with the others, because they only repeat a pending change.
+/// The fields of an applied publication that still have a pending change. Those that only repeat it did not take effect.
 pub(super) fn still_pending(
     tx: &Transaction<'_>,
     publication: &PolicyEvent,
@@ -131,7 +132,15 @@ pub(super) fn still_pending(
         fields[path] == amendments::null() && under(&adopted, &format!("{path}/")).any(differs)
     };
     let pending = fields.keys().filter(|path| differs(path) || removes_member(path));
-    Some(pending.map(|path| OutcomeKind::Pending.of(path, Some(STILL_PENDING))).collect())
+    let has_value = |version: &Flat, path: &String| {
+        version.get(path).and_then(|leaf| value(path, leaf)) == value(path, &fields[path])
+            && under(version, &format!("{path}/")).next().is_none()
+    };
+    let outcome = |path| match has_value(&working, path) && !has_value(&adopted, path) {
+        true => OutcomeKind::Pending,
+        false => OutcomeKind::Applied,
+    };
+    Some(pending.map(|path| outcome(path).of(path, Some(STILL_PENDING))).collect())
 }
 
 /// Writes a calendar app's copy, and books the resources that it invites.

@@ -89,7 +89,8 @@ pub(super) fn apply(
     let mut written = if let Some(changes) = &write {
         let written = events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?;
         let pending = events::still_pending(tx, &changes.publication, &written).unwrap_or_default();
-        let pending = BTreeSet::from_iter(pending.iter().map(|change| &change.field));
+        let pending = pending.iter().filter(|change| change.outcome == OutcomeKind::Pending);
+        let pending = BTreeSet::from_iter(pending.map(|change| &change.field));
         for change in &mut outcomes {
             if change.outcome == OutcomeKind::Applied && pending.contains(&change.field) {
                 change.outcome = OutcomeKind::Pending;

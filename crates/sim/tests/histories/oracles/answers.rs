@@ -188,9 +188,15 @@ impl Upload {
             refused.map(|outcome| json!(format!("{}: {}", outcome["field"], outcome["reason"])));
         let is_refused =
             outcomes.iter().all(|one| one["outcome"] == "not_applied" && !is_outdated(one));
+        // A write that takes effect can also repeat a pending value, which stays pending.
+        let [old, new] = [&answered.before, &answered.after].map(|policy| Terms::of(&policy.event));
+        let is_repeat = |path: &str| {
+            outcomes.iter().any(|one| one["outcome"] == "applied")
+                && old.values(path) == new.values(path)
+        };
         let mut json = json!({
             "outcomes": outcomes,
-            "pending": outcomes.iter().any(|outcome| outcome["pending"] == true),
+            "pending": outcomes.iter().any(|one| one["pending"] == true && !is_repeat(text(&one["field"]))),
             "warnings": Vec::from_iter(warnings.cloned().chain(reasons)),
         });
         // Answers list no effects, and a refusal must have none.
