@@ -101,6 +101,24 @@ test('a rejected change that clashes with a later amendment is resolved by its a
   await expect.poll(async () => (await core.get('/v1/events/policy-CARRY'))['fasti:policy'].amendments['2080-03-01'].description).toBe(text(50, 70));
 });
 
+test('a conflict that outlasts an erasure offers the version from before the amendment @slow', async () => {
+  const text = (meals: number, cents: number) => `Meals: $${meals}. Mileage: ${cents} cents.`;
+  await publish('ERASED', { description: text(50, 60) });
+  await update(core, 'ERASED', { 'fasti:from': '2080-02-01', description: text(60, 60), 'fasti:review': 'proposal' });
+  await update(core, 'ERASED', { 'fasti:from': '2080-03-01', description: text(65, 70), 'fasti:review': 'proposal' });
+  await core.post('/v1/policies/ERASED/reject', { reason: 'Too much', only: ['2080-02-01'] });
+  await core.post('/v1/erasures', { events: ['policy-ERASED'], keep_present: true });
+  await core.logIn();
+  await core.go('today');
+  const card = core.page.getByRole('article').filter({ hasText: 'had a conflict when the policy’s history was erased' });
+  await expect(card).toContainText('Before the amendment');
+  await check(core, 'conflict-after-erasure');
+  await card.getByRole('button', { name: 'Use the version from before the amendment' }).click();
+  await core.choose('Confirm');
+  await expect(card).toBeHidden();
+  await expect.poll(async () => (await core.get('/v1/events/policy-ERASED'))['fasti:policy'].amendments['2080-03-01'].description).toBe(text(50, 60));
+});
+
 test('the node takes a removed amendment out of a pending one in the same paragraph @slow', async () => {
   const text = (meals: number, cents: number) => `Meals: $${meals}. Mileage: ${cents} cents.`;
   await publish('GONE', { description: text(50, 60), 'fasti:amendments': { '2080-02-01': { description: text(60, 60) } } });

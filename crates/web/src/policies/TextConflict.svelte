@@ -3,6 +3,7 @@
   import { t } from '../lib/texts';
   import type { Conflict } from '../lib/types';
   import { said, signer } from '../views/said';
+  import { outlastedErasure } from './conflicts';
   import { changedParagraphs } from './differences';
   import Differences from './Differences.svelte';
 
@@ -11,8 +12,9 @@
   const { values, passages = [], choices } = $derived(conflict);
   const offers = (choice: string) => choices.some(({ keep }) => keep === choice);
   const isOfAmendment = $derived(offers('as-written'));
+  const earlier = $derived(outlastedErasure(conflict) ? t.needs.beforeAmendment : t.needs.withoutWithdrawn);
   /** The value without a withdrawn change has no author. */
-  const names = $derived(values.map((value, place) => (!isOfAmendment ? signer(value) : place === 0 ? `${t.needs.amendment} · ${signer(value)}` : offers('earlier') ? t.needs.withoutWithdrawn : signer(value))));
+  const names = $derived(values.map((value, place) => (!isOfAmendment ? signer(value) : place === 0 ? `${t.needs.amendment} · ${signer(value)}` : offers('earlier') ? earlier : signer(value))));
   const itemOf = (item: unknown) => (item instanceof Object && 'name' in item ? String(item.name) : said(item));
   const textOf = (value: unknown) => (Array.isArray(value) ? value.map(itemOf).join('\n') : typeof value === 'string' ? value : '');
 </script>

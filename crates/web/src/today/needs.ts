@@ -9,6 +9,7 @@ import { affectsPolicy, surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atDay, atHour, atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
+import { outlastedErasure } from '../policies/conflicts';
 import { said, signer, timesOf } from '../views/said';
 
 export interface Choice {
@@ -70,8 +71,9 @@ export function needOf(conflict: Conflict): Need {
     case 'field': {
       if (path.startsWith('fasti:policy/amendments/') && conflict.choices.some((it) => it.keep === 'as-written')) {
         const offers = (choice: string) => conflict.choices.some((it) => it.keep === choice);
-        const text = (offers('earlier') ? t.needs.clashes : t.needs.outdated)(title, atWall(path.split('/')[2]!, true));
-        return need(offers('both') ? `${text} ${t.needs.keepsOwn}` : text, [...named('both', t.needs.bothChanges), ...named('as-written', t.needs.asWritten), ...named('earlier', t.needs.takeEarlier)]);
+        const [clashes, takeEarlier] = outlastedErasure(conflict) ? [t.needs.erasedConflict, t.needs.takePreceding] : [t.needs.clashes, t.needs.takeEarlier];
+        const text = (offers('earlier') ? clashes : t.needs.outdated)(title, atWall(path.split('/')[2]!, true));
+        return need(offers('both') ? `${text} ${t.needs.keepsOwn}` : text, [...named('both', t.needs.bothChanges), ...named('as-written', t.needs.asWritten), ...named('earlier', takeEarlier)]);
       }
       const isPolicy = uid.startsWith('policy-');
       if (/(^|\/)description$/.test(path) && (isPolicy || conflict.values.some(({ value }) => String(value).length > LABEL_LENGTH_MAX))) {
