@@ -65,7 +65,9 @@ export function needOf(conflict: Conflict): Need {
   const named = (value: string, label: string) => conflict.choices.filter((it) => it.may && it.keep === value).map(() => keep(label, value));
   const where = uid.startsWith('policy-') ? href('policies', uid) : eventHref(uid, {});
   const times = conflict.values.some(({ changed }) => changed !== undefined) ? conflict.values.map((side) => `${signer(side)}: ${timesOf(side)}`).join(' · ') : undefined;
-  const texts = conflict.passages?.length ? conflict : undefined;
+  // An amendment's choices do not quote its values, and texts that differ everywhere have no passages.
+  const isAmendedText = conflict.choices.some((it) => it.keep === 'as-written') && conflict.values.every(({ value }) => typeof value === 'string');
+  const texts = conflict.passages?.length || isAmendedText ? conflict : undefined;
   const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices, times, texts, href: choices.some((it) => it.href) ? undefined : where });
   switch (conflict.kind) {
     case 'field': {
