@@ -302,7 +302,8 @@ impl Timeline {
         period: Date,
     ) -> Vec<(Date, Option<Date>)> {
         let mut stays: Vec<(Date, Option<Date>)> = Vec::new();
-        for day in [Date::MIN].into_iter().chain(self.stays.keys().copied()) {
+        let changes = listing_changes(&self.stays, office).map(|(day, _)| day);
+        for day in [Date::MIN].into_iter().chain(changes) {
             let is_stayed = listed_on(&self.stays, office, day).unwrap_or(false)
                 || self.is_suspended(office, day.max(period));
             match (stays.last_mut(), is_stayed) {
@@ -335,14 +336,17 @@ impl Timeline {
             && !self.is_suspended(office, day)
     }
 
-    /// Whether every office has the same standing on every day in both timelines. It can be false although they do.
-    pub(crate) fn has_same_standings(&self, other: &Self) -> bool {
+    /// Whether an office has the same standing on every day in both timelines. It can be false although it does.
+    pub(crate) fn has_same_standings(&self, other: &Self, office: &OfficeIdentity) -> bool {
         let mut successors = self.successors.iter().zip(&other.successors);
         (self.first, self.last, self.is_draft) == (other.first, other.last, other.is_draft)
-            && (&self.audiences, &self.stays) == (&other.audiences, &other.stays)
+            && listing_changes(&self.audiences, office)
+                .eq(listing_changes(&other.audiences, office))
+            && listing_changes(&self.stays, office).eq(listing_changes(&other.stays, office))
             && self.cancellations == other.cancellations
             && self.successors.len() == other.successors.len()
-            && successors.all(|(own, other)| own.timeline.has_same_standings(&other.timeline))
+            && successors
+                .all(|(own, other)| own.timeline.has_same_standings(&other.timeline, office))
     }
 
     /// Whether its standing can differ between offices.
@@ -380,7 +384,21 @@ impl Timeline {
 /// Whether the list that applies on a day has an office. `None` before the first list.
 fn listed_on(by_day: &BTreeMap<Date, Offices>, office: &OfficeIdentity, day: Date) -> Option<bool> {
     let (_, offices) = by_day.range(..=day).next_back()?;
-    Some(offices.as_ref().is_none_or(|offices| offices.contains(office)))
+    Some(is_listed(offices, office))
+}
+
+/// The days on which [`listed_on`] changes, each with its new result.
+fn listing_changes(
+    by_day: &BTreeMap<Date, Offices>,
+    office: &OfficeIdentity,
+) -> impl Iterator<Item = (Date, bool)> {
+    let mut last = None;
+    let all = by_day.iter().map(|(day, offices)| (*day, is_listed(offices, office)));
+    all.filter(move |(_, listed)| last.replace(*listed) != Some(*listed))
+}
+
+fn is_listed(offices: &Offices, office: &OfficeIdentity) -> bool {
+    offices.as_ref().is_none_or(|offices| offices.contains(office))
 }
 
 fn offices_in(list: &Value) -> Offices {

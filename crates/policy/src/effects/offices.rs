@@ -52,7 +52,6 @@ impl<'a> OfficeChanges<'a> {
         let mut listed = sides.into_iter().rev().flatten().map(|facts| &facts.offices[..]);
         let members = listed.find(|offices| !offices.is_empty()).unwrap_or_default();
         let timelines = sides.map(|side| side.map(|facts| &facts.timeline));
-        let is_same = matches!(timelines, [Some(old), Some(new)] if old.has_same_standings(new));
         let mut requests: BTreeMap<Date, [Option<Request>; 2]> = BTreeMap::new();
         for (side, facts) in sides.into_iter().enumerate() {
             for request in facts.into_iter().flat_map(|facts| Request::all(&facts.content)) {
@@ -67,6 +66,9 @@ impl<'a> OfficeChanges<'a> {
         let groups = groups(sides, members);
         let (mut standings, mut duties) = (BTreeMap::new(), BTreeMap::new());
         for group in &groups {
+            let both = timelines[0].zip(timelines[1]);
+            let is_same =
+                both.is_some_and(|(old, new)| old.has_same_standings(new, &group.identity));
             let changes = (!is_same).then(|| standing_changes(timelines, &days, &group.identity));
             for change in changes.into_iter().flatten() {
                 let offices: &mut BTreeSet<usize> = standings.entry(change).or_default();
