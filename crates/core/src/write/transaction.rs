@@ -3,31 +3,28 @@
 //! All writes of a step commit together, but entries cannot be rolled back. A command therefore
 //! validates before it writes.
 
+mod erasure;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::account::UserId;
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::EntryHash;
 use fasti_base::level::Activate;
-use fasti_base::person::{Tag, User};
+use fasti_base::person::Tag;
 use fasti_events::edit_note::EditNote;
-use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
 use fasti_events::personal::Personal;
 use fasti_events::place::{Place, REMOVED, is_calendar, known_as};
 use fasti_policy::effects::Named;
 use fasti_policy::id_in;
-use fasti_policy::marks::REVIEW_PATH;
 use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
 use fasti_replication::bodies::receipts::SignOff;
 use fasti_replication::bodies::resource::Reservation;
-use fasti_replication::log::entry::BODY_BYTES_MAX;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::{Branch, Draft, Replica};
-use fasti_replication::statement::annotation::{
-    ANNOTATIONS, Annotation, Cause, FieldNote, FieldNotes,
-};
+use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation};
 use fasti_replication::statement::{
     Admit, Amend, Erase, EventEdit, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
@@ -54,9 +51,6 @@ use crate::write::interpret::{
 };
 use crate::write::reason::PendingReason;
 use crate::write::watch::Watch;
-
-/// The size of each entry when an event is written again after an erasure.
-const REWRITE_BYTES: usize = BODY_BYTES_MAX / 2;
 
 /// The writes of one actor at one time.
 pub(crate) struct Transaction<'a> {
@@ -500,106 +494,6 @@ impl<'a> Transaction<'a> {
         if !uids.is_empty() {
             self.notes.audit_records.push(format!("{action}: {}", serde_json::json!(uids)));
         }
-    }
-
-    // ---- Erasure and retention, which remove data and are not edits ----
-
-    /// Writes fields that were already shared again, after an erasure of the event's history. With `review`, they await approval.
-    /// A field with a value in `rivals` is a conflict.
-    pub(crate) fn rewrite(
-        &mut self,
-        uid: &str,
-        fields: FieldEdits,
-        rivals: &Flat,
-        review: Option<&str>,
-    ) -> Result<(), CommandError> {
-        let mark = review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into()))));
-        let restored =
-            |fields| Annotation { cause: Cause::Restored, fields, ..Annotation::default() };
-        let (mut edits, mut notes, mut bytes) = (FieldEdits::new(), FieldNotes::new(), 0);
-        for (path, leaf) in fields {
-            let size_of =
-                |leaf| path.len() + postcard::to_stdvec(&leaf).map_or(0, |encoded| encoded.len());
-            // The value must be written, even if no entry can hold its rival too.
-            let own = size_of(leaf.as_ref());
-            let fits = |rival: &_| {
-                own + size_of(Some(*rival)) + REWRITE_BYTES <= self.log.capacity().bytes
-            };
-            let rival = rivals.get(&path).filter(fits);
-            let size = own + rival.map_or(0, |rival| size_of(Some(rival)));
-            if bytes + size > REWRITE_BYTES && bytes > 0 {
-                let annotation = restored(std::mem::take(&mut notes));
-                self.append_edit(uid, std::mem::take(&mut edits), annotation, None)?;
-                bytes = 0;
-            }
-            bytes += size;
-            if rival.is_some() {
-                notes.insert(
-                    path.clone(),
-                    FieldNote { rival: rival.cloned(), ..FieldNote::default() },
-                );
-            }
-            edits.extend(mark.clone().into_iter().chain([(path, leaf)]));
-        }
-        if !edits.is_empty() {
-            self.append_edit(uid, edits, restored(notes), None)?;
-        }
-        Ok(())
-    }
-
-    /// Destroys the private details that `reduced` no longer has. Writes nothing to the log.
-    pub(crate) fn reduce_private(&mut self, uid: &str, reduced: &Flat) -> Result<(), CommandError> {
-        let Some(overlay) = self.calendars.private().get(uid) else { return Ok(()) };
-        let mut fields = overlay.fields().clone();
-        for (path, leaf) in
-            event::replace(&self.calendars.local_fields(self.log.graph(), uid), reduced)
-        {
-            // Even the path of a removed field can contain an address.
-            fields.remove(&path);
-            fields.extend(leaf.map(|leaf| (path, Some(leaf))));
-        }
-        let reduced =
-            Overlay::new(overlay.is_secret(), fields, overlay.created(), overlay.updated())?;
-        self.set_overlay(uid, &reduced);
-        self.calendars.cleanup_mut().note_destroyed();
-        Ok(())
-    }
-
-    /// Destroys an expired confidential event.
-    pub(crate) fn expire_private(&mut self, uid: &str) {
-        let subject = self.calendars.documents().about(uid);
-        self.calendars.private_mut().remove(uid);
-        self.calendars.cleanup_mut().set_expired(&subject, true);
-        self.calendars.cleanup_mut().note_destroyed();
-        // A formerly public event leaves a placeholder, which can expire next.
-        self.calendars.retention_mut().request_sweep();
-    }
-
-    /// Returns whether the retention rules changed, and whether a scan was requested, since the last call.
-    pub(crate) fn take_retention_news(&mut self) -> (bool, bool) {
-        self.calendars.retention_mut().take_news()
-    }
-
-    /// Takes the next held event that an erasure hides.
-    pub(crate) fn next_to_reinstate(&mut self) -> Option<String> {
-        self.calendars.cleanup_mut().next_to_reinstate()
-    }
-
-    pub(crate) fn mark_person_erased(&mut self, request: &EntryHash) {
-        self.calendars.cleanup_mut().mark_person_erased(request);
-    }
-
-    pub(crate) fn mark_account_erased(&mut self, id: UserId) {
-        self.calendars.cleanup_mut().mark_account_erased(id, self.time);
-    }
-
-    pub(crate) fn unlink_user(&mut self, uid: &str, user: &User) {
-        self.calendars.people_mut().update(uid, |people| people.unlink(user));
-    }
-
-    /// Destroys users' own reminders for an event.
-    pub(crate) fn purge_personal(&mut self, uid: &str) {
-        self.calendars.people_mut().purge_personal(uid);
     }
 
     /// Records who creates an event or makes it private. The log does not say so for a secret event.
