@@ -81,14 +81,42 @@ fn a_queued_publication_loses_to_a_newer_write_back() {
 
 #[test]
 fn a_write_back_that_repeats_a_pending_value_reports_it_as_pending() {
-    let mut network = Network::new(json!({"limit": 0, "rate": 0}));
-    let delivery = network.subscribe(network.erie, Filter::default());
-    network.propose(network.waco, "dana", json!({"limit": 1}));
-    let result =
-        network.write_back(network.erie, (&delivery, None), json!({"limit": 1, "rate": 2}));
-    assert_eq!(outcomes(&result), json!({"limit": "pending", "rate": "applied"}));
-    let terms = network.subscribe(network.reno, Filter::default()).payload.unwrap();
-    assert_eq!([&terms["limit"], &terms["rate"]], [0, 2]);
+    let meetings = [json!({}), json!({"duration": "PT2H"}), json!({"duration": "PT2H"})];
+    let mut wrong = Vec::new();
+    for (name, [adopted, pending, repeated]) in [
+        ("limit", [json!(0), json!(1), json!(1)]),
+        ("limit", [json!(0), json!(1), json!(1.0)]),
+        (
+            "fasti:offices",
+            [
+                json!(["Erie", "Reno"]),
+                json!(["Erie", "Reno", "Waco"]),
+                json!(["Erie", "Reno", "Waco"]),
+            ],
+        ),
+        (
+            "fasti:offices",
+            [
+                json!(["Erie", "Reno"]),
+                json!(["Erie", "Reno", "Waco"]),
+                json!(["Waco", "Reno", "Erie"]),
+            ],
+        ),
+        ("fasti:meeting", meetings.map(meeting)),
+    ] {
+        let mut network = Network::new(json!({name: adopted, "rate": 0}));
+        let delivery = network.subscribe(network.erie, Filter::default());
+        network.propose(network.waco, "dana", json!({ name: pending }));
+        let result =
+            network.write_back(network.erie, (&delivery, None), json!({name: repeated, "rate": 2}));
+        let terms = network.subscribe(network.reno, Filter::default()).payload.unwrap();
+        let found = (outcomes(&result), json!([terms[name], terms["rate"]]));
+        let unchanged = &delivery.payload.unwrap()[name];
+        if found != (json!({name: "pending", "rate": "applied"}), json!([unchanged, 2])) {
+            wrong.push(format!("{repeated}: {} {}", found.0, found.1));
+        }
+    }
+    assert_eq!(wrong, [""; 0]);
 }
 
 #[test]

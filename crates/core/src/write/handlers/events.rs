@@ -9,7 +9,7 @@ use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
 use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
-use fasti_policy::write_back::{record_of, value};
+use fasti_policy::write_back::record_of;
 use fasti_policy::{
     FieldOutcome, OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes,
     paths,
@@ -17,6 +17,7 @@ use fasti_policy::{
 use fasti_replication::log::graph::Index;
 use serde_json::Value;
 
+use super::repeats::sent_value;
 use super::{carry, claims, publisher, submission};
 use crate::model::command::{Respond, Save};
 use crate::state::rules::adoption::Basis;
@@ -133,7 +134,8 @@ pub(super) fn still_pending(
     };
     let pending = fields.keys().filter(|path| differs(path) || removes_member(path));
     let has_value = |version: &Flat, path: &String| {
-        version.get(path).and_then(|leaf| value(path, leaf)) == value(path, &fields[path])
+        version.get(path).and_then(|leaf| sent_value(tx, path, leaf))
+            == sent_value(tx, path, &fields[path])
             && under(version, &format!("{path}/")).next().is_none()
     };
     let outcome = |path| match has_value(&working, path) && !has_value(&adopted, path) {

@@ -1,7 +1,7 @@
 //! The fields of a timed publication that only repeat the adopted value. They write no entry, so this node keeps their times.
 
 use fasti_calendar::three_way::normalized;
-use fasti_events::event::{Flat, unflatten};
+use fasti_events::event::{Flat, Leaf, unflatten};
 use fasti_events::status::Status;
 use fasti_policy::fields::END;
 use fasti_policy::sender_time::{self, Sender};
@@ -42,21 +42,19 @@ impl<'a, 't> Adopted<'a, 't> {
 
     pub(super) fn repeats(&self, kind: PolicyKind, fields: &Flat) -> Vec<Repeat> {
         let from = paths::from_day(fields);
-        let repeat =
-            |path: &str| {
-                let target = paths::target(path, from);
-                let sent = match fields.get(path) {
-                    None => Some((kind == PolicyKind::Cancel).into()),
-                    Some(leaf) => value(&target, leaf).map(|sent| {
-                        let path = carry::path_of(paths::split(path).1);
-                        stored_form(self.tx.log(), self.tx.calendars(), &path, leaf.clone())
-                            .unwrap_or(sent)
-                    }),
-                };
-                let adopted = self.get(&target);
-                (!self.record.is_null() && sent.as_ref().map(normalized) == adopted)
-                    .then(|| Repeat { path: path.to_owned(), target, value: adopted })
+        let repeat = |path: &str| {
+            let target = paths::target(path, from);
+            let sent = match fields.get(path) {
+                None => Some((kind == PolicyKind::Cancel).into()),
+                Some(leaf) => sent_value(self.tx, &target, leaf),
             };
+            let adopted = self.get(&target);
+            (!self.record.is_null() && sent == adopted).then(|| Repeat {
+                path: path.to_owned(),
+                target,
+                value: adopted,
+            })
+        };
         sender_time::set_by(kind, fields).filter_map(repeat).collect()
     }
 
@@ -73,4 +71,10 @@ impl<'a, 't> Adopted<'a, 't> {
         let value = self.record.pointer(&format!("/{path}"));
         value.filter(|day| path != END.name || *day != NO_END).map(normalized)
     }
+}
+
+/// The value that a publication's field would store, normalized for comparing. `None` if it clears its path.
+pub(super) fn sent_value(tx: &Transaction<'_>, path: &str, leaf: &Leaf) -> Option<Value> {
+    let (sent, path) = (value(path, leaf)?, carry::path_of(paths::split(path).1));
+    Some(normalized(&stored_form(tx.log(), tx.calendars(), &path, leaf.clone()).unwrap_or(sent)))
 }
