@@ -4,7 +4,7 @@ use fasti_core::command::{Erase, FourEyes, Policy, Undo};
 use fasti_core::statement::Role;
 
 use super::*;
-use crate::common::records::{hold, set};
+use crate::common::records::{erase_person, hold, set};
 
 const FEBRUARY: &str = "2024-02-01";
 const MARCH: &str = "2024-03-01";
@@ -171,6 +171,45 @@ fn an_erasure_resolves_no_conflict_that_blocks_approval() {
             network.approve(&[]).unwrap();
             let expected = if choice == "earlier" { preceding } else { OWN };
             assert_eq!(network.terms()[MARCH], text(expected));
+        }
+    }
+}
+
+#[test]
+fn an_erasure_keeps_the_conflict_of_every_value_with_parts() {
+    let long = |changed: usize| {
+        let rule = |nth| format!("Rule {nth} is {}.", if nth == changed { "new" } else { "old" });
+        Value::from(Vec::from_iter((1..=2000).map(rule)).join("\n"))
+    };
+    let meetings = [json!({}), json!({"title": "New"}), json!({"except": ["2024-03-04"]})];
+    for (name, [original, earlier, later]) in [
+        ("description", [0, 1, 2000].map(long)),
+        ("note", ["A. B.", "A1. B.", "A. B1."].map(Value::from)),
+        ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a"])]),
+        ("fasti:offices", [json!(["Erie"]), json!(["Erie", "Waco"]), json!(["Erie", "Reno"])]),
+        ("fasti:meeting", meetings.map(meeting)),
+    ] {
+        for (erases_person, choice, kept) in
+            [(false, "earlier", FEBRUARY), (true, "as-written", MARCH)]
+        {
+            let mut network = Network::new(json!({name: original, "contact": "Kim Lee"}));
+            network.update(network.core, json!({"contact": "Front desk"}));
+            network.partition();
+            network.propose(network.erie, "dana", amended(FEBRUARY, name, earlier.clone()));
+            network.propose(network.waco, "maria", amended(MARCH, name, later.clone()));
+            let (terms, disputed) = (network.terms(), network.disputed());
+            match erases_person {
+                true => {
+                    drop(erase_person(&mut network.world, network.core, "Kim Lee", &[UID], false))
+                }
+                false => network.erase_history(),
+            }
+            assert_eq!(network.disputed(), disputed, "{name}");
+            let error = network.approve(&[]).unwrap_err().to_string();
+            assert!(error.contains("2024-03-01 had a conflict"), "{name}: {error}");
+            network.resolve(network.waco, choice);
+            network.approve(&[]).unwrap();
+            assert_eq!(network.terms()[MARCH][name], terms[kept][name]);
         }
     }
 }
