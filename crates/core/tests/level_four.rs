@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod annotations;
+mod authors;
 mod carry;
 mod concurrent;
 mod generated;

@@ -7,7 +7,7 @@ const JULY: &str = "2024-07-01";
 
 impl Network {
     /// Erie's edit is older than Waco's.
-    fn diverge(&mut self, older: Value, newer: Value) {
+    pub(super) fn diverge(&mut self, older: Value, newer: Value) {
         self.partition();
         self.update(self.erie, older);
         self.update(self.waco, newer);

@@ -1,6 +1,6 @@
 //! Random rounds of concurrent edits to a text and a list, exchanged in random orders.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
 use crate::common::mallory::Rng;
@@ -59,13 +59,16 @@ fn check(seed: u64) -> usize {
     let mut base = Vec::from_iter((0..8 + rng.roll(8)).map(|n| format!("S{n}.")));
     let mut written = BTreeSet::from_iter(base.clone());
     let mut network = Network::new(json!({ field.0: field.encode(&base) }));
-    let mut clean = 0;
+    let (mut clean, mut authors) = (0, BTreeMap::new());
     for round in 0..ROUNDS {
         network.partition();
         let writers = &network.all()[1..3 + rng.roll(2)];
         let sides = Vec::from_iter(writers.iter().map(|office| {
             let side = edit(&base, &mut rng, &mut written);
-            network.update(*office, json!({ field.0: field.encode(&side) }));
+            let entry =
+                network.update(*office, json!({ field.0: field.encode(&side) })).answer.entry;
+            let added = side.iter().filter(|token| !base.contains(token));
+            authors.extend(added.map(|token| (token.clone(), entry)));
             (*office, side)
         }));
         // Each office receives the edits in another order.
@@ -104,6 +107,11 @@ fn check(seed: u64) -> usize {
         }
         clean += usize::from(conflict.is_none());
         base = field.decode(&network.terms()[field.0]);
+        let reported = BTreeSet::from_iter(network.writers(field.0).iter().map(|by| by.entry));
+        let expected = base.iter().filter_map(|token| authors.get(token).copied()).collect();
+        assert!(reported.is_superset(&expected), "the report omits an author in {context}");
+        // The others are the publication and the last edit.
+        assert!(reported.len() <= expected.len() + 2, "the report adds an author in {context}");
     }
     clean
 }

@@ -1,5 +1,7 @@
 //! The edits that wrote the fields of a reported version.
 
+mod parts;
+
 use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
@@ -64,24 +66,25 @@ pub(super) fn written(
         let writers = history::edits(log, calendars, uid).into_iter().filter(wrote_it);
         writers.max_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
     };
-    let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
+    let mut last_writes = Vec::new();
     for (path, leaf) in unchanged {
-        if let Some(at) = original(heads, (path.clone(), Some(leaf))) {
-            by_edit.entry(at).or_default().push(path);
+        if let Some(at) = original(heads, (path.clone(), Some(leaf.clone()))) {
+            last_writes.push((at, path, leaf));
         }
     }
     for (path, value) in fields {
         let Some(mut at) = graph.index_by_prefix(&value.by) else { continue };
         if reverts.contains(&at) {
-            match original(&[at], (path.clone(), Some(value.leaf))) {
+            match original(&[at], (path.clone(), Some(value.leaf.clone()))) {
                 Some(earlier) => at = earlier,
                 // A rejected amendment never applied.
                 None if marks::removal(&path).is_some() => continue,
                 None => {}
             }
         }
-        by_edit.entry(at).or_default().push(path);
+        last_writes.push((at, path, value.leaf));
     }
+    let by_edit = with_coauthors(record, heads, &reverts, last_writes);
     let view =
         |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
     let mut written: Vec<WrittenView> = by_edit.into_iter().map(view).collect();
@@ -90,7 +93,37 @@ pub(super) fn written(
     written
 }
 
-/// The edits that were written in one transaction with a rejection.
+/// Groups fields by their last edit. From level 4, a field also belongs to each edit that introduced one of its parts.
+fn with_coauthors(
+    record: &PolicyRecord<'_>,
+    heads: &[Index],
+    reverts: &[Index],
+    last_writes: Vec<(Index, String, Leaf)>,
+) -> BTreeMap<Index, Vec<String>> {
+    let (Scope { log, calendars, .. }, graph) = (record.scope, record.scope.log.graph());
+    let rules = calendars.documents().rules(graph);
+    let mut edits = history::edits(log, calendars, &record.uid);
+    edits.retain(|at| graph.is_ancestor(*at, heads));
+    let shared = last_writes.iter().filter(|(at, ..)| edits.len() > 1 && rules.is_level_4(*at));
+    let shared = Flat::from_iter(shared.map(|(_, path, leaf)| (path.clone(), leaf.clone())));
+    let mut origins = match shared.is_empty() {
+        true => BTreeMap::new(),
+        false => parts::origins(record.scope, edits, &shared),
+    };
+    let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
+    for (last, path, _) in last_writes {
+        let mut writers = origins.remove(path.as_str()).unwrap_or_default();
+        if writers.is_empty() || !reverts.contains(&last) && !record.scope.is_carried(last) {
+            writers.insert(last);
+        }
+        for at in writers {
+            by_edit.entry(at).or_default().push(path.clone());
+        }
+    }
+    by_edit
+}
+
+/// The edits by which rejections restored earlier values.
 fn rejection_reverts(record: &PolicyRecord<'_>) -> Vec<Index> {
     let (Scope { log, calendars, .. }, graph) = (record.scope, record.scope.log.graph());
     let rejections = record
@@ -101,7 +134,9 @@ fn rejection_reverts(record: &PolicyRecord<'_>) -> Vec<Index> {
     let revert = |rejection: Index| {
         let mut edits = history::edits(log, calendars, &record.uid).into_iter();
         edits.rfind(|edit| {
-            graph.is_same_transaction(*edit, rejection) && graph.is_ancestor(*edit, &[rejection])
+            graph.is_same_transaction(*edit, rejection)
+                && graph.is_ancestor(*edit, &[rejection])
+                && !record.scope.is_carried(*edit)
         })
     };
     rejections.filter_map(|(at, _)| revert(*at)).collect()
