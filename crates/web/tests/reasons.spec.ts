@@ -101,6 +101,21 @@ test('a rejected change that clashes with a later amendment is resolved by its a
   await expect.poll(async () => (await core.get('/v1/events/policy-CARRY'))['fasti:policy'].amendments['2080-03-01'].description).toBe(text(50, 70));
 });
 
+test('an amendment’s conflict shows values that have no passage in common @slow', async () => {
+  const meeting = (title: string) => ({ time: '09:00', timeZone: 'UTC', duration: 'PT1H', rule: 'FREQ=WEEKLY;BYDAY=MO', title });
+  const terms = (name: string, ...more: string[]) => ({ sports: [name, ...more], 'fasti:meeting': { ...meeting(`${name} review`), ...(more.length > 0 && { except: ['2080-03-04'] }) } });
+  await publish('WHOLE', { title: 'Equipment', ...terms('Soccer') });
+  await update(core, 'WHOLE', { 'fasti:from': '2080-02-01', ...terms('Tennis'), 'fasti:review': 'proposal' });
+  await update(core, 'WHOLE', { 'fasti:from': '2080-03-01', ...terms('Rugby', 'Golf'), 'fasti:review': 'proposal' });
+  await core.post('/v1/policies/WHOLE/reject', { reason: 'No courts', only: ['2080-02-01'] });
+  await core.logIn();
+  await core.go('today');
+  const cards = core.page.getByRole('article').filter({ hasText: 'Equipment' }).filter({ has: core.page.locator('.authors') });
+  await expect(cards).toHaveText([/Rugby.*Soccer/, /Rugby.*Soccer/]);
+  await check(core, 'conflict-of-whole-values');
+  await core.post('/v1/policies/WHOLE/reject', { reason: 'Not now' });
+});
+
 test('a conflict that outlasts an erasure offers the version from before the amendment @slow', async () => {
   const text = (meals: number, cents: number) => `Meals: $${meals}. Mileage: ${cents} cents.`;
   await publish('ERASED', { description: text(50, 60) });

@@ -4,12 +4,12 @@
   import type { Conflict } from '../lib/types';
   import { said, signer } from '../views/said';
   import { outlastedErasure } from './conflicts';
-  import { changedParagraphs } from './differences';
+  import { changedParagraphs, differencesInAmendment } from './differences';
   import Differences from './Differences.svelte';
 
   let { conflict }: { conflict: Conflict } = $props();
 
-  const { values, passages = [], choices } = $derived(conflict);
+  const { path = '', values, passages = [], choices } = $derived(conflict);
   const offers = (choice: string) => choices.some(({ keep }) => keep === choice);
   const isOfAmendment = $derived(offers('as-written'));
   const earlier = $derived(outlastedErasure(conflict) ? t.needs.beforeAmendment : t.needs.withoutWithdrawn);
@@ -36,7 +36,7 @@
 {:else}
   {#each values.slice(1) as other, place (place)}
     <p class="authors"><del>{names[0]}</del> → <ins>{names[place + 1]}</ins></p>
-    <Differences changes={[{ key: 'text', name: t.policies.text, passages: changedParagraphs(textOf(values[0]!.value), textOf(other.value)) }]} />
+    <Differences changes={isOfAmendment ? differencesInAmendment(path, values[0]!.value, other.value) : [{ key: 'text', name: t.policies.text, passages: changedParagraphs(textOf(values[0]!.value), textOf(other.value)) }]} />
   {/each}
 {/each}
 {#if passages.length > 0}<details><summary>{t.needs.showWhole}</summary>{@render sides(values.map(({ value }) => value), '', '', true)}</details>{/if}

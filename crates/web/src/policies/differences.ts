@@ -57,6 +57,14 @@ export const differencesOfTerms = (terms: ChangedTerm[]): Difference[] =>
 /** The node compares only policies, so two versions of any other event are compared here. */
 export const differencesOfEvents = (before: CalendarEvent, after: CalendarEvent): Difference[] => markParts(partsOfEvent(before), partsOfEvent(after));
 
+/** Two values of the term at a path of the form `fasti:policy/amendments/DAY/FIELD`. */
+export function differencesInAmendment(path: string, before: unknown, after: unknown): Difference[] {
+  const [, , day = '', ...keys] = path.split('/');
+  const field = keys.join('/').replaceAll('~1', '/').replaceAll('~0', '~');
+  if (typeof before === 'string' && typeof after === 'string') return [{ key: 'text', name: termName(field), passages: changedParagraphs(before, after) }];
+  return markParts(partsOfTerm(field, before, day), partsOfTerm(field, after, day));
+}
+
 /** The paragraphs that an amendment changes, as a timeline lists them. */
 export function differenceOfParagraphs(paragraphs: ChangedParagraph[]): Difference {
   const passages = [...new Set(paragraphs.map(({ heading }) => heading))].map((heading) => {

@@ -7,7 +7,7 @@ import { eventHref, href } from '../lib/route.svelte';
 import { login } from '../lib/session.svelte';
 import { affectsPolicy, surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
-import { atDay, atHour, atWall, localAt } from '../lib/time';
+import { atDay, atHour, atWall, localAt, isDay } from '../lib/time';
 import type { Conflict } from '../lib/types';
 import { outlastedErasure } from '../policies/conflicts';
 import { said, signer, timesOf } from '../views/said';
@@ -65,9 +65,10 @@ export function needOf(conflict: Conflict): Need {
   const named = (value: string, label: string) => conflict.choices.filter((it) => it.may && it.keep === value).map(() => keep(label, value));
   const where = uid.startsWith('policy-') ? href('policies', uid) : eventHref(uid, {});
   const times = conflict.values.some(({ changed }) => changed !== undefined) ? conflict.values.map((side) => `${signer(side)}: ${timesOf(side)}`).join(' · ') : undefined;
-  // An amendment's choices do not quote its values, and texts that differ everywhere have no passages.
-  const isAmendedText = conflict.choices.some((it) => it.keep === 'as-written') && conflict.values.every(({ value }) => typeof value === 'string');
-  const texts = conflict.passages?.length || isAmendedText ? conflict : undefined;
+  // An amendment's choices do not quote its values. A moved meeting's day cannot be compared with the rule that loses it.
+  const losesMove = path.endsWith('/fasti:meeting') && Object.keys(conflict.values[1]?.value ?? {}).some(isDay);
+  const isAmendedValue = path.startsWith('fasti:policy/amendments/') && conflict.choices.some((it) => it.keep === 'as-written') && !losesMove;
+  const texts = conflict.passages?.length || isAmendedValue ? conflict : undefined;
   const need = (text: string, choices: Choice[]): Need => ({ id, text, title, choices, times, texts, href: choices.some((it) => it.href) ? undefined : where });
   switch (conflict.kind) {
     case 'field': {
