@@ -141,7 +141,8 @@ pub fn merge(
         // A payload can name offices and rooms, which are stored with their IDs.
         let is_same = || {
             let sent = history.stored_form(paths::split(path).1, leaf);
-            sent.is_some_and(|sent| Some(&sent) == current)
+            let absent = paths::split(&target).0.is_none().then_some(&Value::Null);
+            sent.is_some_and(|sent| Some(&sent) == current.or(absent))
         };
         // The system changed the field, so its value is not stale.
         if matches!(outcome, Outcome::Stale | Outcome::Conflict)

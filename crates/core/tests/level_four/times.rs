@@ -102,6 +102,7 @@ fn a_write_back_that_repeats_a_pending_value_reports_it_as_pending() {
                 json!(["Waco", "Reno", "Erie"]),
             ],
         ),
+        ("fasti:offices", [json!(["Erie", "Reno"]), json!(null), json!([])]),
         ("fasti:meeting", meetings.map(meeting)),
     ] {
         let mut network = Network::new(json!({name: adopted, "rate": 0}));

@@ -75,6 +75,8 @@ impl<'a, 't> Adopted<'a, 't> {
 
 /// The value that a publication's field would store, normalized for comparing. `None` if it clears its path.
 pub(super) fn sent_value(tx: &Transaction<'_>, path: &str, leaf: &Leaf) -> Option<Value> {
-    let (sent, path) = (value(path, leaf)?, carry::path_of(paths::split(path).1));
-    Some(normalized(&stored_form(tx.log(), tx.calendars(), &path, leaf.clone()).unwrap_or(sent)))
+    let (sent, (day, name)) = (value(path, leaf)?, paths::split(path));
+    let stored = stored_form(tx.log(), tx.calendars(), &carry::path_of(name), leaf.clone());
+    // Only an amendment stores null.
+    Some(normalized(&stored.unwrap_or(sent))).filter(|value| day.is_some() || !value.is_null())
 }
