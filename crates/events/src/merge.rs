@@ -13,7 +13,7 @@ mod spacing;
 mod tests;
 mod tokens;
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
 
 use fasti_base::mutation::{Mutation, is};
 use serde_json::Value;
@@ -108,20 +108,20 @@ impl Shape {
 }
 
 /// The parts of a stored value that different authors can write, in a form for comparing. A value without parts is one.
-pub fn parts(path: &str, value: &Value) -> BTreeSet<String> {
-    let encode = |value: &Value| String::from_utf8_lossy(&canonical(value)).into_owned();
+pub fn parts<'a>(path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
+    let encode = |value: &Value| Cow::from(String::from_utf8_lossy(&canonical(value)).into_owned());
     match (Shape::of(path).filter(|shape| shape.accepts(value)), value) {
         (Some(Shape::Meeting), Value::Array(meetings)) => {
             let members = meetings.iter().filter_map(Value::as_object).flatten();
             let items = members.flat_map(|(name, member)| {
                 let items = member.as_array().map_or(std::slice::from_ref(member), Vec::as_slice);
-                items.iter().map(move |item| format!("{name}:{}", encode(item)))
+                items.iter().map(move |item| format!("{name}:{}", encode(item)).into())
             });
             items.collect()
         }
         (Some(_), Value::Array(items)) => items.iter().map(encode).collect(),
         (Some(_), Value::String(text)) => {
-            tokens::sentences(text).map(|range| text[range].to_owned()).collect()
+            tokens::sentences(text).map(|range| text[range].into()).collect()
         }
         _ => [encode(value)].into(),
     }

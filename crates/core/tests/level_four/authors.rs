@@ -79,8 +79,96 @@ fn a_rejection_makes_nobody_an_author() {
 }
 
 #[test]
+fn the_author_of_a_rejected_amendment_did_not_write_its_replacement() {
+    let mut network = Network::new(text("A. B."));
+    network.approve(&[]).unwrap();
+    network.propose(network.erie, "dana", amended("2024-03-01", "description", "A. B1."));
+    network.reject("2024-03-01");
+    network.propose(network.waco, "maria", amended("2024-03-01", "description", "A. B2."));
+    network.approve(&[]).unwrap();
+    assert_eq!(network.writing_offices("2024-03-01/description"), [network.waco]);
+}
+
+#[test]
+fn pending_and_rejected_edits_take_no_part_from_its_author() {
+    let mut network = Network::new(text("A. B."));
+    network.update(network.reno, text("A1. B."));
+    network.approve(&[]).unwrap();
+    network.propose(network.erie, "dana", text("A1."));
+    network.propose(network.waco, "maria", json!({"description": "A1. B. C.", "limit": 1}));
+    network.approve(&["limit"]).unwrap();
+    assert_eq!(network.writing_offices("description"), [network.core, network.reno]);
+    network.reject("description");
+    network.propose(network.erie, "dana", text("A1. B. D."));
+    network.approve(&[]).unwrap();
+    assert_eq!(network.writing_offices("description"), [network.core, network.reno, network.erie]);
+}
+
+#[test]
+fn an_approved_merge_keeps_its_authors_beside_a_pending_or_rejected_change() {
+    let mut network = Network::new(text("A. B."));
+    network.diverge(text("A1. B."), text("A. B1."));
+    network.heal();
+    network.approve(&[]).unwrap();
+    network.propose(network.reno, "kim", json!({"description": "A1. C.", "limit": 1, "rate": 1}));
+    network.approve(&["limit"]).unwrap();
+    assert_eq!(network.writing_offices("description"), [network.erie, network.waco]);
+    network.reject("description");
+    network.approve(&[]).unwrap();
+    assert_eq!(network.writing_offices("description"), [network.erie, network.waco]);
+}
+
+#[test]
+fn the_next_editor_did_not_write_what_an_erasure_kept() {
+    let mut network = Network::new(text("A. B."));
+    network.erase_history();
+    for (office, new) in [(network.erie, "A. B. C."), (network.waco, "A. B. D.")] {
+        network.update(office, text(new));
+        network.heal();
+    }
+    assert_eq!(network.writing_offices("description"), [network.waco]);
+}
+
+#[test]
+fn a_rejection_at_level_3_makes_nobody_an_author_at_level_4() {
+    let mut network = Network::at_level(3, text("A."));
+    network.update(network.reno, text("B."));
+    network.approve(&[]).unwrap();
+    network.propose(network.waco, "maria", text("X."));
+    network.reject("description");
+    network.activate(4);
+    network.propose(network.erie, "dana", text("B. C."));
+    network.approve(&[]).unwrap();
+    assert_eq!(network.writing_offices("description"), [network.reno, network.erie]);
+}
+
+#[test]
 fn level_3_names_only_the_last_edit() {
     let mut network = Network::at_level(3, text("A. B."));
     network.update(network.erie, text("A. B1."));
     assert_eq!(network.writing_offices("description"), [network.erie]);
+}
+
+#[test]
+#[ignore = "a benchmark"]
+#[expect(clippy::disallowed_methods, reason = "a benchmark reads the clock")]
+fn measure_time_of_tracing_authors_through_200_edits_of_2000_sentences() {
+    let version = |edits: usize| {
+        let rule = |nth| format!("Rule {nth} is {}.\n", if nth < edits { "new" } else { "old" });
+        text(&String::from_iter((0..2000).map(rule)))
+    };
+    let [plain, traced] = [3, 4].map(|level| {
+        let mut network = Network::at_level(level, version(0));
+        for edits in 1..=200 {
+            network.update(network.core, version(edits));
+        }
+        let measure = |_| {
+            let start = std::time::Instant::now();
+            report(&mut network.world, network.core, Some("A"), &AsOf::Now);
+            start.elapsed()
+        };
+        (0..3).map(measure).min().unwrap()
+    });
+    println!("a report: {plain:?} at level 3, {traced:?} at level 4");
+    assert!(traced <= 2 * plain);
 }

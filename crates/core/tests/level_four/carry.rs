@@ -31,7 +31,7 @@ impl Network {
         policy.changed_by.into_iter().map(|by| by.person).collect()
     }
 
-    fn erase_history(&mut self) {
+    pub(super) fn erase_history(&mut self) {
         let erase = Erase { uids: [UID.to_owned()].into(), keep: true };
         self.ask_as(self.core, "lee", erase).unwrap();
         self.world.settle();

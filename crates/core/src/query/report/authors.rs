@@ -11,6 +11,7 @@ use fasti_policy::amendments::path_in;
 use fasti_policy::marks;
 use fasti_policy::selection::{self, covers};
 use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Cause;
 
 use crate::model::WrittenView;
 use crate::state::approvals::{Ignoring, What, substance};
@@ -18,6 +19,14 @@ use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
+
+/// A field of the reported version.
+struct Field {
+    path: String,
+    value: Leaf,
+    /// Its last edit. `None` for an approved merge that a pending change has replaced.
+    last: Option<Index>,
+}
 
 /// The fields of `content`, which the edits up to `heads` wrote, by the edit that wrote each. Reports of releases 0.1 and 0.2 list them as stored.
 pub(super) fn written(
@@ -66,11 +75,10 @@ pub(super) fn written(
         let writers = history::edits(log, calendars, uid).into_iter().filter(wrote_it);
         writers.max_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
     };
-    let mut last_writes = Vec::new();
-    for (path, leaf) in unchanged {
-        if let Some(at) = original(heads, (path.clone(), Some(leaf.clone()))) {
-            last_writes.push((at, path, leaf));
-        }
+    let mut reported = Vec::new();
+    for (path, value) in unchanged {
+        let last = original(heads, (path.clone(), Some(value.clone())));
+        reported.push(Field { path, value, last });
     }
     for (path, value) in fields {
         let Some(mut at) = graph.index_by_prefix(&value.by) else { continue };
@@ -82,9 +90,9 @@ pub(super) fn written(
                 None => {}
             }
         }
-        last_writes.push((at, path, value.leaf));
+        reported.push(Field { path, value: value.leaf, last: Some(at) });
     }
-    let by_edit = with_coauthors(record, heads, &reverts, last_writes);
+    let by_edit = with_coauthors(record, heads, &reverts, &reported);
     let view =
         |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
     let mut written: Vec<WrittenView> = by_edit.into_iter().map(view).collect();
@@ -98,24 +106,23 @@ fn with_coauthors(
     record: &PolicyRecord<'_>,
     heads: &[Index],
     reverts: &[Index],
-    last_writes: Vec<(Index, String, Leaf)>,
+    fields: &[Field],
 ) -> BTreeMap<Index, Vec<String>> {
     let (Scope { log, calendars, .. }, graph) = (record.scope, record.scope.log.graph());
     let rules = calendars.documents().rules(graph);
     let mut edits = history::edits(log, calendars, &record.uid);
     edits.retain(|at| graph.is_ancestor(*at, heads));
-    let shared = last_writes.iter().filter(|(at, ..)| edits.len() > 1 && rules.is_level_4(*at));
-    let shared = Flat::from_iter(shared.map(|(_, path, leaf)| (path.clone(), leaf.clone())));
-    let mut origins = match shared.is_empty() {
-        true => BTreeMap::new(),
-        false => parts::origins(record.scope, edits, &shared),
-    };
+    let has_level_4 = edits.len() > 1 && edits.iter().any(|at| rules.is_level_4(*at));
+    let traced = fields
+        .iter()
+        .filter(|field| has_level_4 && field.last.is_none_or(|at| rules.is_level_4(at)));
+    let is_authored = |at| rules.authorship(at).cause == Cause::Authored && !reverts.contains(&at);
+    let mut origins = parts::origins(graph, edits, traced, &is_authored);
     let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
-    for (last, path, _) in last_writes {
+    for Field { path, last, .. } in fields {
         let mut writers = origins.remove(path.as_str()).unwrap_or_default();
-        if writers.is_empty() || !reverts.contains(&last) && !record.scope.is_carried(last) {
-            writers.insert(last);
-        }
+        let withdraws = |at: &Index| reverts.contains(at) || record.scope.is_carried(*at);
+        writers.extend(last.filter(|at| writers.is_empty() || !withdraws(at)));
         for at in writers {
             by_edit.entry(at).or_default().push(path.clone());
         }

@@ -1,54 +1,127 @@
 //! Finds the edit that introduced each part of a value. An edit stores a whole value, which can have other authors' parts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-use fasti_events::event::{Flat, Leaf};
+use fasti_events::event::Leaf;
 use fasti_events::merge;
-use fasti_replication::log::graph::Index;
-use fasti_replication::statement::annotation::Cause;
+use fasti_policy::amendments::path_in;
+use fasti_policy::marks;
+use fasti_replication::log::graph::{Graph, Index};
 
+use super::Field;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::Scope;
 
-/// The history of one part, up to some edit.
-#[derive(Default)]
-struct Origin {
-    added: Option<Index>,
-    removed: Option<Index>,
+/// The writes that led to one field's reported value, ancestors first.
+struct History<'a> {
+    field: &'a Field,
+    /// The distinct parts of the value, in its order.
+    parts: Vec<String>,
+    positions: BTreeMap<String, usize>,
+    writes: Vec<Write>,
 }
 
-/// The edits that introduced the parts of each field. Those that only restore or carry values introduce nothing.
+struct Write {
+    at: Index,
+    /// Whether it has each of the reported value's parts.
+    has: Vec<bool>,
+    /// Equal for writes with equal values.
+    digest: u64,
+}
+
+/// The edits that introduced the parts of each field. Only those that `is_authored` accepts can introduce any.
 pub(super) fn origins<'a>(
-    scope: Scope<'_>,
+    graph: &Graph,
     mut edits: Vec<Index>,
-    fields: &'a Flat,
+    fields: impl Iterator<Item = &'a Field>,
+    is_authored: &dyn Fn(Index) -> bool,
 ) -> BTreeMap<&'a str, BTreeSet<Index>> {
-    let graph = scope.log.graph();
-    let rules = scope.calendars.documents().rules(graph);
-    let parts = |path: &str, leaf: &Leaf| merge::parts(path, &leaf.to_json());
-    let mut all = BTreeMap::from_iter(fields.iter().map(|(path, leaf)| {
-        let unknown = parts(path, leaf).into_iter().map(|part| (part, Origin::default()));
-        (path.as_str(), Vec::from_iter(unknown))
-    }));
-    // Ancestors come first, in the same order on every node.
+    let mut all =
+        BTreeMap::from_iter(fields.map(|field| (field.path.as_str(), History::new(field))));
+    if all.is_empty() {
+        return BTreeMap::new();
+    }
+    // The order of arrival differs between nodes.
     edits.sort_by_cached_key(|at| (graph.node(*at).counter, graph.node(*at).hash));
     for at in edits {
-        let is_authored = rules.authorship(at).cause == Cause::Authored;
-        let follows = |other: Index| graph.is_ancestor(other, &[at]);
         for (path, leaf) in edit_of(graph, at).into_iter().flat_map(|edit| edit.fields) {
-            let Some(origins) = all.get_mut(path.as_str()) else { continue };
-            let written = leaf.map(|leaf| parts(&path, &leaf)).unwrap_or_default();
-            for (part, Origin { added, removed }) in origins {
-                if !written.contains(part) {
-                    *removed = removed.or_else(|| added.is_some_and(follows).then_some(at));
-                } else if (removed.take().is_some_and(follows) || added.is_none()) && is_authored {
-                    *added = Some(at);
-                }
+            // A mark removes a whole amendment.
+            if let Some(day) = marks::removal(&path).filter(|_| leaf.is_some()) {
+                let prefix = path_in(day, "");
+                let removed = all.iter_mut().filter(|(other, _)| other.starts_with(&prefix));
+                removed.for_each(|(_, history)| history.push(graph, at, None));
+            } else if let Some(history) = all.get_mut(path.as_str()) {
+                history.push(graph, at, leaf);
             }
         }
     }
-    let writers = |parts: Vec<(String, Origin)>| {
-        parts.into_iter().filter_map(|(_, origin)| origin.added).collect()
-    };
-    all.into_iter().map(|(path, parts)| (path, writers(parts))).collect()
+    all.into_iter().map(|(path, history)| (path, history.origins(graph, is_authored))).collect()
+}
+
+impl<'a> History<'a> {
+    fn new(field: &'a Field) -> Self {
+        let (mut parts, mut positions) = (Vec::new(), BTreeMap::new());
+        for part in merge::parts(&field.path, &field.value.to_json()) {
+            positions.entry(part.into_owned()).or_insert_with_key(|part: &String| {
+                parts.push(part.clone());
+                parts.len() - 1
+            });
+        }
+        Self { field, parts, positions, writes: Vec::new() }
+    }
+
+    fn push(&mut self, graph: &Graph, at: Index, value: Option<Leaf>) {
+        // Later writes are pending or were rejected.
+        if self.field.last.is_some_and(|last| last != at && graph.is_ancestor(last, &[at])) {
+            return;
+        }
+        let value = value.map(|leaf| leaf.to_json());
+        let (mut has, mut hasher, mut next) =
+            (vec![false; self.parts.len()], DefaultHasher::new(), 0);
+        value.hash(&mut hasher);
+        for part in value.iter().flat_map(|value| merge::parts(&self.field.path, value)) {
+            // Most parts keep their order, which spares a search.
+            let in_order = self.parts.get(next).is_some_and(|own| *own == part).then_some(next);
+            if let Some(position) = in_order.or_else(|| self.positions.get(&*part).copied()) {
+                (has[position], next) = (true, position + 1);
+            }
+        }
+        self.writes.push(Write { at, has, digest: hasher.finish() });
+    }
+
+    /// Follows each part back from the last write that has it, to the write that did not inherit it.
+    fn origins(&self, graph: &Graph, is_authored: &dyn Fn(Index) -> bool) -> BTreeSet<Index> {
+        let mut open: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for part in 0..self.parts.len() {
+            if let Some(last) = self.writes.iter().rposition(|write| write.has[part]) {
+                open.entry(last).or_default().push(part);
+            }
+        }
+        let precedes = |old: &Write, new: &Write| graph.is_ancestor(old.at, &[new.at]);
+        let mut origins = BTreeSet::new();
+        while let Some((position, mut parts)) = open.pop_last() {
+            let (write, mut earlier) = (&self.writes[position], &self.writes[..position]);
+            let is_own = is_authored(write.at);
+            // A restored value has the authors that it had before.
+            let is_restored = |old: &Write| old.digest == write.digest && precedes(old, write);
+            if !is_own && let Some(original) = earlier.iter().rposition(is_restored) {
+                earlier = &earlier[..=original];
+            }
+            for (source, old) in earlier.iter().enumerate().rev() {
+                let replaces = |other: &Write| precedes(old, other) && precedes(other, write);
+                if parts.iter().any(|part| old.has[*part])
+                    && precedes(old, write)
+                    && !(is_own && earlier[source + 1..].iter().any(replaces))
+                {
+                    let inherited = parts.extract_if(.., |part| old.has[*part]);
+                    open.entry(source).or_default().extend(inherited);
+                }
+                if parts.is_empty() {
+                    break;
+                }
+            }
+            origins.extend((is_own && !parts.is_empty()).then_some(write.at));
+        }
+        origins
+    }
 }
