@@ -82,14 +82,18 @@ pub(super) fn decode_items(items: &[&str]) -> Option<Value> {
 }
 
 fn first_sentence(text: &str) -> &str {
-    for (index, letter) in text.char_indices() {
-        let (sentence, rest) = text.split_at(index + letter.len_utf8());
-        let is_last = match letter {
+    for (index, byte) in text.as_bytes().iter().enumerate() {
+        // Testing bytes spares decoding each character.
+        if matches!(byte, b' ' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z') {
+            continue;
+        }
+        let Some((sentence, rest)) = text.split_at_checked(index + 1) else { continue };
+        let is_last = match char::from(*byte) {
             '\n' => true,
-            _ if STOPS.contains(&letter) => {
+            letter if STOPS.contains(&letter) => {
                 rest.starts_with(|next: char| next.is_ascii_whitespace()) && !is_number(sentence)
             }
-            _ => FULL_WIDTH_STOPS.contains(&letter),
+            _ => sentence.ends_with(FULL_WIDTH_STOPS),
         };
         if is_last {
             return sentence.trim_ascii_end();
