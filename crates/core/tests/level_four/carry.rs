@@ -198,11 +198,10 @@ fn an_erasure_keeps_the_conflict_of_every_value_with_parts() {
             network.propose(network.erie, "dana", amended(FEBRUARY, name, earlier.clone()));
             network.propose(network.waco, "maria", amended(MARCH, name, later.clone()));
             let (terms, disputed) = (network.terms(), network.disputed());
-            match erases_person {
-                true => {
-                    drop(erase_person(&mut network.world, network.core, "Kim Lee", &[UID], false))
-                }
-                false => network.erase_history(),
+            if erases_person {
+                erase_person(&mut network.world, network.core, "Kim Lee", &[UID], false);
+            } else {
+                network.erase_history();
             }
             assert_eq!(network.disputed(), disputed, "{name}");
             let error = network.approve(&[]).unwrap_err().to_string();
