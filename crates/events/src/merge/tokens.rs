@@ -82,12 +82,16 @@ pub(super) fn decode_items(items: &[&str]) -> Option<Value> {
 }
 
 fn first_sentence(text: &str) -> &str {
-    for (index, byte) in text.as_bytes().iter().enumerate() {
+    let mut unread = text.as_bytes();
+    while let [byte, tail @ ..] = unread {
+        unread = tail;
         // Testing bytes spares decoding each character.
         if matches!(byte, b' ' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z') {
             continue;
         }
-        let Some((sentence, rest)) = text.split_at_checked(index + 1) else { continue };
+        let Some((sentence, rest)) = text.split_at_checked(text.len() - tail.len()) else {
+            continue;
+        };
         let is_last = match char::from(*byte) {
             '\n' => true,
             letter if STOPS.contains(&letter) => {
