@@ -203,6 +203,7 @@ impl Subscriber {
         const AT_ONCE: usize = 16;
         let mut waiting: Vec<usize> = (0..count).rev().collect();
         let (mut confirmed, mut failed, mut under_way) = (0, 0, 0);
+        let mut last_confirmed = Instant::now();
         while confirmed < count {
             while under_way < AT_ONCE
                 && let Some(number) = waiting.pop()
@@ -214,8 +215,15 @@ impl Subscriber {
             let tried = self.next().await;
             under_way -= 1;
             match tried.outcome {
-                Outcome::Confirmed { .. } => confirmed += 1,
-                _ => {
+                Outcome::Confirmed { .. } => {
+                    confirmed += 1;
+                    last_confirmed = Instant::now();
+                }
+                outcome => {
+                    assert!(
+                        last_confirmed.elapsed() < PATIENCE,
+                        "deliveries keep failing: {outcome:?}"
+                    );
                     failed += 1;
                     let number = tried.uid.trim_start_matches("event-").parse();
                     waiting.insert(0, number.expect("one of ours"));
