@@ -1,5 +1,5 @@
 //! Networks of their own on one machine: namespaces of Linux with an internet between them, and NAT. Needs
-//! root; installs `ip` and `nft` on Debian if they are missing.
+//! root, `ip` and `nft`.
 
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -21,12 +21,10 @@ impl Internet {
     /// An internet with nobody on it; or why this machine can't have one.
     ///
     /// # Errors
-    /// If `ip` or `nft` is missing and can't be installed, or namespaces, veth pairs, bridges or masquerading
+    /// If `ip` or `nft` is missing, or namespaces, veth pairs, bridges or masquerading
     /// are not to be had.
     pub fn new() -> anyhow::Result<Self> {
         static COUNT: AtomicU32 = AtomicU32::new(0);
-        install("ip", "iproute2")?;
-        install("nft", "nftables")?;
         sweep()?;
         let count = COUNT.fetch_add(1, Ordering::Relaxed);
         let name = format!("{PREFIX}-{}-{count}", std::process::id());
@@ -147,7 +145,7 @@ fn ip(namespace: &str, args: &str) -> anyhow::Result<()> {
 
 /// Removes what runs left behind that were killed.
 fn sweep() -> anyhow::Result<()> {
-    let listed = Command::new("ip").args(["netns", "list"]).output()?;
+    let listed = Command::new("ip").args(["netns", "list"]).output().context("cannot run ip")?;
     for line in String::from_utf8_lossy(&listed.stdout).lines() {
         let name = line.split(' ').next().unwrap_or_default();
         let mut parts = name.split('-');
@@ -160,18 +158,6 @@ fn sweep() -> anyhow::Result<()> {
         }
     }
     Ok(())
-}
-
-fn install(program: &str, package: &str) -> anyhow::Result<()> {
-    if Command::new(program).arg("-V").output().is_ok() {
-        return Ok(());
-    }
-    // Tests run side by side: whoever comes second waits for the lock.
-    let lock = ["-o", "DPkg::Lock::Timeout=120"];
-    let apt = |args: &[&str]| run(Command::new("apt-get").args(lock).args(["-qy"]).args(args));
-    let installed = apt(&["install", "--no-install-recommends", package])
-        .or_else(|_| apt(&["update"]).and_then(|()| apt(&["install", package])));
-    installed.with_context(|| format!("{program} is missing, and {package} can't be installed"))
 }
 
 fn run(command: &mut Command) -> anyhow::Result<()> {

@@ -176,7 +176,7 @@ fn a_damaged_backup_is_refused_before_anything_is_written() {
         refused(&bad, "backup");
     }
     refused(&[&good[..], &good].concat(), "trailing data");
-    refused(&fs::read("/proc/self/exe").unwrap(), "not a Fasti backup");
+    refused(&fs::read(std::env::current_exe().unwrap()).unwrap(), "not a Fasti backup");
     fs::write(&file, &good).unwrap();
     assert!(does(&dir, &["restore", text(&file), "--check"]).contains("is intact"));
     assert_eq!(names_in(folder.path()), BTreeSet::from(["bad".to_owned()]));

@@ -295,16 +295,15 @@ fn two_people_edit_one_event_apart_with_vdirsyncer_and_lose_nothing() {
 #[test]
 #[ignore = "needs calendar apps: .ci/test installs them"]
 fn two_people_edit_one_event_apart_with_evolution_and_lose_nothing() {
-    if has("/usr/libexec/evolution-source-registry", "evolution-data-server gir1.2-ecal-2.0") {
-        edit_one_event_apart(App::evolution);
-    }
+    require("/usr/libexec/evolution-source-registry");
+    edit_one_event_apart(App::evolution);
 }
 
 #[test]
+#[ignore = "needs Thunderbird"]
 fn two_people_edit_one_event_apart_with_thunderbird_and_lose_nothing() {
-    if has("/usr/bin/thunderbird", "thunderbird") {
-        edit_one_event_apart(App::thunderbird);
-    }
+    require("/usr/bin/thunderbird");
+    edit_one_event_apart(App::thunderbird);
 }
 
 const ALARM_AT_END: &str = "BEGIN:VALARM\r\nACTION:DISPLAY\r\nDESCRIPTION:Mine\r\nTRIGGER:-PT30M\r\nEND:VALARM\r\nEND:VEVENT";
@@ -312,9 +311,7 @@ const ALARM_AT_END: &str = "BEGIN:VALARM\r\nACTION:DISPLAY\r\nDESCRIPTION:Mine\r
 #[test]
 #[ignore = "needs Thunderbird: apt-get install thunderbird"]
 fn an_attendees_clicks_in_thunderbird_change_only_their_own_part() {
-    if !has("/usr/bin/thunderbird", "thunderbird") {
-        return;
-    }
+    require("/usr/bin/thunderbird");
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
     let denver = &cluster.nodes[0];
@@ -389,16 +386,10 @@ fn an_attendees_clicks_in_thunderbird_change_only_their_own_part() {
     assert_eq!(booked(), before);
 }
 
-/// Whether the machine has an app; says so if not, past the test runner, which shows only what failed.
-fn has(program: &str, packages: &str) -> bool {
-    let is_there = Path::new(program).exists();
-    if !is_there {
-        let _ = writeln!(
-            std::io::stderr(),
-            "SKIPPED: there is no {program}: apt-get install {packages}"
-        );
-    }
-    is_there
+/// Names a missing app, because the error output of its driver script is discarded.
+#[track_caller]
+fn require(program: &str) {
+    assert!(Path::new(program).exists(), "{program} is missing; .ci/test installs it");
 }
 
 fn edit_one_event_apart(start: fn(&Path, &Node, &str) -> App) {

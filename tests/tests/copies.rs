@@ -3,9 +3,10 @@
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use fasti_tests::{Cluster, Node, fasti_with_faults as fasti};
+
+use crate::files::copy_dir;
 
 /// The core platform and Denver, which has published `policy-A` and is stopped; with a copy of its store.
 fn denver_and_its_copy() -> (Cluster, PathBuf, PathBuf) {
@@ -66,8 +67,7 @@ fn a_restored_backup_goes_on_with_what_the_others_kept() {
 fn a_folder_that_was_copied_while_its_node_was_stopped_goes_on_elsewhere() {
     let (mut cluster, _, _) = denver_and_its_copy();
     let elsewhere = cluster.root().join("elsewhere");
-    let copied = Command::new("cp").arg("-r").arg(cluster.nodes[1].dir()).arg(&elsewhere).status();
-    assert!(copied.unwrap().success());
+    copy_dir(cluster.nodes[1].dir(), &elsewhere);
     // The old one goes on for a while, and is lost.
     cluster.nodes[1].start().unwrap();
     cluster.nodes[1].api().publish("B", "2024-04-01", "after the copy").unwrap();

@@ -12,14 +12,17 @@ use std::process::{Command, Stdio};
 use fasti_node::NodeFile;
 use fasti_tests::{Cluster, Node, fasti, refuses, says, wait_for, warns};
 
+use crate::files::unpack;
 use crate::health::{Process, readiness};
-use crate::upgrade::{releases, tar};
+use crate::upgrade::releases;
 
 const HTTP: &str = "--http=127.0.0.1:0";
 const LISTEN: &str = "--listen=/ip4/127.0.0.1/tcp/0";
 
+/// Uses the shell's built-in command, because slim containers have no `kill` program.
 fn signal(name: &str, pid: u32) {
-    assert!(Command::new("kill").args([name, &pid.to_string()]).status().unwrap().success());
+    let status = Command::new("/bin/sh").args(["-c", &format!("kill {name} {pid}")]).status();
+    assert!(status.unwrap().success());
 }
 
 fn wait_for_log(node: &Node, words: &str) {
@@ -64,10 +67,12 @@ fn a_mistyped_or_narrow_log_filter_hides_no_error() {
 #[test]
 fn neither_a_check_nor_a_start_that_fails_on_its_configuration_changes_a_file() {
     let home = tempfile::tempdir().unwrap();
-    tar("-xozf", &releases().join("0.4.0.tar.gz"), home.path(), &[]);
+    unpack(&releases().join("0.4.0.tar.gz"), home.path());
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let (port, free) = (taken.local_addr().unwrap().port(), fasti_tests::free_port().unwrap());
     let missing = home.path().join("missing").display().to_string();
+    let recipient_error =
+        if cfg!(feature = "full") { "invalid backup recipient" } else { "--features full" };
     let faults = [
         (format!("{HTTP} {LISTEN} --tls-cert={missing} --tls-key={missing}"), "the certificate"),
         (format!("--http=127.0.0.1:{port} {LISTEN}"), "cannot listen for HTTP"),
@@ -75,7 +80,7 @@ fn neither_a_check_nor_a_start_that_fails_on_its_configuration_changes_a_file() 
         (format!("--http=127.0.0.1:{free} --listen=/ip4/127.0.0.1/tcp/{free}"), "is in use"),
         (format!("{HTTP} --listen=/ip4/127.0.0.1/udp/0"), "cannot listen on"),
         (format!("{HTTP} {LISTEN} --sign-on-proxy={missing}"), "cannot read the secret"),
-        (format!("{HTTP} {LISTEN} --backup-recipient=nonsense"), "invalid backup recipient"),
+        (format!("{HTTP} {LISTEN} --backup-recipient=nonsense"), recipient_error),
     ];
     for dir in ["denver", "crashed"].map(|name| home.path().join(name)) {
         let before = files(&dir);
@@ -116,6 +121,7 @@ fn a_check_accepts_only_the_running_nodes_own_ports() {
 }
 
 #[test]
+#[ignore = "needs root, unshare and mount"]
 fn a_node_starts_on_a_full_disk_and_resumes_when_there_is_room() {
     // The small file system is mounted only for this process, and disappears with it.
     let home = tempfile::tempdir().unwrap();
@@ -123,10 +129,8 @@ fn a_node_starts_on_a_full_disk_and_resumes_when_there_is_room() {
     let mut holder = Command::new("unshare");
     holder.args(["--mount", "sh", "-c", script]).arg(home.path());
     let mut holder = Process(holder.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap());
-    if BufReader::new(holder.0.stdout.take().unwrap()).lines().next().is_none() {
-        println!("SKIPPED: mounting a tmpfs needs root");
-        return;
-    }
+    let mounted = BufReader::new(holder.0.stdout.take().unwrap()).lines().next();
+    assert!(mounted.is_some(), "cannot mount a tmpfs, which needs root");
     let disk = PathBuf::from(format!("/proc/{}/root{}", holder.0.id(), home.path().display()));
     let (dir, filler) = (&disk.join("core"), disk.join("filler"));
     says(dir, &["init", "--office", "Core"]);

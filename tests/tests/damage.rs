@@ -5,7 +5,6 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
-use std::process::Command;
 
 use fasti_tests::{Cluster, Fasti, Node, fasti, wait_for};
 use redb::{Database, TableDefinition};
@@ -93,13 +92,17 @@ fn a_key_that_is_missing_or_anothers_is_told() {
 }
 
 /// Bounds how large the process's files may get, as a full disk would; none lifts the bound.
-fn bound_files(node: &Node, bytes: Option<u64>) -> bool {
-    let bound = bytes.map_or("unlimited".into(), |bytes| bytes.to_string());
-    let pid = node.pid().unwrap().to_string();
-    let done = Command::new("prlimit").args(["--pid", &pid, &format!("--fsize={bound}:")]).status();
-    done.is_ok_and(|status| status.success())
+#[cfg(target_os = "linux")]
+fn bound_files(node: &Node, bytes: Option<u64>) {
+    use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+
+    // Only root could raise the hard limit again.
+    let maximum = getrlimit(Resource::Fsize).maximum;
+    let pid = Pid::from_raw(node.pid().unwrap() as i32);
+    prlimit(pid, Resource::Fsize, Rlimit { current: bytes.or(maximum), maximum }).unwrap();
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
     let folder = tempfile::tempdir().unwrap();
@@ -112,10 +115,7 @@ fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
     let core = &cluster.nodes[0];
     core.api().publish("P0", "2024-04-01", "before").unwrap();
     let size = fs::metadata(core.dir().join("fasti.redb")).unwrap().len();
-    if !bound_files(core, Some(size)) {
-        println!("SKIPPED: prlimit (util-linux) can't bound the node's files here");
-        return;
-    }
+    bound_files(core, Some(size));
     let mut answered = Vec::new();
     let publish = |n: usize| {
         let payload = json!({ "policy_id": format!("P{n}"), "start_date": "2024-04-01",
@@ -184,7 +184,7 @@ fn a_full_disk_refuses_writes_until_there_is_room_and_loses_none() {
         .unwrap();
     assert!(said.status == 1 && said.err.contains("free some space"), "{}", said.err);
 
-    assert!(bound_files(core, None));
+    bound_files(core, None);
     wait_for("the node to write again", || Ok(publish(3000)?.status == 201)).unwrap();
     assert_eq!(core.api().ask("GET", "/readyz", &[], "").unwrap().status, 200);
     cluster.wait_until_equal().unwrap();

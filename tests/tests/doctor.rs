@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
 use fasti_tests::{Cluster, Node, closed_origin, fasti, fasti_with_faults, says, wait_for};
 use jiff::Timestamp;
@@ -250,8 +249,11 @@ fn an_expiring_certificate_and_a_failing_backup_schedule_are_reported() {
     assert_check(dir, "certificate", "ok", &issue(90));
 }
 
+#[cfg(target_os = "linux")]
 #[test]
 fn a_stopped_starting_or_damaged_node_is_diagnosed() {
+    use rustix::fs::{CWD, Mode, mkfifoat};
+
     let home = tempfile::tempdir().unwrap();
     let dir = &home.path().join("core");
     assert_check(dir, "node", "error", "fasti recover");
@@ -265,7 +267,7 @@ fn a_stopped_starting_or_damaged_node_is_diagnosed() {
     let key = fs::read(&key_file).unwrap();
     fs::remove_file(&key_file).unwrap();
     assert_check(dir, "key", "error", "office.key");
-    assert!(Command::new("mkfifo").args(["-m", "600"]).arg(&key_file).status().unwrap().success());
+    mkfifoat(CWD, &key_file, Mode::RUSR | Mode::WUSR).unwrap();
     let mut node = Node::new(&fasti(), "Core", dir);
     std::thread::scope(|scope| {
         scope.spawn(|| node.start().unwrap());

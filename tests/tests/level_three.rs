@@ -6,6 +6,7 @@ use std::fs;
 use fasti_tests::{Cluster, Node, fasti, says};
 use serde_json::{Value, json};
 
+use crate::files::unpack;
 use crate::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/3.tar.gz";
@@ -14,7 +15,7 @@ const FIXTURE: &str = "levels/3.tar.gz";
 fn the_data_directory_backup_and_bundle_open() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let report = says(home.path(), &["report", "verify", path("bundle").to_str().unwrap()]);
     assert!(report.contains("Too early") && report.contains("2090-07-01"), "{report}");
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);

@@ -9,6 +9,7 @@ use fasti_tests::{Cluster, Node, fasti, has, says, wait_for};
 use serde_json::json;
 
 use crate::compat::Release;
+use crate::files::unpack;
 use crate::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/2.tar.gz";
@@ -43,7 +44,7 @@ fn assert_cleaned_up(office: &Node) {
 fn the_data_directory_backup_and_bundle_open() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     says(home.path(), &["report", "verify", path("bundle").to_str().unwrap()]);
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     for name in ["denver", "restored"] {

@@ -33,6 +33,7 @@ mod erasing;
 mod evidence;
 mod exports;
 mod faults;
+mod files;
 mod flood;
 mod health;
 mod https;

@@ -13,17 +13,6 @@ fn docs() -> PathBuf {
     fasti_tests::tests_dir().join("../docs")
 }
 
-/// Whether there is a Prometheus here; a line that says so if not.
-fn is_there() -> bool {
-    let found = ["promtool", "prometheus"]
-        .iter()
-        .all(|program| Command::new(program).arg("--version").output().is_ok());
-    if !found {
-        println!("SKIPPED: Prometheus is not installed (Debian's package prometheus)");
-    }
-    found
-}
-
 #[track_caller]
 fn promtool(args: &[&str], input: Stdio) {
     let output = Command::new("promtool").args(args).stdin(input).output().unwrap();
@@ -42,10 +31,8 @@ impl Drop for Prometheus {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn the_numbers_and_rules_are_as_prometheus_wants_them() {
-    if !is_there() {
-        return;
-    }
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let backups = cluster.root().to_str().unwrap().to_owned();
     let core = &mut cluster.nodes[0];
@@ -71,10 +58,8 @@ fn the_numbers_and_rules_are_as_prometheus_wants_them() {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn every_check_alerts_with_its_severity() {
-    if !is_there() {
-        return;
-    }
     let series = |check: &str, value: u8| {
         let series = format!("fasti_check_status{{check=\"{check}\",instance=\"erie\"}}");
         json!({ "series": series, "values": format!("{value}+0x10") })
@@ -114,10 +99,8 @@ fn every_check_alerts_with_its_severity() {
 
 /// Each case has series with one value a minute, and the alerts that must fire, or not, in every minute of a range.
 #[test]
+#[ignore = "needs Prometheus"]
 fn a_failing_disk_alerts_and_no_alert_pauses_when_its_problem_gets_worse() {
-    if !is_there() {
-        return;
-    }
     let case = |series: &[(&str, &str)], alert: &str, minutes: Range<u32>, fires: bool| {
         let series =
             series.iter().map(|(name, values)| json!({ "series": name, "values": values }));
@@ -201,10 +184,8 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
 }
 
 #[test]
+#[ignore = "needs Prometheus"]
 fn a_node_with_https_is_read_as_operations_md_says() {
-    if !is_there() {
-        return;
-    }
     let mut cluster = Cluster::found(&fasti(), "Core").unwrap();
     let core = &mut cluster.nodes[0];
     core.stop().unwrap();

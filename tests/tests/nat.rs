@@ -164,14 +164,12 @@ struct Offices {
     root: tempfile::TempDir,
 }
 
-/// `None`, and a line that says why, where namespaces can't be made.
-fn internet() -> Option<Internet> {
-    let skip = |why| println!("SKIPPED: no network namespaces with NAT on this machine: {why:#}");
-    Internet::new().map_err(skip).ok()
+fn internet() -> Internet {
+    Internet::new().expect("network namespaces with NAT need root, ip and nft")
 }
 
-fn offices() -> Option<Offices> {
-    let mut internet = internet()?;
+fn offices() -> Offices {
+    let mut internet = internet();
     let root = tempfile::tempdir().unwrap();
     let (namespace, address) = internet.public("core").unwrap();
     let mut core = Office::new(&root, "core", namespace, &address);
@@ -195,12 +193,13 @@ fn offices() -> Option<Offices> {
     boston.call(&["join", &ticket]).unwrap();
     boston.start();
     boston.wait_for_link("Core");
-    Some(Offices { core, denver, boston, internet, root })
+    Offices { core, denver, boston, internet, root }
 }
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn two_that_cant_dial_each_other_hear_each_other_through_a_third() {
-    let Some(offices) = offices() else { return };
+    let offices = offices();
     let Offices { core, denver, mut boston, .. } = offices;
     denver.wait_for_acknowledgement("Boston");
     denver.publish("PUSHED");
@@ -225,8 +224,9 @@ fn two_that_cant_dial_each_other_hear_each_other_through_a_third() {
 }
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn whoever_both_can_dial_will_do_and_may_be_gone_for_a_while() {
-    let Some(offices) = offices() else { return };
+    let offices = offices();
     let Offices { mut core, denver, boston, mut internet, root } = offices;
     let (namespace, address) = internet.public("austin").unwrap();
     let mut austin = Office::new(&root, "austin", namespace, &address);

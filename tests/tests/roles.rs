@@ -6,6 +6,7 @@ use std::fs;
 use fasti_tests::{Cluster, Node, fasti, refuses, says};
 use serde_json::{Value, json};
 
+use crate::files::unpack;
 use crate::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/2-roles.tar.gz";
@@ -109,7 +110,7 @@ fn joining_again_reports_the_existing_name_and_role() {
 fn the_data_directory_backup_and_bundle_open() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let report = says(home.path(), &["report", "verify", path("bundle").to_str().unwrap()]);
     assert!(report.contains("Aurora") && report.contains("approved"), "{report}");
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);

@@ -174,7 +174,7 @@ fn no_secret_is_in_a_log_or_in_a_file_that_is_not_meant_for_it() {
 /// Runs a call under `umask 0`, as some service managers and containers do.
 fn without_umask(dir: &Path, args: &[&str]) -> Command {
     let call = fasti().command(dir, args);
-    let mut command = Command::new("sh");
+    let mut command = Command::new("/bin/sh");
     command.args(["-c", "umask 0 && exec \"$0\" \"$@\""]).arg(call.get_program());
     command.args(call.get_args());
     command.env("FASTI_NO_MDNS", "1");

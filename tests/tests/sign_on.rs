@@ -55,6 +55,7 @@ impl Office {
 
 /// Microsoft's "ID token claims reference" describes the overage claims.
 #[test]
+#[cfg_attr(not(feature = "full"), ignore = "needs --features full")]
 fn a_group_overage_is_looked_up_and_never_drops_a_role() {
     // More groups than Graph checks at once.
     let readers: String =
@@ -82,6 +83,7 @@ fn a_group_overage_is_looked_up_and_never_drops_a_role() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "full"), ignore = "needs --features full")]
 fn nested_claims_extra_audiences_and_loose_types_are_understood() {
     let office = Office::start(&[
         "--sign-on-role",
@@ -129,6 +131,7 @@ fn nested_claims_extra_audiences_and_loose_types_are_understood() {
 
 /// Keycloak's `GroupMembershipMapper` sends full paths by default.
 #[test]
+#[cfg_attr(not(feature = "full"), ignore = "needs --features full")]
 fn the_manuals_example_works_with_keycloaks_defaults() {
     let office = Office::start(&["--sign-on-role", "finance=approver;staff=editor"]);
     let realm = "openid profile email groups";
@@ -161,6 +164,7 @@ fn the_manuals_example_works_with_keycloaks_defaults() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "full"), ignore = "needs --features full")]
 fn a_request_has_the_operators_parameters_and_no_unneeded_scope() {
     for (options, expected) in [
         (&[][..], &["scope=openid+profile+email"][..]),
@@ -180,6 +184,7 @@ fn a_request_has_the_operators_parameters_and_no_unneeded_scope() {
 }
 
 #[test]
+#[cfg_attr(not(feature = "full"), ignore = "needs --features full")]
 fn the_last_mapping_of_a_group_decides_whether_it_is_staff() {
     let roles = "all=reader;all=staff;guests=staff;guests=reader;finance=editor";
     let office = Office::start(&["--sign-on-role", roles]);

@@ -153,7 +153,7 @@ fn the_overtime_example_gives_the_documented_thresholds() {
             "fasti() {{ \"$0\" --dir \"$DIR\" \"$@\"; }}\n{}",
             code_blocks(&page, "sh")[step]
         );
-        let output = isolated(&mut Command::new("bash"))
+        let output = isolated(&mut Command::new("/bin/sh"))
             .args(["-ec", &script, env!("CARGO_BIN_EXE_fasti")])
             .env("DIR", ohio.dir())
             .output()

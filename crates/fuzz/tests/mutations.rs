@@ -9,6 +9,23 @@ use fasti_fuzz::mutations::{BATCH, Found, batch};
 /// Far above what the nodes of one batch need, and far below what one that leaks would.
 const MEMORY_MAX_KB: u64 = 64 * 1024;
 
+/// Runs the calling test in a child process, because tests share their peak memory under `cargo test`. False in that child.
+fn passed_in_child() -> bool {
+    const CHILD: &str = "FASTI_TEST_ALONE";
+    if std::env::var_os(CHILD).is_some() {
+        return false;
+    }
+    let output = std::process::Command::new(std::env::current_exe().unwrap())
+        .args(["--show-output", "--exact", std::thread::current().name().unwrap()])
+        .env(CHILD, "1")
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    print!("{text}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success() && text.contains(" 1 passed"), "{}", output.status);
+    true
+}
+
 /// The most memory that this process ever had, in kB; none where there is no /proc.
 fn memory_peak() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
@@ -32,7 +49,11 @@ fn number(name: &str) -> Option<u64> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 fn no_signed_mutation_panics_a_node_divides_two_or_keeps_one_from_loading() {
+    if passed_in_child() {
+        return;
+    }
     let seed = number("FASTI_MUTATIONS_SEED");
     let few = if seed.is_some() { 1 } else { 20_000 };
     let mutations = number("FASTI_MUTATIONS").unwrap_or(few);
@@ -44,13 +65,9 @@ fn no_signed_mutation_panics_a_node_divides_two_or_keeps_one_from_loading() {
         all += batch(seed);
         drop(running);
     }
-    let memory = memory_peak();
-    println!("{all}; {} s, {memory:?} kB at its peak", begun.elapsed().as_secs());
-    if let Some(memory) = memory {
-        assert!(memory < MEMORY_MAX_KB, "{memory} kB");
-    } else {
-        println!("SKIPPED: no /proc here that would tell the memory's peak");
-    }
+    let memory = memory_peak().expect("VmHWM in /proc/self/status");
+    println!("{all}; {} s, {memory} kB at its peak", begun.elapsed().as_secs());
+    assert!(memory < MEMORY_MAX_KB, "{memory} kB");
     if seed.is_none() && mutations >= 20_000 {
         // That they get as far as they should.
         let Found { mutations, refused, applied, malformed, rejected, deferred } = all;

@@ -153,8 +153,24 @@ fn frame(coding: u8, len: usize, body: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// Highest resident memory of this process so far, in kB. Each story is a process of its own under
-/// nextest.
+/// Runs the calling test in a child process, because tests share their peak memory under `cargo test`. False in that child.
+fn passed_in_child() -> bool {
+    const CHILD: &str = "FASTI_TEST_ALONE";
+    if std::env::var_os(CHILD).is_some() {
+        return false;
+    }
+    let output = std::process::Command::new(std::env::current_exe().unwrap())
+        .args(["--show-output", "--exact", std::thread::current().name().unwrap()])
+        .env(CHILD, "1")
+        .output()
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    print!("{text}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success() && text.contains(" 1 passed"), "{}", output.status);
+    true
+}
+
+/// Highest resident memory of this process so far, in kB.
 fn peak_kb() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find(|line| line.starts_with("VmHWM")).unwrap();
@@ -181,17 +197,29 @@ async fn bad_frame_closes(bytes: Vec<u8>, why: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 async fn an_oversized_length_closes_the_connection() {
+    if passed_in_child() {
+        return;
+    }
     bad_frame_closes(frame(0, u32::MAX as usize, &[0; 100_000]), "announced").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 async fn an_unknown_coding_closes_the_connection() {
+    if passed_in_child() {
+        return;
+    }
     bad_frame_closes(frame(7, 1, b"x"), "unknown coding").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
 async fn a_bomb_closes_the_connection_and_fills_no_memory() {
+    if passed_in_child() {
+        return;
+    }
     let zeros = std::io::repeat(0).take(4 << 30);
     let bomb = zstd::stream::encode_all(zeros, 1).unwrap();
     println!("4 GiB in {} bytes", bomb.len());

@@ -126,24 +126,20 @@ async fn a_member_tells_where_else_it_listens() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs unshare, ip and user namespaces"]
 async fn members_find_each_other_on_a_lan() {
     // Multicast DNS uses every interface but loopback, so the test runs itself again on a LAN of its own.
     const LAN: &str = "ip link set lo up && ip link add lan type veth peer name far && ip link set far up \
         && ip addr add 192.0.2.1/24 dev lan && ip link set lan up && ip route add default dev lan";
     if std::env::var_os("FASTI_TEST_LAN").is_none() {
-        let isolated = |script: &str| {
-            Command::new("unshare")
-                .args(["--map-root-user", "--net", "sh", "-c", script])
-                .arg(std::env::current_exe().unwrap())
-                .args(["--exact", std::thread::current().name().unwrap()])
-                .env("FASTI_TEST_LAN", "1")
-                .output()
-        };
-        if !isolated(LAN).is_ok_and(|output| output.status.success()) {
-            println!("SKIPPED: cannot create a network namespace");
-            return;
-        }
-        let output = isolated(&format!(r#"{LAN} && exec "$0" "$@""#)).unwrap();
+        let script = format!(r#"{LAN} && exec "$0" "$@""#);
+        let output = Command::new("unshare")
+            .args(["--map-root-user", "--net", "sh", "-c", &script])
+            .arg(std::env::current_exe().unwrap())
+            .args(["--ignored", "--exact", std::thread::current().name().unwrap()])
+            .env("FASTI_TEST_LAN", "1")
+            .output()
+            .unwrap();
         assert!(String::from_utf8_lossy(&output.stdout).contains(" 1 passed"), "{output:?}");
         return;
     }

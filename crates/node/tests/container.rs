@@ -9,18 +9,6 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-/// Why there can be no container here, if so.
-fn obstacle() -> Option<String> {
-    let is_missing = |tool: &&str| Command::new(tool).arg("--version").output().is_err();
-    let tools = ["buildah", "umoci", "runc", "jq", "cargo-cyclonedx"];
-    let missing: Vec<&str> = tools.into_iter().filter(is_missing).collect();
-    if !missing.is_empty() {
-        return Some(format!("there is no {} here", missing.join(", no ")));
-    }
-    let user = Command::new("id").arg("-u").output().unwrap().stdout;
-    (user.trim_ascii() != b"0").then(|| "containers are started by root here".into())
-}
-
 #[track_caller]
 fn says(command: &mut Command) -> String {
     let Output { status, stdout, stderr } = command.output().unwrap();
@@ -94,11 +82,8 @@ impl Engine {
 }
 
 #[test]
+#[ignore = "needs root, buildah, umoci, runc, jq and cargo-cyclonedx"]
 fn an_office_lives_in_a_container_and_outlives_it() {
-    if let Some(why) = obstacle() {
-        eprintln!("SKIPPED: {why}");
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let volume = folder.path().join("volume");
     fs::create_dir(&volume).unwrap();

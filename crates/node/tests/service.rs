@@ -45,8 +45,9 @@ fn systemd_is_told_when_a_node_is_ready_and_how_urgent_its_lines_are() {
         .unwrap();
     assert_eq!(hears(&systemd), "READY=1");
     assert!(fasti(&dir).arg("status").output().unwrap().status.success());
-    let pid = node.id().to_string();
-    assert!(Command::new("kill").args(["-TERM", &pid]).status().unwrap().success());
+    // Slim containers have only the shell's built-in `kill`.
+    let kill = format!("kill -TERM {}", node.id());
+    assert!(Command::new("/bin/sh").args(["-c", &kill]).status().unwrap().success());
     assert_eq!(hears(&systemd), "STOPPING=1");
     assert!(node.wait().unwrap().success());
 

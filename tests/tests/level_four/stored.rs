@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{publish, terms};
+use crate::files::unpack;
 use crate::upgrade::{does, releases, tar};
 
 const FIXTURE: &str = "levels/4.tar.gz";
@@ -21,7 +22,7 @@ fn the_data_directory_backup_and_bundle_keep_their_merges() {
         node.start().unwrap();
         node
     };
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let report =
         says(home.path(), &["report", "verify", "--json", path("bundle").to_str().unwrap()]);
     assert!(report.contains(REASON) && report.contains("2090-06-01"), "{report}");

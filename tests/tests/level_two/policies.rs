@@ -5,6 +5,7 @@ use std::fs;
 use fasti_tests::{Cluster, Node, fasti, says, wait_for};
 use serde_json::json;
 
+use crate::files::unpack;
 use crate::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/2-policies.tar.gz";
@@ -33,7 +34,7 @@ fn assert_whole(office: &Node) {
 fn the_data_directory_backup_bundle_and_proof_open() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     for name in ["bundle", "receipts"] {
         let text = says(home.path(), &["report", "verify", path(name).to_str().unwrap()]);
         assert!(text.contains("\"Posted\""), "{text}");

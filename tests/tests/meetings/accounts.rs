@@ -6,6 +6,7 @@ use fasti_tests::{Cluster, Dav, Fasti, Node, fasti, refuses, says, wait_for};
 use serde_json::{Value, json};
 
 use super::network::{ANN, BOB, CY, Network, User, answered, case, with};
+use crate::files::unpack;
 use crate::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/2-namesakes.tar.gz";
@@ -199,7 +200,7 @@ fn a_renamed_user_keeps_everything_also_after_a_restore() {
 #[test]
 fn the_upgrade_separates_accounts_that_shared_an_address() {
     let home = tempfile::tempdir().unwrap();
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let passwords: Value =
         serde_json::from_slice(&fs::read(home.path().join("passwords")).unwrap()).unwrap();
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
@@ -228,7 +229,7 @@ fn the_upgrade_separates_accounts_that_shared_an_address() {
 #[test]
 fn a_user_whom_an_earlier_release_removed_is_erased_apart_from_a_newcomer() {
     let home = tempfile::tempdir().unwrap();
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
     User::add(&node, "gone", "editor");
@@ -246,7 +247,7 @@ fn a_user_whom_an_earlier_release_removed_is_erased_apart_from_a_newcomer() {
 #[test]
 fn an_address_finds_a_user_whom_an_earlier_release_removed() {
     let home = tempfile::tempdir().unwrap();
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
     let records = |person: &str| {

@@ -6,6 +6,7 @@ use fasti_tests::{Cluster, Dav, Node, fasti, says};
 use serde_json::{Value, json};
 
 use super::network::{ANN, BOB, CY, User, case, with};
+use crate::files::unpack;
 use crate::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/2-meetings.tar.gz";
@@ -32,7 +33,7 @@ fn assert_whole(node: &Node, passwords: &Value) {
 fn the_data_directory_backup_and_bundle_open() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    tar("-xozf", &releases().join(FIXTURE), home.path(), &[]);
+    unpack(&releases().join(FIXTURE), home.path());
     let passwords = serde_json::from_slice(&fs::read(path("passwords")).unwrap()).unwrap();
     let verified = says(home.path(), &["report", "verify", path("bundle").to_str().unwrap()]);
     assert!(verified.contains("approved"), "{verified:.2000}");

@@ -53,12 +53,10 @@ impl Office {
 }
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn a_small_document_overtakes_a_large_one_which_resumes_after_an_outage() {
     const LARGE: u64 = 12_000_000;
-    let Some(Offices { mut core, denver, boston, internet: _internet, root: _root }) = offices()
-    else {
-        return;
-    };
+    let Offices { mut core, denver, boston, internet: _internet, root: _root } = offices();
     let limit = |hub: &Office, rate: &str| {
         hub.system(
             "tc",
@@ -89,8 +87,9 @@ fn a_small_document_overtakes_a_large_one_which_resumes_after_an_outage() {
 }
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn branches_return_to_a_hub_that_was_removed_and_got_a_new_key() {
-    let Some(mut network) = offices() else { return };
+    let mut network = offices();
     // The hub may lose its links before it passes its removal on, so another office does.
     let mut relay = network.add("Relay", true);
     let Offices { core, denver, boston, .. } = &mut network;
@@ -110,8 +109,9 @@ fn branches_return_to_a_hub_that_was_removed_and_got_a_new_key() {
 }
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn branches_find_a_hub_that_they_never_heard_of_at_a_bare_address() {
-    let Some(mut network) = offices() else { return };
+    let mut network = offices();
     network.denver.wait_for_acknowledgement("Boston");
     network.denver.kill();
     network.boston.kill();
@@ -133,9 +133,9 @@ fn branches_find_a_hub_that_they_never_heard_of_at_a_bare_address() {
 }
 
 #[test]
-#[ignore = "needs libfaketime"]
+#[ignore = "needs root, ip, nft and libfaketime"]
 fn the_hub_names_a_branch_with_a_wrong_clock_which_refuses_writes() {
-    let Some(mut network) = offices() else { return };
+    let mut network = offices();
     let [_waco, mut erie] = ["Waco", "Erie"].map(|name| network.add(name, false));
     erie.kill();
     erie.env = vec![

@@ -6,10 +6,9 @@ use serde_json::{Value, json};
 use super::{Offices, offices};
 
 #[test]
+#[ignore = "needs root, ip and nft"]
 fn offices_that_cannot_be_dialed_find_a_hub_that_moved() {
-    let Some(Offices { mut core, mut denver, mut boston, mut internet, root }) = offices() else {
-        return;
-    };
+    let Offices { mut core, mut denver, mut boston, mut internet, root } = offices();
     denver.wait_for_acknowledgement("Boston");
     core.kill();
     (core.namespace, core.address) = internet.public("moved").unwrap();

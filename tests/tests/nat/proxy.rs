@@ -41,9 +41,9 @@ fn restart(office: &mut Office, args: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn an_office_joins_and_links_over_websocket_on_port_443() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let hub = found(site.office_at("hub", &site.server), &WEBSOCKET);
     let mut denver = site.office("denver");
     let ticket = invite(&hub, "Denver");
@@ -78,9 +78,9 @@ fn an_office_joins_and_links_over_websocket_on_port_443() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn an_office_recovers_from_its_key_through_the_proxy() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let hub = found(site.office_at("hub", &site.server), &WEBSOCKET);
     let mut denver = site.office("denver");
     denver.call(&["join", &invite(&hub, "Denver"), "--proxy", PROXY]).unwrap();
@@ -93,9 +93,9 @@ fn an_office_recovers_from_its_key_through_the_proxy() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn tcp_links_and_plain_http_need_the_right_credentials() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let listen = format!("/ip4/0.0.0.0/tcp/{SECOND_PORT}");
     let hub = found(site.office_at("hub", &site.server), &["--listen", &listen]);
     let mut denver = site.office("denver");
@@ -110,9 +110,9 @@ fn tcp_links_and_plain_http_need_the_right_credentials() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn websocket_links_verify_the_certificate() {
-    let Some(mut site) = Site::new() else { return };
+    let mut site = Site::new();
     let hub = found(site.office_at("hub", &site.server), &WEBSOCKET);
     let host = site.internet.public("denver").unwrap();
     let mut denver = site.office_at("denver", &host);
@@ -133,9 +133,9 @@ fn websocket_links_verify_the_certificate() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy, nginx and curl"]
+#[ignore = "needs root, ip, nft, Tinyproxy, nginx and curl"]
 fn webhooks_feeds_connectors_and_sign_on_use_the_proxy() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let args = ["--proxy", PROXY, "--sign-on", "https://web.test", "--sign-on-client", "fasti"];
     let mut office = site.office("office");
     office.log_filter = "trace";
@@ -182,9 +182,9 @@ fn webhooks_feeds_connectors_and_sign_on_use_the_proxy() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn target_restrictions_hold_through_the_proxy() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let mut office = found(site.office("office"), &["--proxy", PROXY]);
     let (reserved, private, unchecked) =
         ("not an allowed delivery address", "private address", "cannot resolve");
@@ -216,9 +216,9 @@ fn target_restrictions_hold_through_the_proxy() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn a_proxy_in_the_environment_does_not_cut_off_a_node_that_worked_without_it() {
-    let Some(mut site) = Site::new() else { return };
+    let mut site = Site::new();
     let hub = found(site.office_at("hub", &site.server), &[]);
     let host = site.internet.public("denver").unwrap();
     let route = ["route", "add", PRIVATE, "dev", "wan"];
@@ -266,9 +266,9 @@ fn a_proxy_in_the_environment_does_not_cut_off_a_node_that_worked_without_it() {
 }
 
 #[test]
-#[ignore = "needs Tinyproxy and nginx"]
+#[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
 fn slow_proxy_gets_the_subscriptions_timeout() {
-    let Some(site) = Site::new() else { return };
+    let site = Site::new();
     let office = found(site.office("office"), &["--proxy", PROXY]);
     for (name, timeout) in [("Short", "timeout_s=10"), ("Long", "timeout_s=60")] {
         let url = "https://web.test/hook";

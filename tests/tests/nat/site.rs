@@ -78,8 +78,8 @@ pub(super) struct Site {
 }
 
 impl Site {
-    pub(super) fn new() -> Option<Self> {
-        let mut internet = super::internet()?;
+    pub(super) fn new() -> Self {
+        let mut internet = super::internet();
         let server = internet.public("server").unwrap();
         let (gateway_namespace, gateway) = internet.public("gateway").unwrap();
         let inner = internet.isolated("inner", &gateway_namespace).unwrap();
@@ -109,7 +109,7 @@ impl Site {
         let mut tinyproxy = with_hosts(&gateway_namespace, &hosts, "tinyproxy");
         tinyproxy.args(["-d", "-c"]).arg(site.write("tinyproxy.conf", &config));
         site.serve("tinyproxy", tinyproxy, &gateway_namespace, 3128);
-        Some(site)
+        site
     }
 
     /// An office inside the site.
