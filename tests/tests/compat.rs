@@ -4,6 +4,7 @@
 mod deliveries;
 mod imports;
 mod interface;
+mod merges;
 pub(crate) mod policies;
 mod release;
 
