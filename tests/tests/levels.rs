@@ -4,6 +4,7 @@
 use std::fs;
 use std::path::Path;
 
+use fasti_core::level::Level;
 use fasti_tests::{
     Cluster, Fasti, Node, System, fasti, fasti_with_faults, refuses, says, wait_for,
 };
@@ -11,6 +12,7 @@ use serde_json::{Value, json};
 
 use crate::compat::Release;
 
+const NEWEST: u16 = Level::NEWEST.0;
 const ACTIVATE: [&str; 2] = ["member", "activate-level"];
 const FORCE: [&str; 4] = ["member", "activate-level", "--force", "--yes"];
 
@@ -57,7 +59,7 @@ fn bundle(node: &Node, query: &str) -> String {
 #[test]
 fn a_new_network_starts_at_the_newest_level_and_keeps_it_after_a_restore() {
     let mut cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
-    let expected = json!({ "active": 4, "supported": 4, "waiting_for": [] });
+    let expected = json!({ "active": NEWEST, "supported": NEWEST, "waiting_for": [] });
     for node in &cluster.nodes {
         assert_eq!(status(node)["level"], expected);
     }
@@ -76,12 +78,12 @@ fn an_admin_is_warned_before_leaving_an_office_behind() {
     assert!(unknown.status == 2 && !dir.exists(), "{unknown:?}");
     says(&dir, &["init", "--office", "Denver", "--level", "1"]);
     let denver = start(&fasti(), &dir);
-    assert!(says(&dir, &["status"]).contains("level 4 is ready"));
+    assert!(says(&dir, &["status"]).contains(&format!("level {NEWEST} is ready")));
     says(&other, &["join", &invite(&denver, "Boston")]);
     assert!(says(&dir, &["status"]).contains("waiting for Boston (version unknown)"));
-    refuses(&dir, &ACTIVATE, "level 4: Boston");
+    refuses(&dir, &ACTIVATE, &format!("level {NEWEST}: Boston"));
 
-    for (args, exit_status, level) in [(&FORCE[..3], 2, 1), (&FORCE[..], 0, 4)] {
+    for (args, exit_status, level) in [(&FORCE[..3], 2, 1), (&FORCE[..], 0, NEWEST)] {
         let output = fasti().says(&dir, args).unwrap();
         assert!(output.err.contains("no later changes, including removals"), "{output:?}");
         assert_eq!(output.status, exit_status);
@@ -99,7 +101,8 @@ fn previous_release_is_refused_by_an_activated_network() {
     let (ticket, dir) = (invite(&cluster.nodes[0], "Boston"), cluster.folder_of("Boston"));
     let error = Release::first().binary().call(&dir, &["join", &ticket]).unwrap_err().to_string();
     assert!(
-        error.contains("requires feature level 4") && error.contains("upgrade Fasti"),
+        error.contains(&format!("requires feature level {NEWEST}"))
+            && error.contains("upgrade Fasti"),
         "{error}"
     );
     assert_eq!(status(&cluster.nodes[0])["members"].as_array().unwrap().len(), 1);
@@ -109,7 +112,7 @@ fn previous_release_is_refused_by_an_activated_network() {
     let file = bundle(&cluster.nodes[0], "");
     let error =
         Release::first().binary().call(&dir, &["report", "verify", &file]).unwrap_err().to_string();
-    assert!(error.contains("+level.4"), "{error}");
+    assert!(error.contains(&format!("+level.{NEWEST}")), "{error}");
 }
 
 #[test]
@@ -156,11 +159,11 @@ fn previous_release_relays_advertisements_and_activated_work() {
     let [denver, relay, austin] = &cluster.nodes[..] else { unreachable!() };
     wait_for_outdated(denver, &["Relay"]);
     wait_for_outdated(austin, &["Relay"]);
-    refuses(denver.dir(), &ACTIVATE, "level 4: Relay.");
+    refuses(denver.dir(), &ACTIVATE, &format!("level {NEWEST}: Relay."));
     denver.call(&FORCE).unwrap();
     denver.api().publish("YSP", "2090-04-01", "Youth sports").unwrap();
     wait_for_event(austin, "policy-YSP");
-    assert_eq!(status(austin)["level"]["active"], 4);
+    assert_eq!(status(austin)["level"]["active"], NEWEST);
     assert_eq!(status(denver)["peers"], json!([relay.office]));
 }
 
