@@ -26,7 +26,7 @@ fn stored_deliveries_resume() {
 fn resume_deliveries(archive: &Path) {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    upgrade::tar("-xozf", archive, home.path(), &[]);
+    crate::files::unpack(archive, home.path());
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     let answers: Value = serde_json::from_slice(&fs::read(path("answers.json")).unwrap()).unwrap();
     // A backup has no delivery state, so a restored node sends everything again.
@@ -56,7 +56,7 @@ fn resume_deliveries(archive: &Path) {
 fn an_issued_base_keeps_working() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    upgrade::tar("-xozf", &upgrade::releases().join("bases/9dd289c2.tar.gz"), home.path(), &[]);
+    crate::files::unpack(&upgrade::releases().join("bases/9dd289c2.tar.gz"), home.path());
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     let mut node = Node::new(&fasti(), "Denver", &path("restored"));
     node.start().unwrap();
@@ -82,7 +82,7 @@ fn policies_evidence_holds_and_the_journal_open() {
     for release in Release::with_data().filter(|release| !release.is_first()) {
         let home = tempfile::tempdir().unwrap();
         let path = |name: &str| home.path().join(name);
-        upgrade::tar("-xozf", &release.fixture("tar.gz"), home.path(), &[]);
+        crate::files::unpack(&release.fixture("tar.gz"), home.path());
         for name in ["bundle", "policy-bundle", "policy-receipts"] {
             let text = says(home.path(), &["report", "verify", path(name).to_str().unwrap()]);
             assert!(text.contains("\"Posted\""), "{name}: {text}");
@@ -117,7 +117,7 @@ fn queued(node: &Node) -> Vec<String> {
 fn subscriptions_still_know_what_their_systems_hold() {
     for release in ["0.3.0", "9dd289c2"] {
         let home = tempfile::tempdir().unwrap();
-        upgrade::tar("-xozf", &Release(release.into()).fixture("tar.gz"), home.path(), &[]);
+        crate::files::unpack(&Release(release.into()).fixture("tar.gz"), home.path());
         let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
         for _ in 0..2 {
             node.start().unwrap();
@@ -146,7 +146,7 @@ fn subscriptions_still_know_what_their_systems_hold() {
 #[test]
 fn only_deliveries_that_0_2_got_wrong_are_corrected() {
     let home = tempfile::tempdir().unwrap();
-    upgrade::tar("-xozf", &Release("0347fd25".into()).fixture("tar.gz"), home.path(), &[]);
+    crate::files::unpack(&Release("0347fd25".into()).fixture("tar.gz"), home.path());
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
     let queued = || queued(&node);

@@ -96,7 +96,7 @@ fn the_folders_backups_and_proofs_of_all_releases_are_read() {
 fn check_archive(archive: &Path) {
     let home = tempfile::tempdir().unwrap();
     let file = |name: &str| home.path().join(name).to_str().unwrap().to_owned();
-    tar("-xozf", archive, home.path(), &[]);
+    crate::files::unpack(archive, home.path());
     let then: Value = serde_json::from_slice(&fs::read(file("answers.json")).unwrap()).unwrap();
     let start = |name: &str| {
         let mut node = Node::new(&fasti(), name, &home.path().join(name));

@@ -54,7 +54,7 @@ fn expected(release: &Release, system: &str) -> Vec<&'static str> {
 fn each_releases_queue_is_delivered_once_and_nothing_else() {
     for release in Release::with_data() {
         let (home, sink) = (tempfile::tempdir().unwrap(), WebhookSink::start().unwrap());
-        upgrade::tar("-xozf", &release.fixture("tar.gz"), home.path(), &[]);
+        crate::files::unpack(&release.fixture("tar.gz"), home.path());
         let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
         node.start().unwrap();
         node.kill().unwrap();
@@ -86,7 +86,7 @@ fn a_room_label_that_an_upgrade_adds_reaches_only_calendars() {
     /// The version that 0.1 queued last, for another event.
     const LAST_VERSION: u64 = 1_798_198_888_035_000;
     let home = tempfile::tempdir().unwrap();
-    upgrade::tar("-xozf", &Release::first().fixture("tar.gz"), home.path(), &[]);
+    crate::files::unpack(&Release::first().fixture("tar.gz"), home.path());
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
     let get = |path: String| node.api().get(&path).unwrap();

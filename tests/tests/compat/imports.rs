@@ -7,7 +7,7 @@ use fasti_tests::{Cluster, Fasti, Node, fasti, says, wait_for};
 use serde_json::Value;
 
 use super::Release;
-use crate::upgrade::{releases, tar};
+use crate::upgrade::releases;
 
 /// Each list's subject, header and length. The events need more than one step of indexing.
 const LISTS: [(&str, &str, u64); 2] =
@@ -18,7 +18,7 @@ const LISTS: [(&str, &str, u64); 2] =
 fn imported_lists_do_not_double_after_an_upgrade() {
     let home = tempfile::tempdir().unwrap();
     let path = |name: &str| home.path().join(name);
-    tar("-xozf", &releases().join("imports/9dd289c2.tar.gz"), home.path(), &[]);
+    crate::files::unpack(&releases().join("imports/9dd289c2.tar.gz"), home.path());
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     let mut node = Node::new(&fasti(), "Denver", &path("restored"));
     node.start().unwrap();

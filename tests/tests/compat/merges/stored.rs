@@ -149,7 +149,7 @@ fn archive() -> PathBuf {
 
 fn unpack() -> (TempDir, Value) {
     let home = tempfile::tempdir().unwrap();
-    tar("-xozf", &archive(), home.path(), &[]);
+    crate::files::unpack(&archive(), home.path());
     let recorded = read_json(&home.path().join("answers.json"));
     (home, recorded)
 }
