@@ -1,4 +1,4 @@
-//! A delivery: a CloudEvent with an event as it stands, and whether that is new, a duplicate or outdated.
+//! The body of a delivery, and the version check that detects duplicate and outdated deliveries.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -6,23 +6,23 @@ use serde_json::{Map, Value};
 /// An event in JSCalendar (RFC 8984).
 pub type Event = Map<String, Value>;
 
-/// A delivery: a CloudEvent 1.0.
+/// The body of a webhook request, in the CloudEvents 1.0 format.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Delivery {
-    /// Names the message, as the header `webhook-id` does: the same at every attempt.
+    /// The message ID, which equals the `webhook-id` header. It stays the same across retries.
     pub id: String,
-    /// `/fasti/` and the ids of the network and of the office that delivers.
+    /// `/fasti/`, followed by the IDs of the network and the sending office.
     pub source: String,
-    /// What kind of change it was: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update` or
+    /// The type of change: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update` or
     /// `event_cancel`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// When that state came about at the office that delivers (RFC 3339).
+    /// When the sending office queued or replayed the delivery (RFC 3339).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<String>,
-    /// The event.
+    /// The event and its version.
     pub data: Data,
-    /// What else the CloudEvent says.
+    /// The CloudEvent's other attributes.
     #[serde(flatten)]
     pub more: Map<String, Value>,
 }
@@ -34,44 +34,45 @@ impl Delivery {
     }
 }
 
-/// An event as it stands.
+/// The whole state of an event at one version.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Data {
-    /// Names the event.
+    /// The event's unique ID.
     pub uid: String,
-    /// Rises with every state of the event; below 2^53.
+    /// Increases with each state of the event, and stays below 2^53. Versions are comparable only within one
+    /// [`Delivery::source`] and `uid`.
     pub version: u64,
-    /// How final it is.
+    /// Whether the event is tentative, settled, displaced or canceled.
     pub state: State,
-    /// JSCalendar.
+    /// The event in JSCalendar.
     pub event: Event,
-    /// Of a policy: where its approval stands.
+    /// The approval status, for a policy that has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
-    /// Of a policy: what its publisher said, such as `policy_id`, `start_date` and `end_date`; and whatever else there is.
+    /// All other fields. For a policy, they include the publisher's, such as `policy_id`, `start_date` and `end_date`.
     #[serde(flatten)]
     pub policy: Map<String, Value>,
 }
 
-/// How final a state is.
+/// How final a delivered event is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
-    /// An office may have said something else at the same time, or a booking may still be displaced.
+    /// Another office may have made a concurrent edit, or a booking may still be displaced.
     Tentative,
-    /// Everybody holds it, and what is booked stays booked.
+    /// Every office has the change, or the event's bookings are granted and cannot be displaced.
     Settled,
-    /// A booking of it lost its place.
+    /// The event lost a booking.
     Displaced,
-    /// It doesn't take place.
+    /// The event does not take place.
     Cancelled,
-    /// One that this crate doesn't know yet.
+    /// A state that this version of the crate does not know.
     #[serde(untagged)]
     Other(String),
 }
 
 impl State {
-    /// As it is delivered.
+    /// The state's name in a delivery, such as `settled`.
     pub fn as_str(&self) -> &str {
         match self {
             Self::Tentative => "tentative",
@@ -83,7 +84,7 @@ impl State {
     }
 }
 
-/// Where the approval of a policy stands.
+/// The approval status of a policy.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Approval {
     /// `draft`, `proposed`, `approved`, `superseded` or `withdrawn`.
@@ -91,26 +92,27 @@ pub struct Approval {
     /// Whether the policy was edited since it was approved.
     #[serde(default)]
     pub changed: bool,
-    /// Whether approvers decided differently at the same time.
+    /// Whether approvers made conflicting decisions concurrently.
     #[serde(default)]
     pub disputed: bool,
-    /// The policy that took its place.
+    /// The policy that superseded this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub superseded_by: Option<String>,
-    /// What else is said of it.
+    /// The approval's other fields.
     #[serde(flatten)]
     pub more: Map<String, Value>,
 }
 
-/// What a delivery is to a receiver that holds some version of the event: this makes receiving idempotent. All three are to
-/// be confirmed.
+/// How a delivery compares with the version that the receiver has stored.
+///
+/// Applying only new deliveries makes a receiver idempotent. Confirm the delivery in all three cases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum News {
-    /// To be applied.
+    /// The receiver has an older version, or none. Apply the delivery.
     New,
-    /// A duplicate: it was applied before, and the confirmation got lost.
+    /// The receiver already has this version. Its confirmation may have been lost.
     Repeat,
-    /// Outdated: something newer was applied, and to apply this would go backwards.
+    /// The receiver has a newer version, which this delivery must not overwrite.
     Stale,
 }
 
@@ -126,8 +128,9 @@ impl Data {
         self.policy.get("fasti:conflict") == Some(&Value::Bool(true))
     }
 
-    /// What this is to whoever holds that version of the event, or none. Ask and apply in one transaction, or two
-    /// deliveries that come at once may both be new.
+    /// Compares this version with `known`, the receiver's stored version of the event, if any.
+    ///
+    /// Compare and apply in one transaction. Otherwise two concurrent deliveries may both appear new.
     pub fn news(&self, known: Option<u64>) -> News {
         match known {
             Some(known) if known == self.version => News::Repeat,
@@ -137,8 +140,9 @@ impl Data {
     }
 }
 
-/// The body of an answer that says which version of the event is applied now: that of the delivery, or the newer one that
-/// was there.
+/// Returns the JSON response body that confirms a delivery.
+///
+/// `version` is the version that the receiver now has: the delivery's, or a newer one that it had already stored.
 pub fn confirm(version: u64) -> String {
     format!(r#"{{"status":"ok","applied":"{version}"}}"#)
 }

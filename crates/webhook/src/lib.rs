@@ -1,5 +1,22 @@
-//! What a system needs that Fasti delivers to: verify the signature, drop repeats and older states, apply, answer. It
-//! knows no HTTP server and no database, and works with whichever are there.
+//! Verifies and parses the webhooks that Fasti sends to external systems.
+//!
+//! A *subscription* tells a Fasti office to send changes to a URL. Each request is a [`Delivery`]: a CloudEvent with
+//! the whole state of one calendar event or policy, and a *version* that increases with each state. Fasti signs it with
+//! the subscription's [`Secret`], as Standard Webhooks specifies. Fasti retries unconfirmed deliveries, so a receiver
+//! must expect duplicates and outdated versions.
+//!
+//! To handle a request:
+//!
+//! 1. Verify and parse it with [`Receiver::read`]. On an error, respond with [`Refused::status`].
+//! 2. Compare its version with the stored one, using [`Data::news`].
+//! 3. If it is [`News::New`], store the event and its version, in the same transaction as the comparison.
+//! 4. Respond with status 200 and the body from [`confirm`], even for a duplicate or outdated delivery.
+//!
+//! The crate has no HTTP server, database or clock, so it works with any framework. For a subscription in the plain
+//! format, call [`Receiver::verify`] and parse the body yourself. `docs/reference/deliveries.md` specifies both
+//! formats.
+//!
+//! # Example
 //!
 //! ```
 //! use std::collections::BTreeMap;

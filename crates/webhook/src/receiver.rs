@@ -1,4 +1,4 @@
-//! Receiving: a request's signature is verified first, and only then is its body parsed.
+//! Verifies a request's signature, and only then parses its body.
 
 use serde::Deserialize;
 
@@ -7,60 +7,62 @@ use crate::{Delivery, Secret, TOLERANCE_S};
 /// The type of a message that tries whether deliveries would arrive.
 const TEST: &str = "fasti_test";
 
-/// Reads what is delivered. Holds the secrets of a subscription: two of them while a new one takes over.
+/// Verifies and parses the requests of one subscription.
 #[derive(Clone, Debug)]
 pub struct Receiver {
     secrets: Vec<Secret>,
 }
 
-/// What was delivered.
+/// The content of a verified request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Message {
-    /// An event as it stands.
+    /// The state of an event.
     State(Box<Delivery>),
-    /// Nothing but a question whether deliveries would arrive, which any 2xx answers.
+    /// A connectivity test from `fasti subscription test`. Respond with any 2xx status.
     Test,
 }
 
-/// Why a request was refused. The text is for the answer's body, which the sender's operator is shown.
+/// Why a request was refused. Send the error message as the response body, which Fasti shows to its operator.
 #[derive(Debug, thiserror::Error)]
 pub enum Refused {
-    /// A header that every delivery has.
+    /// A required header is missing.
     #[error(
         "the header {0} is missing: only signed deliveries are accepted; make sure that any proxy forwards this header"
     )]
     Missing(&'static str),
-    /// A header that says something else than it should.
+    /// A header has an invalid value.
     #[error("invalid header {name}: found {found:?}, expected {expected}")]
     Header {
         /// The header's name.
         name: &'static str,
-        /// What it says.
+        /// The header's value, truncated to 80 characters.
         found: String,
-        /// What it should say.
+        /// A description of the valid values.
         expected: &'static str,
     },
-    /// It is too old, or of the future.
+    /// The timestamp differs from the receiver's clock by more than [`TOLERANCE_S`].
     #[error(
         "the delivery's timestamp is {seconds} s from the receiver's clock, and the tolerance is {TOLERANCE_S} s: correct the \
          clocks of both machines"
     )]
     Time {
-        /// How far its time is from ours.
+        /// The absolute difference.
         seconds: u64,
     },
-    /// No signature is by one of our secrets.
+    /// No signature matches any of the receiver's secrets.
     #[error(
         "no valid signature: give the receiver this subscription's secret (`whsec_…`), and verify the unmodified body"
     )]
     Signature,
-    /// It is signed, and no delivery.
+    /// The signature is valid, but the body cannot be parsed as a delivery.
     #[error("the body is not a supported delivery: {0}; upgrade the receiver")]
     Body(#[from] serde_json::Error),
 }
 
 impl Refused {
-    /// The status to answer with. Whichever of them it is, the delivery is tried again, for days: time to mend what is wrong.
+    /// The HTTP status for the response: 400, 401 or 422.
+    ///
+    /// Fasti retries after each of them for days, which leaves time to fix the cause.
     pub fn status(&self) -> u16 {
         match self {
             Self::Missing(_) | Self::Header { .. } | Self::Time { .. } => 400,
@@ -77,16 +79,18 @@ struct Kind<'a> {
 }
 
 impl Receiver {
-    /// With the secret of the subscription; while it is rotated, with both, in any order.
+    /// Creates a receiver with the subscription's secret. During a rotation, pass both secrets, in any order.
     pub fn new(secrets: impl IntoIterator<Item = Secret>) -> Self {
         Self { secrets: secrets.into_iter().collect() }
     }
 
-    /// Reads a request: `header` gives a header's value by its name in lower case; the body's bytes are as they came, and
-    /// `now` is in seconds since 1970. How large a body may be is for the server to say: a megabyte is plenty.
+    /// Verifies a request and parses its body.
+    ///
+    /// `header` looks up a header by its lowercase name, `body` is the unmodified request body, and `now` is the Unix
+    /// time in seconds. The HTTP server must limit the body's size. One megabyte is enough.
     ///
     /// # Errors
-    /// [`Refused`]
+    /// As for [`Receiver::verify`], and [`Refused::Body`] if the body cannot be parsed.
     pub fn read<'h>(
         &self,
         header: impl Fn(&str) -> Option<&'h str>,
@@ -103,7 +107,7 @@ impl Receiver {
     /// Checks the signature and timestamp without parsing the body. Use it for the plain format.
     ///
     /// # Errors
-    /// [`Refused`]
+    /// [`Refused`] if a header is missing or invalid, no signature matches, or the timestamp is out of tolerance.
     pub fn verify<'h>(
         &self,
         header: impl Fn(&str) -> Option<&'h str>,

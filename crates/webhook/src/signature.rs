@@ -1,4 +1,4 @@
-//! Signatures as Standard Webhooks has them: HMAC-SHA256 over the message's id, the time, and the body.
+//! Standard Webhooks signatures: HMAC-SHA256 over the message ID, the timestamp and the body.
 //! <https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md>
 
 use std::fmt;
@@ -7,14 +7,15 @@ use data_encoding::BASE64;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 
-/// How many seconds a message's time may differ from ours: older ones may be somebody's who repeats what he heard.
+/// The largest accepted difference between a request's timestamp and the receiver's clock, in seconds. It limits replay
+/// attacks.
 pub const TOLERANCE_S: i64 = 5 * 60;
 
 const PREFIX: &str = "whsec_";
 /// Shortest and longest secret, in bytes.
 const SECRET_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
 
-/// What both sides know.
+/// The signing key that a subscription and its receiver share. Its `Debug` output omits the key.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(Vec<u8>);
 
@@ -24,7 +25,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Why a text is no secret.
+/// The error from [`Secret::from_text`] for a malformed secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a secret must be `whsec_` followed by 24 to 64 bytes in base64, as shown when the subscription was created"
@@ -32,27 +33,27 @@ impl fmt::Debug for Secret {
 pub struct NoSecret;
 
 impl Secret {
-    /// From its bytes.
+    /// Creates a secret from raw bytes, without checking their length.
     pub fn new(bytes: impl Into<Vec<u8>>) -> Self {
         Self(bytes.into())
     }
 
-    /// From `whsec_…`.
+    /// Parses a secret in its `whsec_…` form, ignoring surrounding whitespace.
     ///
     /// # Errors
-    /// [`NoSecret`]
+    /// [`NoSecret`] unless the text is `whsec_` followed by 24 to 64 bytes in base64.
     pub fn from_text(text: &str) -> Result<Self, NoSecret> {
         let base64 = text.trim().strip_prefix(PREFIX).ok_or(NoSecret)?;
         let bytes = BASE64.decode(base64.as_bytes()).map_err(|_| NoSecret)?;
         if SECRET_BYTES.contains(&bytes.len()) { Ok(Self(bytes)) } else { Err(NoSecret) }
     }
 
-    /// Its bytes.
+    /// Returns the raw bytes.
     pub fn into_bytes(self) -> Vec<u8> {
         self.0
     }
 
-    /// As `whsec_…`.
+    /// Formats the secret as `whsec_…`.
     pub fn to_text(&self) -> String {
         format!("{PREFIX}{}", BASE64.encode(&self.0))
     }
@@ -65,12 +66,13 @@ impl Secret {
         mac
     }
 
-    /// A signature, for the header `webhook-signature`, in which several stand apart by spaces.
+    /// Signs a message for the `webhook-signature` header, which separates multiple signatures with spaces. `time` is
+    /// the Unix time in seconds.
     pub fn sign(&self, id: &str, time: i64, body: &[u8]) -> String {
         format!("v1,{}", BASE64.encode(&self.mac(id, time, body).finalize().into_bytes()))
     }
 
-    /// Whether one of the signatures in a header is by this secret.
+    /// Whether any signature in a `webhook-signature` header matches this secret. It does not check the message's age.
     pub fn is_signed(&self, id: &str, time: i64, body: &[u8], header: &str) -> bool {
         let ours = |signature: &str| {
             let base64 = signature.strip_prefix("v1,")?;
