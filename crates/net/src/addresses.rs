@@ -1,5 +1,4 @@
-//! Addresses: which are announced to others and in what order, and which of a peer's are dialled. Leaves
-//! names to `resolve`, and dialling to `driver`.
+//! Selects and orders the addresses to announce and to dial. `resolve` looks up host names, and `driver` dials.
 
 use libp2p::multiaddr::Protocol;
 use libp2p::{Multiaddr, PeerId};
@@ -7,7 +6,7 @@ use libp2p::{Multiaddr, PeerId};
 /// Addresses of one peer that we dial, or tell: a host has a handful of interfaces, a liar has millions.
 pub(crate) const ADDRESSES_MAX: usize = 12;
 
-/// Whether an address is of this machine or of a network around it.
+/// Whether an address has a loopback, private or link-local IP address. Host names are not resolved, and give false.
 pub fn is_local(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Ip4(ip)) => ip.is_loopback() || ip.is_private() || ip.is_link_local(),
@@ -18,7 +17,7 @@ pub fn is_local(address: &Multiaddr) -> bool {
     }
 }
 
-/// Whether an address is of this machine alone.
+/// Whether an address has a loopback IP address. Host names are not resolved, and give false.
 pub fn is_loopback(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Ip4(ip)) => ip.is_loopback(),

@@ -1,4 +1,4 @@
-//! What a node does on its connections, as libp2p has it: the allow list, limits, our links, pings, and finding addresses.
+//! The node's combined libp2p behavior: the allow list, connection limits, links, pings and address discovery.
 
 use libp2p::allow_block_list::{self, AllowedPeers};
 use libp2p::connection_limits::{self, ConnectionLimits};

@@ -7,7 +7,7 @@ use crate::join::{JoinError, Version, join_with};
 /// Like [`join_v2`](crate::join_v2), but only over `/fasti/join/1`.
 ///
 /// # Errors
-/// See [`JoinError`]; [`JoinError::Failed`] says for each address why.
+/// See [`JoinError`]. [`JoinError::Failed`] gives the reason for each address.
 pub async fn join(
     ticket_secret: [u8; 32],
     addresses: &[Multiaddr],

@@ -1,4 +1,4 @@
-//! Every number that can be set, its default, and why. Leaves the meaning of frames to the core.
+//! Network settings and limits, with their defaults and the reasons for them.
 
 use std::fmt;
 use std::time::Duration;
@@ -6,50 +6,52 @@ use std::time::Duration;
 use fasti_proxy::Proxy;
 use libp2p::Multiaddr;
 
-/// How a node takes part in the network.
+/// The network settings of a node.
 #[derive(Clone)]
 pub struct Config {
-    /// The office's Ed25519 secret key (the 32-byte seed). It is the node's libp2p identity, so that
-    /// holding a connection proves who is at its other end.
+    /// The office's Ed25519 secret key, as a 32-byte seed. It is also the node's libp2p identity, so every connection
+    /// authenticates the office.
     pub key: [u8; 32],
-    /// Where to listen. Empty: `/ip4/0.0.0.0/tcp/0`, a free port on all interfaces.
+    /// The addresses to listen on. An empty list means `/ip4/0.0.0.0/tcp/0`: a free port on all interfaces.
     pub listen: Vec<Multiaddr>,
-    /// Look for members on the local network (multicast DNS). Default: yes, because offices in one
-    /// building should find each other while the way out is down. Only members are dialled.
+    /// Whether to discover members on the local network with multicast DNS. Only members are dialed. Default: true, so
+    /// that offices in one building find each other during an internet outage.
     pub mdns: bool,
-    /// Where others reach us besides the addresses at which we listen: a name, or the outer end of a port
-    /// that a router forwards. Default: nowhere.
+    /// Addresses to announce in addition to the listening ones, such as a DNS name or a router's forwarded port.
+    /// Default: none.
     pub announce: Vec<Multiaddr>,
     /// The proxy for outbound connections. Default: none.
     pub proxy: Proxy,
-    /// What a peer can make us hold.
+    /// Limits on connections and memory.
     pub limits: Limits,
-    /// Time between two pings of a connection, sent by both sides so that a live one is never silent.
-    /// Default 3 s: with [`Config::ping_timeout`] a dead link is closed after 8 s, within the 10 s
-    /// that people are promised.
+    /// The interval between pings. Both sides send them, so a live connection is never silent. Default: 3 s. With
+    /// [`Config::ping_timeout`], a dead link closes after 8 s, within the promised 10 s.
     pub ping_interval: Duration,
-    /// How long past the interval nothing at all may be heard. Default 5 s: longer than a stalled
-    /// disk or a busy machine holds up a healthy node. A ping that is not answered while other bytes
-    /// arrive has four times as long, as it may wait behind a range on a slow line.
+    /// How long a connection may stay silent beyond the ping interval. Default: 5 s, which is longer than a stalled
+    /// disk or a busy machine delays a healthy node.
+    ///
+    /// While other data arrives, pings may go unanswered for four times the sum of the interval and this timeout,
+    /// because a ping can queue behind a bulk transfer on a slow connection.
     pub ping_timeout: Duration,
-    /// Pause before the second attempt to reach a neighbour (the first is made at once). It doubles
-    /// with every failure. Default 200 ms: a restarting node is back within about that time.
+    /// The delay before the second attempt to reach a neighbor. The first attempt is immediate, and the delay doubles
+    /// with each failure. Default: 200 ms, about the time that a node takes to restart.
     pub redial_backoff_min: Duration,
-    /// The pause stops growing here. Default 30 s: an office that comes back after a day is linked
-    /// again within half a minute, and a dial costs next to nothing.
+    /// The maximum delay between attempts. Default: 30 s. Dials are cheap, and an office that returns after a day
+    /// reconnects within about half a minute.
     pub redial_backoff_max: Duration,
-    /// How long a second connection to a linked peer may stay before it counts as proof that the
-    /// peer has lost the first, if it doesn't say that it was started anew. Default 2 s: above the
-    /// round trip of a satellite link and the stalls of a loaded machine, so that two dials that
-    /// crossed never look like a restart.
+    /// How long a second connection to a linked peer must stay open before this node concludes that the peer lost the
+    /// first. There is no wait if the peer reports a restart.
+    ///
+    /// Default: 2 s. That exceeds a satellite round trip and the stalls of a loaded machine, so simultaneous dials are
+    /// not mistaken for a restart.
     pub duplicate_grace: Duration,
-    /// How long a stream's acknowledgement may take before it is opened again (three times in all).
-    /// Default 5 s.
+    /// How long to wait for a stream's acknowledgment before reopening it, for up to three attempts in total.
+    /// Default: 5 s.
     pub open_timeout: Duration,
 }
 
 impl Config {
-    /// The defaults, for this secret key.
+    /// Returns the default settings with this secret key.
     pub fn new(key: [u8; 32]) -> Self {
         Self {
             key,
@@ -80,7 +82,7 @@ impl Config {
 }
 
 impl fmt::Debug for Config {
-    /// Everything but the key.
+    /// Omits the secret key.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Config")
             .field("listen", &self.listen)
@@ -96,56 +98,57 @@ impl fmt::Debug for Config {
     }
 }
 
-/// Bounds on what peers, and a slow consumer, can make a node hold.
+/// Limits on the connections and memory that peers or a slow consumer can make a node use.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// Inbound connections whose handshake is not done. Default 256: strangers are only known after
-    /// it, so this bounds their cost.
+    /// The maximum number of inbound handshakes in progress. Default: 256. A peer is unidentified until its handshake
+    /// ends, so this bounds the cost of nonmembers.
     pub pending_in: u32,
-    /// Those of one address. Default 64: a whole network of neighbours reconnecting at once through one router fits.
+    /// The maximum number of inbound handshakes from one IPv4 address or IPv6 /64 network. Default: 64, so that all
+    /// neighbors can reconnect at once through one router.
     pub pending_in_each: u32,
-    /// Our dials under way. Default 64: a restart dials all neighbours at once.
+    /// The maximum number of dials in progress. Default: 64, because a restarted node dials all neighbors at once.
     pub pending_out: u32,
-    /// Connections to one peer. Default 4: two for dials that crossed, and as many for the ones
-    /// that they replace and that are not yet noticed to be dead. All but one close within
-    /// [`Config::duplicate_grace`].
+    /// The maximum number of connections to one peer. Default: 4, which allows two from simultaneous dials and two dead
+    /// ones that are not yet detected. All but one close within [`Config::duplicate_grace`].
     pub per_peer: u32,
-    /// Established connections in all. Default 512: far above the some 30 neighbours of a node, far
-    /// below the file descriptors of a process (1,024 by default on Linux).
+    /// The maximum number of established connections. Default: 512, well above a node's roughly 30 neighbors and well
+    /// below Linux's default of 1,024 file descriptors per process.
     pub connections: u32,
-    /// Streams that one connection may have open. Default 32: it needs two lanes each way, and some for ping and
-    /// identify.
+    /// The maximum number of streams per connection. Default: 32. A link needs two lanes in each direction, and a few
+    /// streams for the ping and identify protocols.
     pub streams: u32,
     /// Largest frame on the wire, in bytes. Default 4 MiB: sixteen of the core's 256 kB chunks.
     pub frame_bytes_max: usize,
     /// Largest frame once decompressed, in bytes. Default 16 MiB: zstd at level 1 rarely does better
     /// than 4:1 on signed entries.
     pub inflated_bytes_max: usize,
-    /// Push frames waiting for one peer. Default 4,096: some seconds of a busy network's edits. Past
-    /// it frames are dropped, which costs one anti-entropy round and nothing else.
+    /// The maximum number of push frames queued for one peer. Default: 4,096, a few seconds of a busy network's edits.
+    /// Further frames are dropped, which costs only one anti-entropy round.
     pub push_frames_max: usize,
     /// Bytes of push frames waiting for one peer. Default 4 MiB.
     pub push_bytes_max: usize,
-    /// Bytes of sync frames waiting for one peer; past it [`crate::Handle::sync`] waits. Default
-    /// 1 MiB: enough to keep a long fat link busy while the next range is read from disk.
+    /// The maximum bytes of sync frames queued for one peer, beyond which [`crate::Handle::sync`] waits. Default: 1
+    /// MiB, enough to keep a fast, high-latency link busy while the next range is read from disk.
     pub sync_bytes_max: usize,
-    /// Sync frames of at least this many bytes are compressed. Default 1,024: below, the header of
-    /// zstd and its time cost more than it saves. Push frames never are.
+    /// The minimum size at which a sync frame is compressed. Default: 1,024 bytes. Below that, zstd's header and CPU
+    /// time outweigh the savings. Push frames are never compressed.
     pub compress_bytes_min: usize,
-    /// Bytes of frames from one connection that wait for the consumer; a larger frame waits alone. Default
-    /// 4 MiB: what a busy peer sends while the disk takes a breath.
+    /// The maximum bytes of frames from one connection that wait for the consumer. A larger frame is queued alone.
+    /// Default: 4 MiB, about as much as a busy peer sends during a short disk stall.
     pub inbox_bytes_max: usize,
-    /// Frames from one connection that wait for the consumer. Default 256: so a peer that sends many small ones
-    /// doesn't keep others waiting for long, and a group commit still has enough to share.
+    /// The maximum number of frames from one connection that wait for the consumer. Default: 256, so that one peer's
+    /// small frames do not delay other peers for long, but a group commit still has enough to batch.
     pub inbox_frames_max: u32,
     /// Bytes of frames from all connections that wait for the consumer. Default 64 MiB.
     pub inbox_bytes_total: usize,
-    /// Events waiting for the consumer. Default 1,024; when it is full nothing more is read from
-    /// the peers, whose windows then fill.
+    /// The capacity of the event channel. Default: 1,024. While it is full, the node stops reading from peers, and flow
+    /// control makes them wait.
     pub events_max: usize,
-    /// Largest request and answer of a join, in bytes. Default 1 MiB: an answer carries the roster.
+    /// The largest join request that this node accepts. Default: 1 MiB. The response, which carries the roster, has a
+    /// fixed limit of 16 MiB at the joining node.
     pub join_bytes_max: usize,
-    /// How long a join may take on the side that answers. Default 30 s.
+    /// The timeout for receiving and answering a join request. Default: 30 s.
     pub join_time_max: Duration,
 }
 

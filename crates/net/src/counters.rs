@@ -1,5 +1,5 @@
-//! Numbers for `/metrics`. Written from many tasks, so plain atomics; each stands alone, hence
-//! relaxed order.
+//! Counters for `/metrics`. They are atomics because many tasks update them, and use relaxed ordering because they are
+//! independent.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -12,7 +12,7 @@ use crate::key::Key;
 const DIAL_ERRORS_MAX: usize = 1024;
 const DIAL_ERROR_CHARS_MAX: usize = 500;
 
-/// What went over one lane, all peers together.
+/// The traffic on one lane, summed over all peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LaneCounters {
     /// Frames handed to the connections.
@@ -25,7 +25,7 @@ pub struct LaneCounters {
     pub bytes_in: u64,
 }
 
-/// A reading of all counters; they only rise, apart from `links` and `open`.
+/// A snapshot of the network's counters. All but `links` and `open` only increase.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// The push lane.

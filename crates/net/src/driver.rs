@@ -1,5 +1,5 @@
-//! The swarm task: applies the desired state, dials whom `redial` names, watches pings, and passes events on.
-//! It never waits for anything else than its inputs, and is not on the way of frames.
+//! The swarm task. It applies the desired state, dials the peers that `redial` selects, monitors pings and forwards
+//! events. It waits only for its inputs, and frames do not pass through it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Events: what this crate tells the program that uses it (its consumer), and leaves it to decide about.
+//! The events that the network reports to its consumer.
 
 use std::fmt;
 
@@ -8,13 +8,12 @@ use tokio::sync::oneshot;
 use crate::inbox::Room;
 use crate::key::Key;
 
-/// The two kinds of traffic between linked offices, each on a stream of its own so that bulk never
-/// delays a fresh change.
+/// The two kinds of traffic on a link. Each has its own stream, so a new change does not queue behind a bulk transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Lane {
-    /// Small and urgent: sent at once, dropped when a peer can't keep up.
+    /// Small, urgent frames. They are sent immediately, and dropped if the peer's queue is full.
     Push,
-    /// Bulk: waits for room, compressed.
+    /// Bulk transfers. The sender waits for queue space, and large frames are compressed.
     Sync,
 }
 
@@ -30,35 +29,35 @@ impl Lane {
     }
 }
 
-/// What happened. For each peer, `Connected` comes before its frames, and `Disconnected` after them;
-/// a peer has at most one link at any time.
+/// A notification from the network to its consumer.
+///
+/// A peer has at most one link at a time. `Connected` precedes the link's frames, and `Disconnected` follows them.
 #[derive(Debug)]
 pub enum Event {
-    /// The whole list of addresses others can dial (each ending in `/p2p/<our id>`), whenever it
-    /// changes.
+    /// The addresses at which peers can dial this node have changed.
     Listening {
-        /// The most useful first; one for each interface.
+        /// The complete list, with public addresses first and loopback addresses last. Each ends in `/p2p/<our id>`.
         addresses: Vec<Multiaddr>,
     },
-    /// A link is up: the peer has acknowledged both of our lanes. What is pushed from now on is sent.
+    /// A link is up: the peer has acknowledged both lanes, and frames can be sent.
     Connected {
-        /// Who.
+        /// The peer's key.
         peer: Key,
-        /// The remote end, as we see it.
+        /// The connection's remote address, as this node sees it.
         address: Multiaddr,
-        /// Whether we dialled it there, so that others may do so too.
+        /// Whether this node dialed the address, in which case other nodes may try it too.
         dialled: bool,
     },
-    /// The link is gone, and whatever was still queued for it. A neighbour is being redialled.
+    /// A link is down, and its queued frames are lost. If the peer is a neighbor, it is redialed.
     Disconnected {
-        /// Who.
+        /// The peer's key.
         peer: Key,
-        /// Why, as far as this side can tell.
+        /// The cause, as far as this node can tell.
         reason: DownReason,
     },
-    /// A member that we dialled proved who it is and hung up: it doesn't take this office for a member, or not yet.
+    /// A dialed member authenticated and then closed the connection. It does not admit this office, or not yet.
     Refused {
-        /// Who.
+        /// The member's key.
         peer: Key,
     },
     /// A dial ended because one side does not admit the other's key. One of them may have missed a key change.
@@ -70,28 +69,29 @@ pub enum Event {
     },
     /// A frame arrived.
     Frame {
-        /// From whom; the transport has authenticated it.
+        /// The sender, authenticated by the transport.
         peer: Key,
-        /// On which lane.
+        /// The lane that carried the frame.
         lane: Lane,
-        /// The frame, as the peer handed it in.
+        /// The frame's content, decompressed.
         bytes: Vec<u8>,
-        /// What it takes of what this peer may make us hold: until it is dropped.
+        /// The frame's share of the inbox limits. Drop it after processing the frame.
         room: Room,
     },
-    /// Push frames for this peer were dropped because its queue was full. Sent once the queue has
-    /// drained, so that this is the moment to compare frontiers.
+    /// Push frames for a peer were dropped, because its queue was full or they were too large.
+    ///
+    /// This is reported once the queue has drained, which is the right time to compare logs with the peer.
     Congested {
-        /// Who missed frames.
+        /// The peer that missed frames.
         peer: Key,
     },
-    /// Someone who holds a ticket's secret key asks to become a member.
+    /// A ticket holder asks to become a member, over `/fasti/join/1`.
     Join {
-        /// Which ticket; its key was proved by the connection.
+        /// The ticket that authenticated the connection.
         ticket: Key,
-        /// The request, as [`crate::join`] was given it.
+        /// The request that was passed to [`crate::join()`], or the fallback of [`crate::join_v2`].
         request: Vec<u8>,
-        /// Takes the answer. Dropping it refuses.
+        /// The channel for the response. Drop it to refuse the request.
         reply: oneshot::Sender<Vec<u8>>,
     },
     /// Like [`Event::Join`], over `/fasti/join/2`.
@@ -100,14 +100,14 @@ pub enum Event {
         ticket: Key,
         /// The request that was passed to [`crate::join_v2`].
         request: Vec<u8>,
-        /// Takes the answer. Dropping it refuses.
+        /// The channel for the response. Drop it to refuse the request.
         reply: oneshot::Sender<Vec<u8>>,
     },
-    /// Where a member can be reached, by its own word or as seen on the local network.
+    /// A member announced its addresses, or was found on the local network.
     Discovered {
-        /// Who.
+        /// The member's key.
         peer: Key,
-        /// Where, most without `/p2p`.
+        /// Its addresses, usually without a `/p2p` suffix.
         addresses: Vec<Multiaddr>,
     },
 }
@@ -115,12 +115,12 @@ pub enum Event {
 /// Why a link ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DownReason {
-    /// It is no longer admitted, or was cut.
+    /// The peer is no longer admitted, or was blocked with [`crate::Handle::cut`].
     NotAdmitted,
-    /// It said something, but answered no ping. (Where nothing at all is heard, the transport fails
-    /// first, and the link is `Lost`.)
+    /// The peer sent data but answered no pings. If no data arrives at all, the transport fails first, and the reason
+    /// is `Lost`.
     Silent,
-    /// It sent what is no frame; it may come back after a pause.
+    /// The peer sent an invalid frame. It may reconnect after a delay.
     BadFrame(String),
     /// A newer connection took over.
     Replaced,

@@ -1,5 +1,4 @@
-//! The consumer's side: what to admit, whom to want, what to send. Everything returns at once, apart
-//! from `sync` (which waits for room) and `shutdown`.
+//! The consumer's commands: admit peers, choose neighbors and send frames. Only `sync` and `shutdown` wait.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -45,21 +44,21 @@ impl Outboxes {
     }
 }
 
-/// There is no link to this peer (any more).
+/// The link to this peer does not exist or has closed.
 #[derive(Debug, thiserror::Error)]
 #[error("no link to office {0}")]
 pub struct Gone(pub Key);
 
-/// A sync frame that was not sent.
+/// Why a sync frame was not queued.
 #[derive(Debug, thiserror::Error)]
 pub enum SendError {
     /// There is no link.
     #[error(transparent)]
     Gone(#[from] Gone),
-    /// The peer would close the connection over it.
+    /// The frame exceeds a size limit, so the peer would close the connection.
     #[error("a frame of {len} bytes exceeds the limit of {max}; send it in smaller pieces")]
     TooLong {
-        /// Its length in bytes: as it is, or compressed.
+        /// The frame's length in bytes, before or after compression, depending on the limit.
         len: usize,
         /// The limit that it exceeds.
         max: usize,
@@ -76,8 +75,10 @@ pub struct Handle {
 }
 
 impl Handle {
-    /// Replaces the list of who may connect: members with links and frames, holders of tickets with
-    /// one request to join. Connections of anyone else are closed at once.
+    /// Replaces the allow list. Members may exchange frames, and ticket holders may send one join request.
+    ///
+    /// All other peers are refused. A peer that is removed from the list keeps its connection briefly, so that it can
+    /// receive its join response or the notice of its removal.
     pub fn admit(&self, members: BTreeSet<Key>, tickets: BTreeSet<Key>) {
         self.desired.send_modify(|desired| {
             desired.members = members;
@@ -85,10 +86,10 @@ impl Handle {
         });
     }
 
-    /// Replaces the list of whom to be linked with, and where each was last seen (addresses learnt
-    /// by mDNS and from the peers themselves are tried as well). They are dialled for ever. Peers
-    /// that aren't admitted are left alone until they are. Dropping a neighbour from the list
-    /// closes nothing: the peer may want us.
+    /// Replaces the set of neighbors and their last known addresses.
+    ///
+    /// Admitted neighbors are redialed indefinitely, also at addresses learned from mDNS or from the peers themselves.
+    /// Removing a neighbor does not close its link, because the peer may still need it.
     pub fn neighbours(&self, peers: BTreeMap<Key, Vec<Multiaddr>>) {
         self.desired.send_modify(|desired| desired.neighbours = peers);
     }
@@ -99,9 +100,10 @@ impl Handle {
         self.desired.send_modify(|desired| desired.static_addresses = peers);
     }
 
-    /// Sends a frame on the push lane, as soon as possible and without compression. Never blocks: without
-    /// a link the frame is dropped, and with a full queue too, which is reported as
-    /// [`crate::Event::Congested`].
+    /// Queues a frame on the push lane, without compression. Never blocks.
+    ///
+    /// Without a link, the frame is dropped. It is also dropped if it is too large or the queue is full, and
+    /// [`crate::Event::Congested`] reports those two cases.
     pub fn push(&self, peer: Key, frame: Bytes) {
         let queued = match self.outboxes.find(&peer) {
             Some(outbox) if frame.len() <= self.limits.frame_bytes_max => outbox.push(frame),
@@ -117,8 +119,9 @@ impl Handle {
         }
     }
 
-    /// Sends a frame on the sync lane, compressed if it is large enough to gain; waits while the
-    /// peer's queue is full. `Ok` means queued: if the link goes down, what is queued is lost.
+    /// Queues a frame on the sync lane, waiting while the peer's queue is full. Large frames are compressed.
+    ///
+    /// `Ok` means only that the frame is queued. It is lost if the link goes down before it is sent.
     ///
     /// # Errors
     /// [`SendError::Gone`] without a link, or when it goes down while waiting;
@@ -155,12 +158,12 @@ impl Handle {
         self.cells.dial_errors().clone()
     }
 
-    /// A reading of all counters; a few dozen atomic loads.
+    /// Returns the current counters. This costs one atomic load for each.
     pub fn counters(&self) -> Counters {
         self.cells.read()
     }
 
-    /// Closes all connections with a goodbye and returns when the network is down.
+    /// Closes all connections gracefully, and waits for the network to stop.
     pub async fn shutdown(&self) {
         self.desired.send_modify(|desired| desired.shutdown = true);
         self.desired.closed().await;

@@ -1,6 +1,6 @@
 //! One connection: opens our two lanes when `links` chooses the connection, acknowledges the peer's,
 //! and polls all four in the connection's own task, so that a frame needs no hop between tasks.
-//! Leaves to `links` which connection is the link, and to `lane` how bytes move.
+//! `lane` reads and writes the bytes.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;

@@ -1,5 +1,5 @@
-//! Office and ticket keys as libp2p identities: a PeerId of an Ed25519 key holds the key itself, so
-//! both directions are pure.
+//! Converts between office or ticket keys and libp2p peer IDs. An Ed25519 peer ID contains the key itself, so neither
+//! direction needs a lookup.
 
 use libp2p::PeerId;
 use libp2p::identity::{DecodingError, Keypair, PublicKey, ed25519};
@@ -11,15 +11,15 @@ use crate::key::Key;
 #[error("not an Ed25519 key")]
 pub struct BadKey(#[from] DecodingError);
 
-/// The libp2p name of an office.
+/// Returns the libp2p peer ID for an office's key.
 ///
 /// # Errors
-/// [`BadKey`] if the id is not a point on the curve; nobody can hold its secret.
+/// [`BadKey`] if the key is not a point on the curve, and therefore has no secret key.
 pub fn peer_id(office: &Key) -> Result<PeerId, BadKey> {
     peer_of(&office.0)
 }
 
-/// The office behind a libp2p name; `None` for keys of other kinds.
+/// Returns the Ed25519 key in a libp2p peer ID, or `None` for other key types.
 pub fn key_of(peer: &PeerId) -> Option<Key> {
     let key = PublicKey::try_decode_protobuf(peer.as_ref().digest()).ok()?;
     Some(Key(key.try_into_ed25519().ok()?.to_bytes()))

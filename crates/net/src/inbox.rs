@@ -1,6 +1,7 @@
-//! Backpressure: how much of what peers sent may wait for the consumer, for each connection and in all. A
-//! frame holds its share until the consumer drops it. While there is no room, nothing more is read from
-//! that connection, whose sender then has to wait; the others go on.
+//! Limits the received frames that wait for the consumer, per connection and in total.
+//!
+//! A frame counts against the limits until the consumer drops its `Room`. A connection at its limit is not read, so its
+//! sender waits while other connections continue.
 
 use std::sync::Arc;
 
@@ -24,7 +25,7 @@ pub(crate) struct Share {
     own: Arc<Semaphore>,
 }
 
-/// A frame's share: dropped, it makes room for another.
+/// A received frame's share of the inbox limits. Dropping it frees that capacity for further frames.
 #[derive(Debug)]
 pub struct Room(#[expect(dead_code, reason = "held for its drop")] [OwnedSemaphorePermit; 2]);
 

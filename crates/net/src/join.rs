@@ -1,8 +1,8 @@
-//! Both ends of the join protocols: one request and one answer, between someone who holds a ticket's key
-//! and an office that knows the ticket. What they say is the core's.
+//! Client and server of the join protocols. A ticket holder sends one request, and an office that knows the ticket
+//! sends one response. The core defines their content.
 //!
-//! Request and answer are each a u32 length (little endian) and that many bytes. An end of stream in
-//! place of the answer is a refusal.
+//! Each message is a little-endian `u32` length, followed by that many bytes. An office refuses a request by closing
+//! the stream without a response.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -57,16 +57,16 @@ const OTHER_KEY: &str = "the node there has another key; a key change invalidate
 /// Joining failed.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
-    /// The ticket's secret is no key.
+    /// The ticket's secret is not a valid key.
     #[error("the ticket's key is damaged; copy the whole ticket again")]
     Ticket(#[from] BadKey),
-    /// There is nothing to dial.
+    /// The list of addresses is empty.
     #[error("the ticket has no address; ask a running office for a new one")]
     NoAddress,
-    /// This machine can't open connections at all.
+    /// The local transport could not be set up.
     #[error("cannot set up encryption")]
     Transport(#[source] Box<dyn std::error::Error + Send + Sync>),
-    /// No address led to an answer.
+    /// Every address failed. Each is listed with its reason.
     #[error("no office responded:{}", Reasons(.0))]
     Failed(Vec<(Multiaddr, String)>),
 }
@@ -79,10 +79,11 @@ impl fmt::Display for Reasons<'_> {
     }
 }
 
-/// Asks to become a member: connects to these addresses (each with `/p2p/<office>`) at once, with the
-/// ticket's key as our identity, sends `request` to the first office that can be reached, and
-/// returns its answer. Further offices are asked only where one gives no answer. At most 30 s
-/// once names are resolved.
+/// Sends a request to join a network, and returns the response.
+///
+/// Dials all addresses concurrently, authenticating with the ticket's key. Each address must end in `/p2p/<office>`.
+/// The request goes to the first office that connects, and to the next only if that one gives no response. The call
+/// times out 30 s after host names are resolved.
 ///
 /// `request` goes over `/fasti/join/2`. An office that does not support that protocol gets
 /// `fallback` over `/fasti/join/1`.

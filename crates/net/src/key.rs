@@ -1,4 +1,4 @@
-//! Whom a connection is with: the Ed25519 key at its other end, and nothing else is known here of who that is.
+//! The Ed25519 public key that identifies a peer. This crate knows nothing else about a peer's identity.
 
 use std::fmt;
 

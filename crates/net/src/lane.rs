@@ -1,6 +1,5 @@
-//! One stream of a link. A writer batches what is waiting into one write and one flush; a reader
-//! turns bytes into frames and stops reading while the consumer is busy, which is the back-pressure
-//! that the peer feels. Leaves opening and acknowledging to `handler`.
+//! One stream of a link. The writer batches queued frames into one write and one flush. The reader decodes frames, and
+//! applies backpressure by pausing while the consumer is busy. `handler` opens and acknowledges the stream.
 
 use std::io;
 use std::pin::Pin;

@@ -1,43 +1,60 @@
-//! The network shell of a Fasti node: it owns the libp2p swarm, decides who may connect, keeps the
-//! wanted connections alive, and moves opaque frames between members.
+//! Authenticated connections between Fasti nodes, over libp2p.
 //!
-//! It leaves to others what is in a frame, whom to admit, whom to want as a neighbour and what to
-//! do about a frame that was lost: all of that is the core's, which hears of it as [`Event`]s.
+//! Each *office* runs a node and is identified by its Ed25519 [`Key`]. A *member* is an office that may connect, and a
+//! *neighbor* is a member that this node keeps dialing. A *link* is the one connection on which two members exchange
+//! *frames*, which are opaque byte strings. A link has two [`Lane`]s: push for urgent frames, and sync for bulk
+//! transfers. The holder of a *ticket* is not yet a member, and may only send a join request.
 //!
-//! # How a frame travels
+//! The *consumer* is the program that uses this crate. It interprets frames, chooses members and neighbors, and
+//! recovers from lost frames. In a Fasti node, the core makes those decisions. A consumer takes these steps:
+//!
+//! 1. Call [`start()`] with a [`Config`], to get a [`Handle`] and a channel of [`Event`]s.
+//! 2. Set the members with [`Handle::admit`], and the neighbors with [`Handle::neighbours`].
+//! 3. After [`Event::Connected`], send with [`Handle::push`] or [`Handle::sync`]. The peer receives [`Event::Frame`].
+//!
+//! Invariants:
+//!
+//! - A peer has at most one link. Its frames arrive after [`Event::Connected`] and before [`Event::Disconnected`].
+//! - [`Limits`] bounds the connections and the queued frames.
+//! - Lost frames are not sent again. A full push queue drops new frames, and a closed link discards its queues.
+//!
+//! # The path of a frame
+//!
 //! ```text
 //!  Handle::push ──► outbox of the peer ──► connection task: batch, write, flush ──► socket
 //!  socket ──► connection task: decode ──► Receiver<Event>
 //! ```
-//! The swarm task is not on that way. The lanes are polled inside the connection's own task (by our
-//! `ConnectionHandler`), so that a pushed frame costs one wake-up on each side. That, and that a
-//! stream must be tied to *one* connection where two offices dial each other at once, is why the lanes
-//! have a handler of their own and don't use `libp2p-stream`: it opens streams on a random
-//! connection of the peer and drops inbound ones while its acceptor is busy.
 //!
-//! # Code map
-//! | file | concept |
+//! Frames bypass the swarm task. A custom `ConnectionHandler` polls the lanes in the connection's own task, so a pushed
+//! frame costs one wake-up on each side. The handler also ties each stream to one connection, which matters when two
+//! offices dial each other simultaneously. `libp2p-stream` is unsuitable for lanes: it opens streams on a random
+//! connection to the peer, and drops inbound streams while its acceptor is busy.
+//!
+//! # Modules
+//!
+//! | Module | Job |
 //! |---|---|
-//! | `config` | every number that can be set, and why it is what it is |
-//! | `event`, `handle` | what goes out and what comes in |
-//! | `identity` | office and ticket keys as libp2p peers |
-//! | `wire` | a frame as bytes: header, zstd, limits |
-//! | `outbox` | the bounded queues of one link |
-//! | `inbox` | backpressure: what peers may make us hold |
-//! | `lane` | one stream: batching writer, bounded reader |
-//! | `handler` | one connection: opens, acknowledges and polls the lanes |
-//! | `pending` | inbound connections of whom nobody knows yet whose they are |
-//! | `links` | duplicate connections of a peer: which of them is the link |
-//! | `admission` | the allow list: who may connect, as what |
-//! | `redial` | reconnecting with backoff: when to dial whom |
-//! | `resolve`, `addresses` | host names in addresses; which addresses to tell and to dial |
-//! | `behaviour`, `start` | the parts put together |
-//! | `driver` | the swarm task |
-//! | `transport` | encryption, dead connections |
+//! | `config` | Settings, their defaults and the reasons for them |
+//! | `event`, `handle` | Events for the consumer, and commands from it |
+//! | `key`, `identity` | Office and ticket keys, and their libp2p peer IDs |
+//! | `wire` | The frame format: header, compression and size limits |
+//! | `outbox` | The bounded send queues of one link |
+//! | `inbox` | Backpressure on received frames |
+//! | `lane` | One stream, with a batching writer and a bounded reader |
+//! | `handler` | Opens, acknowledges and polls the lanes of one connection |
+//! | `pending` | Limits inbound connections that are not yet authenticated |
+//! | `links` | Chooses the link among duplicate connections |
+//! | `admission`, `members_only` | The allow list, and the protocols that ticket holders cannot use |
+//! | `redial`, `dial_report` | Schedule reconnections with backoff, and describe failed dials |
+//! | `resolve`, `addresses` | Resolve host names, and select the addresses to announce and dial |
+//! | `behaviour`, `start`, `shared` | Assemble the swarm and the state that its connections share |
+//! | `driver` | The swarm task |
+//! | `transport` | Encryption, and detection of dead connections |
 //! | `sockets`, `websocket`, `endpoint`, `proxy` | TCP and WebSocket connections, direct or through a proxy |
-//! | `join` | both ends of `/fasti/join/1` and `/fasti/join/2` |
-//! | `contact` | a temporary link for an office that recovers from its key |
-//! | `counters` | numbers for `/metrics` |
+//! | `join` | Client and server of `/fasti/join/1` and `/fasti/join/2` |
+//! | `contact` | A temporary link for an office that recovers from its key |
+//! | `counters` | Counters for `/metrics` |
+//! | `compat` | Released items that Fasti no longer uses |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

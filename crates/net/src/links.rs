@@ -1,18 +1,16 @@
-//! Duplicate connections: a peer may have several, and one of them is the link. Leaves streams to `handler`,
-//! dialling to `redial` and `driver`.
+//! Chooses one of a peer's connections as the link. `handler` manages its streams, and `redial` and `driver` dial.
 //!
-//! Two offices that dial each other at the same moment get two connections. If both sides picked by a
-//! rule of their own, each could pick what the other closes. So one side decides: the office with
-//! the smaller id, the *chooser*. It opens its lanes on the connection it wants; the *follower*
-//! takes the opening of lanes as the decision, opens its own there and closes the rest. Frames only
-//! ever flow on a connection that both have settled on, so that none is lost to a duplicate.
+//! Two offices that dial each other simultaneously get two connections. If they chose independently, each could close
+//! the other's choice. Therefore the office with the smaller ID, the *chooser*, decides by opening its lanes on one
+//! connection. The other office, the *follower*, opens its lanes there too, and closes the other connections. Frames
+//! flow only on a connection that both have agreed on, so closing a duplicate loses none.
 //!
-//! The chooser keeps the connection it has, unless the follower has lost it (a crash that nothing
-//! told us about): on a newer connection it says of itself that it was started anew, or the newer one stays
-//! open for `Config::duplicate_grace`, which a follower that knew the first would have closed.
+//! The chooser keeps its connection unless the follower has lost it, for example in an undetected crash. There are two
+//! signs of that: the follower reports a restart on a newer connection, or the newer connection stays open for
+//! `Config::duplicate_grace`. A follower that still had the first connection would have closed the newer one.
 //!
-//! A link is down when its connection is closed, and only then does the next one come up: that
-//! keeps the order `Connected`, frames, `Disconnected` without any counting.
+//! A new link comes up only after the previous link's connection has closed. This keeps the order `Connected`, frames,
+//! `Disconnected` without sequence numbers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! The bounded queues of one link: callers put frames in from any thread, the connection's task takes
-//! them out. Leaves writing to `lane`.
+//! The bounded send queues of one link. Any thread may add frames. The connection's task removes them, and `lane`
+//! writes them.
 
 use std::collections::VecDeque;
 use std::fmt;

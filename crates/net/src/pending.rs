@@ -1,6 +1,8 @@
-//! Inbound connections whose handshake is not done: strangers are only known after it. There are so many, and so many of one
-//! address, so that nobody keeps others out by connecting and saying nothing. A quarter is kept for addresses from which members came:
-//! whoever connects from many networks at once keeps out strangers alone.
+//! Limits inbound connections that have not finished their handshake, and whose peers are therefore unidentified.
+//!
+//! There is a total limit and one per address, so an attacker cannot block other peers with idle connections. A quarter
+//! of the total is reserved for members' known addresses, so an attack from many networks blocks only unknown
+//! addresses.
 
 use std::collections::{HashMap, HashSet};
 use std::convert::Infallible;

@@ -1,5 +1,5 @@
-//! Reconnecting: when to dial whom, for ever, with exponential backoff and jitter. Pure: time and randomness come
-//! as arguments, dialling is the driver's.
+//! Schedules reconnections, with exponential backoff, jitter and no retry limit. Time and randomness are arguments, and
+//! `driver` does the dialing.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
-//! DNS: names of hosts in addresses (`/dns/office.example.org/tcp/7411`), by the system's own resolver, so
-//! that its hosts file and split DNS hold. Leaves when to ask to `driver` and `join`.
+//! Resolves host names in addresses such as `/dns/office.example.org/tcp/7411`. It uses the system resolver, so the
+//! hosts file and split DNS apply. `driver` and `join` decide when to resolve.
 
 use std::net::IpAddr;
 use std::time::Duration;

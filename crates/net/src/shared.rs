@@ -1,4 +1,4 @@
-//! What all connections of a node have in common: limits, counters, and the way to the consumer.
+//! The state that all of a node's connections share: limits, counters and the event channel.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Puts a node's network together: keys, transport, behaviour, listeners. Leaves running it to `driver`.
+//! Builds the swarm from its keys, transport, behaviors and listeners. `driver` runs it.
 
 use std::io;
 use std::net::Ipv4Addr;
@@ -30,10 +30,10 @@ const DIALS: NonZeroU8 = NonZeroU8::new(addresses::ADDRESSES_MAX as u8).unwrap()
 /// The network could not be started.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The secret key is no Ed25519 key.
+    /// The secret key is not a valid Ed25519 key.
     #[error("the office's key is damaged; restore the data directory from a backup")]
     Key(#[from] BadKey),
-    /// Another process has the port.
+    /// The port is already in use.
     #[error(
         "{address} is in use by another process: stop it, or listen on another port (0 picks a free one)"
     )]
@@ -41,7 +41,7 @@ pub enum StartError {
         /// The address.
         address: Multiaddr,
     },
-    /// It is not possible to listen there.
+    /// Listening failed for another reason, such as an unsupported address.
     #[error(
         "cannot listen on {address}: expected an address of this machine such as /ip4/0.0.0.0/tcp/8378, or \
          /ip4/127.0.0.1/tcp/8379/ws behind a reverse proxy that terminates TLS"
@@ -49,7 +49,7 @@ pub enum StartError {
     Listen {
         /// The address.
         address: Multiaddr,
-        /// What the system says.
+        /// The underlying error.
         source: io::Error,
     },
     /// Encryption could not be set up.
@@ -57,10 +57,11 @@ pub enum StartError {
     Transport(#[source] Box<dyn std::error::Error + Send + Sync>),
 }
 
-/// Starts the network in a task of its own. It admits no peer before [`Handle::admit`].
+/// Starts the network in a new Tokio task, and returns its handle and its events. No peer is admitted until
+/// [`Handle::admit`] is called.
 ///
 /// # Errors
-/// See [`StartError`]: a key that is none, or an address that can't be listened on.
+/// [`StartError`] if the key is invalid, or the transport or a listener cannot be set up.
 pub async fn start(config: Config) -> Result<(Handle, mpsc::Receiver<Event>), StartError> {
     let keys = identity::keypair(config.key)?;
     let local = keys.public().to_peer_id();

@@ -1,4 +1,4 @@
-//! Framing: a frame as bytes on a lane. Knows nothing of streams or of what is in a frame.
+//! Encodes and decodes frames, independently of streams and of the frames' content.
 //!
 //! ```text
 //!  0       4        5
@@ -7,8 +7,8 @@
 //!  +-------+--------+------------------+    coding: 0 raw, 1 zstd
 //! ```
 //!
-//! Everything here is peer data: a reader holds at most one frame, grows only by bytes that
-//! have arrived, and never inflates past its limit.
+//! The input is untrusted. A decoder holds at most one frame, allocates at most 64 KiB ahead of its first bytes, and
+//! stops decompressing at its limit.
 
 use std::io::{self, Read};
 
