@@ -1,14 +1,14 @@
-//! A backup: one file with all that an office needs to go on elsewhere. Here is the format; `pack` writes it,
-//! `unpack` reads and checks it, `content` takes it from a store and makes a store of it.
+//! The backup format: one file from which an office can be restored on another machine. `pack` writes it, `unpack`
+//! reads and verifies it, and `content` converts between a backup and a store.
 //!
-//! It is a file of blocks (`blocks`) that opens with `"fasti backup" | BACKUP_FORMAT u32 | FORMAT of the store u32`,
-//! numbers big-endian. The first block is the [`Head`] in postcard; the others are postcard of one [`Record`] after
-//! another, compressed with zstd.
+//! A backup is a block file (see `blocks`) with the header
+//! `"fasti backup" | BACKUP_FORMAT u32 | FORMAT of the store u32`. Integers are big-endian. The first block is the
+//! [`Head`] in postcard. Each later block is a sequence of postcard-encoded [`Record`]s, compressed with zstd.
 //!
-//! The checksums tell damage, not forgery: whoever can make a backup of an office has its key.
+//! The checksums detect damage but not forgery, since anyone who can back up an office already has its key.
 //!
-//! Which rows are in it, and how the restored node begins with them, is the core's ([`fasti_core::backup`]). Events are
-//! there as they are merged and read, though they follow from the log: so a restored node works at once.
+//! [`fasti_core::backup`] selects the rows and prepares them for the restored node. Merged events and their views are
+//! included although they derive from the log, so a restored node works immediately.
 
 mod attachment;
 mod content;
@@ -27,23 +27,23 @@ use serde::{Deserialize, Serialize};
 use crate::blocks::{BlockError, OPENING_BYTES, Opening};
 use crate::error::{CommitError, CreateError, ReadError};
 
-/// The format of the file around the store's rows, whose own is [`crate::FORMAT`].
+/// The version of the backup file format. The rows inside have their own version, [`crate::FORMAT`].
 pub const BACKUP_FORMAT: u32 = 2;
 
 const MAGIC: [u8; 12] = *b"fasti backup";
 /// Begins the names of the settings that are chunks of attached files.
 const ATTACHMENT_PREFIX: &str = "attachment/";
 
-/// What a backup is of.
+/// A backup's header, which states its origin and time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
     /// The network.
     pub network: NetworkId,
     /// The office.
     pub office: OfficeId,
-    /// The office's name, for people.
+    /// The office's display name.
     pub name: String,
-    /// How many entries it holds.
+    /// The number of log entries in the backup.
     pub entries: u64,
     /// When it was taken, in milliseconds since 1970.
     pub time: i64,
@@ -71,14 +71,14 @@ enum Record {
     Key([u8; 32]),
 }
 
-/// What was found in a backup that was read to its end and is whole.
+/// The summary of a backup that was completely written or verified.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Contents {
-    /// What it is of.
+    /// The backup's header.
     pub head: Head,
     /// The office's secret key, unless it was left out.
     pub key: Option<[u8; 32]>,
-    /// Its last checksum: equal for equal files.
+    /// The last checksum of the chain, which covers the whole backup. Identical files have the same value.
     pub sha256: [u8; 32],
     /// Its length in bytes.
     pub bytes: u64,
@@ -87,7 +87,7 @@ pub struct Contents {
 }
 
 impl std::fmt::Debug for Contents {
-    /// Without the key.
+    /// Omits the secret key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Contents").field("head", &self.head).finish_non_exhaustive()
     }
@@ -96,39 +96,39 @@ impl std::fmt::Debug for Contents {
 /// Why a backup could not be taken, or can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// Something else.
+    /// The file is not a Fasti backup.
     #[error("this is not a Fasti backup")]
     Foreign,
-    /// Of another format.
+    /// The backup has an unsupported format version.
     #[error(
         "the backup is from another version of fasti, or its header is damaged; restore it with the version that created it"
     )]
     Format,
-    /// The end is missing.
+    /// The file is truncated.
     #[error("the backup is truncated; use another backup or copy")]
     Short,
-    /// The bytes are not those that were written.
+    /// A block is damaged.
     #[error("the backup is damaged at byte {at}; use another backup or copy")]
     Damaged {
-        /// Where the block begins that is not as it was.
+        /// The block's byte offset.
         at: u64,
     },
-    /// The bytes are those that were written, and wrong.
+    /// The checksums match, but the content is invalid.
     #[error("the backup is inconsistent ({what}); use another one, and please report this")]
     Unsound {
-        /// What was found.
+        /// A description of the inconsistency.
         what: String,
     },
-    /// Where it comes from.
+    /// Reading the backup failed.
     #[error("cannot read the backup")]
     Read(#[source] io::Error),
-    /// Where it goes to.
+    /// Writing the backup failed.
     #[error("cannot write the backup; is there enough disk space?")]
     Write(#[source] io::Error),
-    /// The store that it is taken of.
+    /// Reading the store's metadata or settings failed.
     #[error(transparent)]
     Store(#[from] ReadError),
-    /// A row of it.
+    /// Reading one of the core's rows failed.
     #[error(transparent)]
     Row(#[from] DiskError),
     /// An attached file could not be read or written.
@@ -141,16 +141,16 @@ pub enum BackupError {
     },
 }
 
-/// Why no store could be made of a backup.
+/// Why a backup could not be restored.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
-    /// The backup.
+    /// The backup is unreadable or invalid.
     #[error(transparent)]
     Backup(#[from] BackupError),
-    /// The new store.
+    /// The new store could not be created.
     #[error(transparent)]
     Create(#[from] CreateError),
-    /// Writing to it.
+    /// Writing to the new store failed.
     #[error("cannot write the restored database")]
     Commit(#[from] CommitError),
 }

@@ -1,15 +1,15 @@
-//! A file of blocks, each under a checksum: what backups and bundles are made of.
+//! The container format of backups and bundles: a sequence of blocks with chained checksums.
 //!
 //! ```text
-//! opening    which kind of file, and of which format                             20 bytes
+//! opening    file type and format version                                        20 bytes
 //! block      length u32, not 0 | SHA-256 32 | bytes                              numbers big-endian
 //!  ...
 //! end        0 u32 | SHA-256 32                                                  and nothing after it
 //! ```
 //!
-//! Each SHA-256 is over the one before it (the first one: over the opening), the length and the bytes. So the last
-//! one stands for the whole file, and none is read that isn't as it was written. The checksums tell damage, not
-//! forgery.
+//! Each SHA-256 covers the previous checksum (or the opening, for the first block), the length and the bytes. The last
+//! one therefore covers the whole file. A reader verifies each block before returning it. The checksums detect damage
+//! but not forgery.
 
 use std::io::{self, Read, Write};
 

@@ -1,9 +1,9 @@
-//! A bundle: one file with a report and all that proves it to those who are no members. What is in it, and how it is
-//! checked, is the core's ([`fasti_core::proof`]); here is the file.
+//! The bundle format: one file with the evidence that lets nonmembers verify a report. [`fasti_core::proof`] defines
+//! its records and their verification.
 //!
-//! It is a file of blocks (`blocks`) that opens with `"fasti report" | BUNDLE_FORMAT u32 | 0 u32`, numbers big-endian.
-//! Each block is postcard of one [`Record`] after another, compressed with zstd. Its first record says which report
-//! logic applies.
+//! A bundle is a block file (see `blocks`) with the header `"fasti report" | BUNDLE_FORMAT u32 | 0 u32`. Integers are
+//! big-endian. Each block is a sequence of postcard-encoded [`Record`]s, compressed with zstd. The bundle's first
+//! record selects the report logic.
 
 use std::io::{Read, Write};
 use std::sync::Arc;
@@ -21,39 +21,39 @@ pub const BUNDLE_FORMAT: u32 = 1;
 
 const MAGIC: [u8; 12] = *b"fasti report";
 
-/// Why a bundle could not be made, or proves nothing.
+/// Why a bundle could not be written or verified.
 #[derive(Debug, thiserror::Error)]
 pub enum BundleError {
-    /// Something else.
+    /// The file is not a report bundle.
     #[error("this is not a bundle from `fasti report --format bundle`")]
     Foreign,
-    /// Of another format.
+    /// The bundle has an unsupported format version.
     #[error(
         "this version of fasti does not support its format; verify it with the version that exported it"
     )]
     Format,
-    /// The end is missing.
+    /// The file is truncated.
     #[error("it is truncated; request it again")]
     Short,
-    /// The bytes are not those that were written.
+    /// A block is damaged.
     #[error("it is damaged at byte {at}; request it again")]
     Damaged {
-        /// Where the block begins that is not as it was.
+        /// The block's byte offset.
         at: u64,
     },
-    /// The bytes are those that were written, and wrong.
+    /// The checksums match, but the content is malformed.
     #[error("malformed report bundle: {0}")]
     Unsound(&'static str),
-    /// It says what is not so.
+    /// The evidence or the report failed verification.
     #[error("verification failed: {0}")]
     Proof(#[from] ProofError),
-    /// Where it comes from.
+    /// Reading the bundle failed.
     #[error("cannot read it")]
     Read(#[source] std::io::Error),
-    /// Where it goes to.
+    /// Writing the bundle failed.
     #[error("cannot write it; is there enough disk space?")]
     Write(#[source] std::io::Error),
-    /// The disk that it is made from.
+    /// Reading the evidence from the store failed.
     #[error(transparent)]
     Disk(#[from] DiskError),
 }
@@ -101,7 +101,7 @@ pub fn stream_bundle(
 /// Writes a bundle that contains its report, and returns the report. Validates all entries again, as [`check_bundle`] does.
 ///
 /// # Errors
-/// See [`BundleError`]. What was written until then is no bundle.
+/// See [`BundleError`]. The output is then incomplete.
 pub fn write_bundle(
     disk: &dyn Disk,
     evidence: &Evidence,
@@ -122,8 +122,10 @@ pub fn write_bundle(
     Ok(check.finish()?)
 }
 
-/// Checks a bundle, trusting nothing but the network's id that it is found to be about. Needs no store, but a large bundle
-/// needs about as much space in the temporary directory as a node with its entries.
+/// Verifies a bundle and returns its report.
+///
+/// The only root of trust is the network ID in the result, so compare it with the expected one. Verification needs no
+/// store, but a large bundle needs about as much space in the temporary directory as a node with its entries.
 ///
 /// # Errors
 /// See [`BundleError`].

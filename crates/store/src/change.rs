@@ -1,4 +1,4 @@
-//! What a transaction changes.
+//! The changes that a transaction makes.
 
 use fasti_core::Write;
 use redb::WriteTransaction;

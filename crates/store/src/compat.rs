@@ -9,7 +9,7 @@ impl Snapshot {
     /// Like [`Snapshot::back_up_with`], without attached files.
     ///
     /// # Errors
-    /// See [`BackupError`]. What was written until then is no backup.
+    /// See [`BackupError`]. The output is then incomplete.
     pub fn back_up(
         &self,
         sink: impl Write,

@@ -1,4 +1,4 @@
-//! What can go wrong, each with its remedy: these texts are what an operator reads.
+//! The store's errors. Operators read these messages, so they include the remedy.
 
 use std::io;
 use std::path::PathBuf;
@@ -6,27 +6,27 @@ use std::sync::Arc;
 
 use fasti_core::DiskError;
 
-/// Why a store could not be made.
+/// Why a store could not be created.
 #[derive(Debug, thiserror::Error)]
 pub enum CreateError {
-    /// Nothing is overwritten.
+    /// The directory already has a store. Nothing was overwritten.
     #[error("{} already exists: this directory belongs to an office; choose another", path.display())]
     Exists {
-        /// The file that is in the way.
+        /// The existing file.
         path: PathBuf,
     },
-    /// The file system said no.
+    /// A file system operation failed.
     #[error("cannot create {}: check the directory's owner, permissions and free space", path.display())]
     Io {
         /// The file.
         path: PathBuf,
-        /// What it said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The first writes.
+    /// The initial writes failed.
     #[error("cannot write the restored database")]
     Commit(#[from] CommitError),
-    /// Made, but then not to be opened.
+    /// The database could not be opened.
     #[error(transparent)]
     Open(#[from] OpenError),
 }
@@ -34,19 +34,19 @@ pub enum CreateError {
 /// Why a store could not be opened.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
-    /// No office lives in this folder.
+    /// The directory has no store.
     #[error("no database at {}: run `fasti init` or `fasti join` first, or choose another directory", path.display())]
     Missing {
         /// The file that was expected.
         path: PathBuf,
     },
-    /// A file of that name, made by something else.
+    /// The file is not a Fasti database.
     #[error("{} is not a Fasti database: choose another directory, or move the file away; if it was one, run `fasti repair`", path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
-    /// The bytes are not those that were written.
+    /// The database or its journal is damaged.
     #[error(
         "{} is damaged ({what}): run `fasti repair`, or restore the data directory from a backup",
         path.display()
@@ -54,7 +54,7 @@ pub enum OpenError {
     Damaged {
         /// The file.
         path: PathBuf,
-        /// What was found.
+        /// A description of the damage.
         what: String,
     },
     /// Written by a later version of this program. Nothing was changed.
@@ -79,20 +79,20 @@ pub enum OpenError {
         /// The file.
         path: PathBuf,
     },
-    /// Its owner is someone else.
+    /// The process lacks permission to read and write the file.
     #[error("no permission to read and write {}: check its owner and permissions", path.display())]
     Denied {
         /// The file.
         path: PathBuf,
-        /// What the file system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// Opening writes a little, as a repair does.
+    /// The disk is full. Opening needs some space, because it writes to the file, as a repair does.
     #[error("cannot open {} because the disk is full: free some space", path.display())]
     Full {
         /// The file.
         path: PathBuf,
-        /// What the file system said.
+        /// The underlying error.
         source: io::Error,
     },
     /// The disk failed.
@@ -100,19 +100,19 @@ pub enum OpenError {
     Io {
         /// The file.
         path: PathBuf,
-        /// What the file system said.
+        /// The underlying error.
         source: io::Error,
     },
 }
 
 /// Why writes were not stored.
 ///
-/// After [`CommitError::Full`] or [`CommitError::Failed`] it is not known whether the transaction is on
-/// the disk: it is so wholly or not at all. The store takes no more writes until
-/// [`crate::Store::reopen`], after which it shows what is there.
+/// After [`CommitError::Full`] or [`CommitError::Failed`], the outcome is unknown: the transaction is stored either
+/// completely or not at all. The store refuses writes until [`crate::Store::reopen`], after which reads show the
+/// outcome.
 #[derive(Debug, thiserror::Error)]
 pub enum CommitError {
-    /// No room.
+    /// The disk is full, or a quota or file size limit was reached.
     #[error("the disk is full: free some space; earlier data is intact")]
     Full(#[source] Box<redb::Error>),
     /// The disk failed.
@@ -121,7 +121,7 @@ pub enum CommitError {
     /// An earlier commit failed. Nothing of this one was stored.
     #[error("an earlier change could not be stored, and the database has not been reopened since")]
     NotReopened,
-    /// What the change builds upon could not be read. Nothing was stored.
+    /// Data that the change depends on could not be read. Nothing was stored.
     #[error(transparent)]
     Read(#[from] DiskError),
     /// See [`crate::Store::is_deleted`]. Nothing was stored.
@@ -131,15 +131,15 @@ pub enum CommitError {
     Deleted,
 }
 
-/// Why something stored could not be read.
+/// Why stored data could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// Something that is lost or unreadable.
+    /// Data is missing or corrupt.
     #[error(
         "the database is damaged ({what}): stop the node and run `fasti repair`, or restore the data directory from a backup"
     )]
     Damaged {
-        /// What, and how.
+        /// A description of the damage.
         what: String,
     },
     /// The store was closed, or could not be reopened.

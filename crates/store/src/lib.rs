@@ -1,24 +1,33 @@
-//! The durable half of a node: one redb file, `fasti.redb`, in the node's folder, and `fasti.journal` and
-//! `fasti.position` while it is open.
+//! Durable storage for a Fasti node, and the file formats of backups and report bundles.
 //!
-//! The core decides what is to be written, in rows of bytes, and reads them again: the store is one implementation of its
-//! port to the disk ([`fasti_core::Disk`]) and knows nothing of what is in them. [`Store::commit`] makes the writes of one
-//! or more of the core's steps durable in one transaction, wholly or not at all. The office's secret key is not in the
-//! store.
+//! A [`Store`] keeps the core's *rows*, which are opaque keys and values in tables, and the node's named *settings*.
+//! The core decides which rows to write, and reads them through [`fasti_core::Disk`]. [`Store::commit`] makes the
+//! writes of one or more core steps durable in one atomic transaction. A [`Snapshot`] is a consistent view that later
+//! commits do not change. The office's secret key is not in the store.
 //!
-//! | module | what is there |
+//! The database is one redb file in the data directory, `fasti.redb`. While it is open, small commits go to a
+//! write-ahead log, `fasti.journal`, and `fasti.position` records where the last acknowledged commit ends.
+//!
+//! A *backup* is one file from which an office can be restored: see [`Snapshot::back_up_with`] and [`Store::restore`].
+//! A *bundle* is one file with the signed evidence for a report, which nonmembers can verify with [`check_bundle`].
+//!
+//! | Module | Job |
 //! |---|---|
-//! | `store`, `snapshot` | writing, and reading a state |
-//! | `reopenable`, `tables`, `change` | the open database, what it consists of, and what a transaction changes |
-//! | `journal`, `flush` | small commits, and the thread that copies their rows into the tables |
-//! | `sealed`, `packed` | rows under checksums, and compressed ones |
-//! | `renewal` | giving back the room of what was deleted, and leaving nothing of it |
-//! | `backup`, `bundle`, `blocks` | files that go elsewhere: all that an office needs; a report with its proof |
-//! | `condition`, `integrity` | the failures that were noticed, and the check of all pages |
-//! | `pages`, `salvage` | reading a damaged file without redb, and copying its readable rows |
-//! | `scratch` | temporary rows for verifying a bundle |
-//! | `error` | what can go wrong, and what to do |
-//! | `compat` | wrappers for released items |
+//! | `store`, `snapshot` | Commits and consistent reads |
+//! | `reopenable`, `tables`, `change` | The open database, its tables and a transaction's changes |
+//! | `journal`, `flush` | Small commits, and the thread that copies their rows into the tables |
+//! | `sealed`, `packed` | Row checksums and compression |
+//! | `renewal` | Rewrites the database to reclaim space and purge deleted data |
+//! | `backup`, `bundle`, `blocks` | Backups, bundles and their shared block format |
+//! | `condition`, `integrity` | Detected failures, and the check of all pages |
+//! | `pages`, `salvage` | Read a damaged file without redb, and copy its readable rows |
+//! | `scratch` | Temporary rows for verifying a bundle |
+//! | `error` | Errors and their remedies |
+//! | `compat` | Released items that Fasti no longer uses |
+//!
+//! # Example
+//!
+//! A snapshot does not see a later commit:
 //!
 //! ```
 //! use fasti_core::{Disk as _, NetworkId, OfficeId, Table, Write};
@@ -38,30 +47,30 @@
 //! # }
 //! ```
 //!
-//! # What lies where
+//! # Layout
 //!
 //! ```text
 //! table      key                              value
 //! ---------  -------------------------------  ----------------------------------
-//! meta       "format"                         u32, big-endian: see FORMAT
+//! meta       "format"                         u32, big-endian: FORMAT, with bit 16 set while there is a journal
 //!            "network", "office"              32 bytes each
 //!            "name"                           UTF-8
 //!            "journal"                        salt and generation, while there is a journal
+//!            "flushed"                        the journal position of a flush, until the next checkpoint
 //! settings   name                             any bytes
-//! entries, events, views, ...: the core's     bytes, as the core's modules say
+//! entries, events, views, ...                 keys and values that the core defines
 //! ```
-//! After each value but the format comes a checksum: see `sealed`.
 //!
-//! `meta` keeps its name and its types in every format version, so that any version of this program
-//! can say which version a file is of.
+//! Every value except the format ends in a checksum. The name and types of `meta` never change, so any release can read
+//! any file's format version.
 //!
-//! # What is promised
+//! # Guarantees
 //!
-//! * What a commit returned `Ok` for is there after any crash. A commit that was under way is there
-//!   wholly or not at all; the tests crash a disk at every write and every sync to see it.
-//! * One process at a time has the folder open.
-//! * Nothing damaged is ever shown: every row has a checksum, and is read with it. [`Store::check`] reads all of them, so that
-//!   what nobody reads is noticed as well. A file that wasn't closed in good order is checked when it is opened.
+//! - A commit that returned `Ok` survives any crash. An interrupted commit is stored completely or not at all. The
+//!   tests check this by simulating a crash at every write and sync.
+//! - Only one process at a time can open a store.
+//! - Reads verify each row's checksum, and fail instead of returning damaged data. [`Store::check`] also finds damage
+//!   in rows that are otherwise never read. After an unclean shutdown, opening the store checks the file.
 
 mod backup;
 mod blocks;

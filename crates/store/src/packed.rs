@@ -1,5 +1,6 @@
-//! Tables whose rows are compressed, and lie in pieces: redb rounds what is longer than a quarter of a page up to whole pages,
-//! which would give away half of what compressing saves. All keys of such a table have one length.
+//! Tables whose rows are compressed and split into pieces. redb rounds values longer than a quarter of a page up to
+//! whole pages, which would waste half of the space that compression saves. All keys in such a table have the same
+//! length.
 
 use std::cell::RefCell;
 

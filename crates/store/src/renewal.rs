@@ -1,8 +1,10 @@
-//! Renewal: a database goes on in a new file, beside commits and readers. That gives back the room of what was deleted, and
-//! leaves nothing of it on the disk: redb marks old pages as free, and keeps what is in them until they are used again.
+//! Rewrites the database into a new file, while commits and reads continue.
 //!
-//! What is there is copied from a snapshot. What is committed meanwhile is written down as well, and made up for; only for
-//! the last of it commits have to wait.
+//! This reclaims the space of deleted rows and purges their content. redb itself only marks pages as free, and keeps
+//! their content until it reuses them.
+//!
+//! The rows are copied from a snapshot. Concurrent commits are recorded and replayed into the new file, and commits
+//! wait only while the last of them are replayed.
 
 use std::fs::File;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! The open database: one writer, the latest snapshot for readers, and recovery after a disk failed, by closing it and
-//! opening it anew. What is in it is left to `store` and `snapshot`.
+//! The open database, with one writer and the latest snapshot for readers. It recovers from a disk failure by closing
+//! and reopening the file. `store` and `snapshot` handle its content.
 
 use std::cell::Cell;
 use std::fs::File;
@@ -24,8 +24,8 @@ use crate::pages::{PageFile, Pointer};
 use crate::snapshot::Snapshot;
 use crate::tables::{self, FORMAT, MetaRows, OLDEST_FORMAT};
 
-/// Bytes of pages that redb keeps in memory unless more are asked for, of which up to half is for writing: the upper pages
-/// of a million events, and what one of the core's steps changes.
+/// The default size of redb's page cache, of which up to half buffers writes. It fits the upper B-tree pages for a
+/// million events, and the changes of one core step.
 pub const CACHE_BYTES: usize = 16 * 1024 * 1024;
 
 /// Opens the database anew each time it is called, with all pages checked or none.

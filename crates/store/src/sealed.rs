@@ -1,5 +1,5 @@
-//! Rows under checksums: redb trusts the pages of a file that was closed in good order. So whoever reads a row notices if it is
-//! not the one that was written, and nobody has to read the whole file before a node can start.
+//! Row checksums. redb does not verify the pages of a cleanly closed file. With a checksum on each row, reads detect
+//! damage, and a node can start without scanning the whole file.
 
 use crate::error::ReadError;
 

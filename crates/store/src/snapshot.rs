@@ -1,5 +1,5 @@
-//! A snapshot: one state of the disk, as a read transaction, with its tables opened as they are first asked for. A read costs little more
-//! than the way down the tree.
+//! Consistent reads, from a redb read transaction and the journal's rows. Each table is opened once, on first use, so a
+//! read costs little more than a B-tree lookup.
 
 use std::sync::{Arc, OnceLock};
 
@@ -19,11 +19,11 @@ use crate::tables::rows_of;
 
 type Rows = ReadOnlyTable<&'static [u8], &'static [u8]>;
 
-/// What the store held at one moment, whatever is committed since; on any thread. Clones are cheap, and are of the same
-/// moment.
+/// A consistent view of the store, which later commits do not change. Any thread can read it, and clones are cheap and
+/// share the view.
 ///
-/// As long as there is one, the pages that commits free can't be used again, and the file grows instead. Whoever may be
-/// kept waiting halfway reads from the [`Store`](crate::Store) itself.
+/// While a snapshot exists, the pages that commits free cannot be reused, so the file grows. A reader that may stall
+/// between reads should use the [`Store`](crate::Store) directly.
 #[derive(Clone)]
 pub struct Snapshot {
     view: Arc<View>,

@@ -1,4 +1,4 @@
-//! The store: making it, opening it, writing to it, and reading what was written last.
+//! Creates and opens a store, commits writes and reads the latest state.
 
 use std::fs::File;
 use std::io;
@@ -23,11 +23,12 @@ use crate::{integrity, renewal};
 /// The file in the node's folder.
 pub(crate) const FILE: &str = "fasti.redb";
 
-/// What a node keeps on disk. Dropping it closes the file; whoever still reads a [`Snapshot`] of it then fails as soon as
-/// that needs the file.
+/// A node's database.
 ///
-/// As a [`Disk`], it always shows what was committed last. Calls block on the disk: an asynchronous program makes them on a
-/// thread of their own.
+/// As a [`Disk`], it always reads the latest commit. Calls block on disk I/O, so asynchronous programs should make them
+/// on a separate thread.
+///
+/// Dropping the store closes the file. A remaining [`Snapshot`] then fails as soon as a read needs the file.
 pub struct Store {
     disk: Reopenable,
     meta: Meta,
@@ -35,11 +36,11 @@ pub struct Store {
 }
 
 impl Store {
-    /// Makes a store in a folder, which is made too if need be, with settings and first rows in
-    /// it: after a crash it is there with all of them or not there.
+    /// Creates a store with initial settings and rows, and its directory if necessary. After a crash, the store is
+    /// either complete or absent.
     ///
     /// # Errors
-    /// A folder that has a store already, or a disk that doesn't take it.
+    /// [`CreateError`] if the directory already has a store, or the new one cannot be written or opened.
     pub fn create(
         folder: &Path,
         meta: &Meta,
@@ -74,11 +75,12 @@ impl Store {
         Ok(Self::open(folder, CACHE_BYTES)?)
     }
 
-    /// Opens the store in a folder. Reads the whole file once to check and repair it if it was not closed in good order.
-    /// `cache_bytes` is what redb may keep of it in memory: see [`CACHE_BYTES`].
+    /// Opens the store in a directory. After an unclean shutdown, it reads the whole file to check and repair it.
+    ///
+    /// `cache_bytes` is the size of redb's page cache. [`CACHE_BYTES`] is the default.
     ///
     /// # Errors
-    /// See [`OpenError`]: each says what to do.
+    /// See [`OpenError`]. Each message includes the remedy.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, OpenError> {
         renewal::clear_if_abandoned(&folder.join(FILE));
         Self::over(Reopenable::open_file(folder.join(FILE), cache_bytes, Check::None)?, cache_bytes)
@@ -92,8 +94,8 @@ impl Store {
         Self::over(Reopenable::open_file(folder.join(FILE), cache_bytes, Check::All)?, cache_bytes)
     }
 
-    /// [`Store::create`] over any backend: what `make` gives is filled, and what it gives the next time
-    /// is opened. For tests with disks that fail.
+    /// Like [`Store::create`] on any backend, for tests with failing disks. `make` is called once to initialize the
+    /// storage, and again to open it.
     ///
     /// # Errors
     /// As for [`Store::create`], but a backend that isn't empty is not refused.
@@ -137,24 +139,24 @@ impl Store {
         Ok(Self { disk, meta, cache_bytes })
     }
 
-    /// What the store is of.
+    /// The network and office that the store belongs to.
     pub fn meta(&self) -> &Meta {
         &self.meta
     }
 
-    /// What was committed last, to be read on any thread and beside commits.
+    /// Returns a view of the latest commit, which any thread can read while commits continue.
     ///
     /// # Errors
-    /// [`ReadError::Closed`], until a store that failed is open again.
+    /// [`ReadError::Closed`] if the store was closed or could not be reopened.
     pub fn snapshot(&self) -> Result<Snapshot, ReadError> {
         self.disk.latest()
     }
 
-    /// Stores all writes in one durable transaction, wholly or not at all. Costs one sync of the disk,
-    /// so steps that wait for it should be merged into one call.
+    /// Stores all writes in one atomic, durable transaction. Each commit syncs the disk, so combine the writes of
+    /// waiting steps into one call.
     ///
     /// # Errors
-    /// See [`CommitError`]. Then [`Store::reopen`] it and open the core again from it.
+    /// See [`CommitError`]. To recover, call [`Store::reopen`], and then reload the core from the store.
     pub fn commit(&self, writes: &[Write]) -> Result<(), CommitError> {
         if writes.is_empty() {
             return Ok(());
@@ -162,7 +164,7 @@ impl Store {
         self.disk.commit(writes)
     }
 
-    /// A setting of this node.
+    /// Reads a setting of this node, or returns `None` if it is not set.
     ///
     /// # Errors
     /// See [`ReadError`].
@@ -173,7 +175,7 @@ impl Store {
         value.map(|it| Ok(unseal(name.as_bytes(), it.value())?.to_vec())).transpose()
     }
 
-    /// Keeps a setting of this node under a name, in place of the one before.
+    /// Stores a setting of this node, replacing any previous value.
     ///
     /// # Errors
     /// As for [`Store::commit`].
@@ -185,7 +187,8 @@ impl Store {
         self.disk.write(|txn| put_settings(txn, &[(name, value)]), note)
     }
 
-    /// Makes it the store of the office's new key, which has written nothing yet, with these settings.
+    /// Assigns the store to the office's new key after a key change, and stores `settings` in the same transaction. The
+    /// new key begins a new log.
     ///
     /// # Errors
     /// As for [`Store::commit`].
@@ -207,11 +210,13 @@ impl Store {
         Ok(())
     }
 
-    /// Goes on in a new file, beside commits and readers: so that the room of what was deleted is given back, and nothing of
-    /// it is left on the disk. Takes as long as copying the file, and for readers of the old one to end.
+    /// Rewrites the database into a new file, to reclaim the space of deleted rows and purge their content.
+    ///
+    /// Commits and reads can continue meanwhile. The call checks and copies the whole file, and then waits up to five
+    /// minutes for readers of the old one.
     ///
     /// # Errors
-    /// As for [`Store::commit`]. Then all is as it was.
+    /// As for [`Store::commit`], and [`CommitError::Read`] if the store is damaged. The rows are then unchanged.
     pub fn renew(&self) -> Result<(), CommitError> {
         if self.is_deleted() {
             return Err(CommitError::Deleted);
@@ -222,11 +227,11 @@ impl Store {
         renewal::renew(&self.disk, self.cache_bytes)
     }
 
-    /// Reads all that is there, beside commits and other readers, and sees whether it is as it was written. Takes seconds for
-    /// each gigabyte.
+    /// Verifies the checksums of all rows and their pages, while commits and reads continue. It takes seconds per
+    /// gigabyte.
     ///
     /// # Errors
-    /// [`ReadError::Damaged`], if it isn't.
+    /// [`ReadError::Damaged`] if it finds damage, or another [`ReadError`] if the store cannot be read.
     pub fn check(&self) -> Result<(), ReadError> {
         integrity::check(&self.disk).inspect_err(|error| self.condition().note(error))
     }
@@ -278,12 +283,14 @@ impl Store {
         self.disk.write(put, || None)
     }
 
-    /// Closes the file, which dropping the store does too: so that the next start needs no repair, whoever holds the store still.
+    /// Closes the file, as dropping the store does. The next start then needs no repair, even if other references keep
+    /// the store alive.
     pub fn close(&self) {
         self.disk.close();
     }
 
-    /// Bytes that the file takes on the disk: its end may be room that was never written to.
+    /// The database file's disk usage in bytes, or 0 if it is unknown. On Unix this counts allocated blocks, because
+    /// the end of the file may never have been written.
     pub fn bytes(&self) -> u64 {
         let file = std::fs::metadata(self.disk.path());
         #[cfg(unix)]
@@ -313,8 +320,8 @@ impl Store {
         Ok(())
     }
 
-    /// Closes the file and opens it again: the way on after a failed commit. Whether the failed
-    /// transaction is there afterwards is seen by reading; it is wholly there or not at all.
+    /// Closes and reopens the file, to recover from a failed commit. The failed transaction is then either completely
+    /// stored or absent, and a read shows which.
     ///
     /// # Errors
     /// As for [`Store::open`]; the store is closed then, and this can be called again.

@@ -1,4 +1,4 @@
-//! The tables: their names, types and keys. The drawing is in the crate's documentation.
+//! The names, types and keys of the tables. The crate page shows their layout.
 
 use std::collections::BTreeMap;
 
@@ -34,14 +34,14 @@ pub(crate) fn rows_of(table: Table) -> TableDefinition<'static, &'static [u8], &
     TableDefinition::new(table.name())
 }
 
-/// What a store is of.
+/// The network and office that a store belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Meta {
     /// The network that the office belongs to.
     pub network: NetworkId,
     /// The office whose store it is.
     pub office: OfficeId,
-    /// The office's name, for people.
+    /// The office's display name.
     pub name: String,
 }
 

@@ -1,4 +1,4 @@
-//! From a store into a backup and back.
+//! Writes a backup from a snapshot, and restores a store from a backup.
 
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -15,12 +15,13 @@ use crate::store::Store;
 use crate::tables::{self, Meta};
 
 impl Snapshot {
-    /// Writes a backup of it. Until that is done the pages that commits free can't be used again: the file grows by what
-    /// is written meanwhile.
+    /// Writes a backup of this snapshot to `sink`.
     ///
-    /// The office's key isn't in the store, and so not in the backup: see [`super::seal`]. Settings in
-    /// `leave_out` are of this machine, and stay here.
-    /// `files` are attached for [`super::read_attachments`].
+    /// `time` and `version` go into the [`Head`]. `leave_out` names the machine-specific settings to omit. `files` are
+    /// attached for [`super::read_attachments`]. The office's secret key is not in the store, so add it with
+    /// [`super::seal`].
+    ///
+    /// Until the backup ends, freed pages cannot be reused, so concurrent commits grow the database file.
     ///
     /// # Errors
     /// See [`BackupError`].
@@ -73,18 +74,18 @@ fn add_row(
 }
 
 impl Store {
-    /// Makes a store in a folder from a backup. Its node begins a new log with its first write, since the old one may have
-    /// gone on after the backup was taken.
+    /// Creates a store in a directory from a backup. The restored node begins a new log with its first write, because
+    /// the old log may have continued after the backup.
     ///
     /// # Errors
-    /// See [`RestoreError`]. Then there may be half a store in the folder: it is for the caller to make one that
-    /// doesn't matter, and to check the backup first.
+    /// See [`RestoreError`]. A partial store may remain, so verify the backup first, and restore into a directory that
+    /// can be discarded.
     pub fn restore(folder: &Path, source: impl Read) -> Result<(Self, Contents), RestoreError> {
         Self::restore_to(source, |meta| Self::create(folder, meta, &[], &[]))
     }
 
-    /// The same to see whether it can be done: makes the store in a file without a name, which goes with it, however the
-    /// program ends. Then reads all of it again, as a start does.
+    /// Tests a backup by restoring it into an unnamed temporary file in `folder`, and then reopening that store as a
+    /// starting node would. The file disappears with the store, even after a crash.
     ///
     /// # Errors
     /// See [`RestoreError`].

@@ -1,5 +1,5 @@
-//! A file that nobody needs after a crash, and so is never synced: on the disk of a running node, whose commits would wait for
-//! that.
+//! A temporary storage backend that never syncs. Its data is not needed after a crash, and syncs would delay the
+//! commits of a node that runs on the same disk.
 
 use std::fs::File;
 use std::io;

@@ -1,5 +1,5 @@
-//! Reading a backup: gives nothing out before its checksum was found right, and knows at the end whether it was
-//! whole. Needs the memory of one block, and a hash for each attached file.
+//! Reads a backup. Each block's checksum is verified before its records are returned, and completeness is verified at
+//! the end. Memory use is one block, plus a hash for each attached file.
 
 use std::io::{Read, Write};
 
@@ -11,7 +11,7 @@ use super::{BackupError, Contents, Head, Record, opening};
 use crate::blocks::{BlockReader, unpack};
 use crate::tables::{FORMAT, OLDEST_FORMAT};
 
-/// Reads a backup to its end and says what is in it.
+/// Verifies a whole backup and returns its summary.
 ///
 /// # Errors
 /// See [`BackupError`].
@@ -21,8 +21,8 @@ pub fn check(source: impl Read) -> Result<Contents, BackupError> {
     unpacker.finish()
 }
 
-/// Copies a backup from which the office's key was left out, with the key; checks it meanwhile. What was written
-/// is a backup only if this succeeds.
+/// Copies a backup that lacks the office's secret key, verifies it and adds the key. It does not encrypt the backup.
+/// The output is valid only if the call succeeds.
 ///
 /// # Errors
 /// See [`BackupError`]; also if the key is another office's.
