@@ -1,5 +1,5 @@
-//! Queries of many events by time. Whoever stores the events keeps each by its [`Span`], the key of an index, so that a
-//! query reads only those that can reach into its range. Here their occurrences are merged.
+//! Merges the occurrences of many events in a time range. The caller indexes events by [`Span`], so that a query reads
+//! only those that may overlap its range.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -9,28 +9,29 @@ use jiff::{SignedDuration, Timestamp};
 use crate::occurrences::{Occurrence, Series};
 use crate::zone::Zone;
 
-/// The time in which anything of an event can take place, as the key of an index: recurring events have one, from
-/// their first to their last occurrence, so that one without end takes no more room than another.
+/// An index key for a period that covers all of an event's occurrences, in any time zone.
+///
+/// A recurring event has a single span, so an endless series takes no more index space than any other event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Span {
-    /// Its length is at most so many seconds, as a power of two; [`Span::ENDLESS`] where there is no end.
+    /// The span lasts at most `2^length` seconds. The value is [`Span::ENDLESS`] if it has no end.
     pub length: u8,
-    /// Its first second, since 1970.
+    /// The start of the span, as Unix time in seconds.
     pub first: i64,
 }
 
 impl Span {
-    /// The length of events without end. Greater than any other's.
+    /// The `length` of an endless series, which is greater than all other lengths.
     pub const ENDLESS: u8 = 64;
 
-    /// An event's.
+    /// Computes an event's span.
     pub fn of(series: &Series) -> Self {
         let (first, last) = series.envelope();
         let length = last.map_or(Self::ENDLESS, |last| ceil_log2(last.abs_diff(first)));
         Self { length, first }
     }
 
-    /// The first seconds of the spans of a length that may reach into a range: from the first of these to the second.
+    /// The lowest and highest `first` with which a span of this `length` may overlap `range`.
     pub fn reaching(length: u8, range: &Range<Timestamp>) -> (i64, i64) {
         let longest = if length >= 62 { i64::MAX } else { 1_i64 << length };
         (range.start.as_second().saturating_sub(longest), range.end.as_second())
@@ -41,8 +42,10 @@ fn ceil_log2(length: u64) -> u8 {
     (64 - length.saturating_sub(1).leading_zeros()) as u8
 }
 
-/// Gathers the occurrences of events in a range of time, at most so many. Where there are more, each event has a fair
-/// share: one that takes place every second leaves room for all others.
+/// Collects a limited number of occurrences from many events in a time range.
+///
+/// If there are too many, each event gets a fair share, so an event that repeats every second cannot crowd out the
+/// others. If there are more events than the limit, the earliest ones are kept.
 #[derive(Debug)]
 pub struct Agenda {
     range: Range<Timestamp>,
@@ -55,37 +58,38 @@ pub struct Agenda {
     is_partial: bool,
 }
 
-/// An occurrence, and whose it is.
+/// An occurrence with its event's UID.
 #[derive(Clone, Debug)]
 pub struct AgendaItem {
-    /// The event.
+    /// The event's UID.
     pub uid: Arc<str>,
     /// One of its occurrences.
     pub occurrence: Occurrence,
 }
 
-/// What an [`Agenda`] has in a range.
+/// The result of an [`Agenda`] query.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
-    /// In the order of their starts, and then of their events' uids.
+    /// The occurrences, sorted by start and then by UID.
     pub items: Vec<AgendaItem>,
-    /// Whether there are, or may be, more.
+    /// Whether the range may have more occurrences than are listed.
     pub is_partial: bool,
 }
 
 impl Agenda {
-    /// For a range of time. `zone` is for events without one.
+    /// Starts a query for at most `max` occurrences in `range`. `zone` applies to events without a known zone.
     pub fn new(range: Range<Timestamp>, zone: Zone, max: usize) -> Self {
         let events = Vec::new();
         Self { range, zone, max, share: max, events, held: 0, is_partial: false }
     }
 
-    /// Nothing that begins later is looked for: other events are enough.
+    /// The end of the range that is still searched. It moves earlier once earlier events fill the page, so the caller
+    /// can skip events that start after it.
     pub fn end(&self) -> Timestamp {
         self.range.end
     }
 
-    /// Adds an event; says whether it takes place in the range.
+    /// Adds an event's occurrences, and returns whether any were found in the range.
     pub fn add(&mut self, uid: &str, series: &Series) -> bool {
         let found = series.occurrences(self.range.clone(), &self.zone, self.share);
         self.is_partial |= found.is_partial;
@@ -129,7 +133,7 @@ impl Agenda {
         self.held = self.events.iter().map(|it| it.1.len()).sum();
     }
 
-    /// All that was found.
+    /// Returns the collected occurrences, sorted and truncated to the limit.
     pub fn finish(mut self) -> Page {
         self.cut();
         let items = self.events.into_iter().flat_map(|(uid, occurrences)| {

@@ -1,5 +1,5 @@
-//! Durations of JSCalendar (RFC 8984, 1.4.6): weeks and days are as long as the zone's clocks make
-//! them, hours and less are exact.
+//! JSCalendar durations (RFC 8984, 1.4.6). Weeks and days follow the local calendar, so clock changes affect their
+//! length. Hours and smaller units are exact.
 
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Span, Timestamp, ToSpan as _};

@@ -1,6 +1,8 @@
-//! iCalendar (RFC 5545) as JSCalendar (RFC 8984) and back. What has a meaning in both is mapped; all else is
-//! kept as it came (`kept`), so that nothing is lost either way: reading what was written gives the same event,
-//! and writing what was read gives the same lines.
+//! Converts between iCalendar (RFC 5545) and JSCalendar (RFC 8984). Start with [`read`] and [`write()`].
+//!
+//! Properties that both formats have are mapped. Other iCalendar lines are preserved in the event's [`KEPT`] member,
+//! and other JSCalendar members are written as `JSPROP` lines, so a round trip in either direction loses no data.
+//! Vendor conventions and common mistakes are rewritten as standard lines on import.
 
 mod dialects;
 pub(crate) mod dropped;
@@ -28,7 +30,7 @@ use self::zones::{Stored, StoredCache, Zones};
 use crate::encoding::{is_direction_control, undisguised};
 use crate::{Object, Zone};
 
-/// Content lines and components: how an event is written.
+/// Part of the syntax tree of an iCalendar file.
 pub use self::lines::{Component, Line};
 
 pub use self::entries::{Entry, ReadOptions, Report, read_entries};
@@ -36,25 +38,25 @@ pub use self::families::{NO_UID, fingerprint};
 pub use self::reading::{attachment_id, participant_id};
 pub use self::strict::strict_form;
 
-/// The member of an event that holds what came in with it and has no meaning in JSCalendar.
+/// The event member that preserves iCalendar lines which JSCalendar cannot represent exactly.
 pub use self::groups::KEPT;
 
-/// What was found in a file.
+/// The events and errors from reading a file.
 #[derive(Clone, Debug, Default)]
 pub struct Contents {
-    /// Its events and tasks, each with the line where it begins.
+    /// The events, tasks and journal entries, each with the number of its first line.
     pub events: Vec<(usize, Object)>,
-    /// What could not be read.
+    /// The parts that could not be read.
     pub problems: Vec<Problem>,
 }
 
-/// Something that could not be read, and why.
+/// A line or component that could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {reason}")]
 pub struct Problem {
-    /// Where it begins in the file, counted from 1.
+    /// The number of its first line, counted from 1.
     pub line: usize,
-    /// In words.
+    /// The error message.
     pub reason: String,
 }
 
@@ -64,7 +66,7 @@ const DERIVED: [&str; 4] = ["uid", "created", "updated", KEPT];
 /// A property for a member of JSCalendar that has no other form, with the member's name and its value in JSON.
 const JSPROP: &str = "JSPROP";
 
-/// Reads a file: what can't be read of it is said, and the rest is there.
+/// Reads an iCalendar file. Unreadable parts are skipped and listed in [`Contents::problems`].
 pub fn read(file: &[u8]) -> Contents {
     let mut events = Vec::new();
     let problems = read_each(file, |line, event| {
@@ -74,8 +76,9 @@ pub fn read(file: &[u8]) -> Contents {
     Contents { events, problems }
 }
 
-/// Reads a file event by event, without holding all of them at once: `take` gets each event or task with the line
-/// where it begins, and says whether to go on. Gives what could not be read.
+/// Like [`read`], but converts one event at a time instead of collecting them. Returns the problems.
+///
+/// `take` receives the number of each event's first line and the event, and returns false to stop.
 pub fn read_each(file: &[u8], take: impl FnMut(usize, Object) -> bool) -> Vec<Problem> {
     let (components, problems) = parse(file);
     read_components(&components, problems, take)
@@ -220,31 +223,34 @@ pub(crate) fn iana_name(tzid: &str) -> Option<String> {
     zones::by_any_name(tzid).map(|(name, _)| name)
 }
 
-/// The components of a file, whatever they are; what is none of them is left out.
+/// Like [`parse`], but does not report invalid lines.
 pub fn components_of(file: &[u8]) -> Vec<Component> {
     lines::components(file).0
 }
 
-/// The zone that a VTIMEZONE defines: IANA's, if it has the name of one, or else as it says.
+/// The zone that a VTIMEZONE defines. If its TZID names an IANA zone, that zone is used instead of the definition.
 pub fn zone(definition: &Component) -> Option<Zone> {
     let name = definition.line("TZID")?.value.trim();
     Zones::of(std::iter::once(definition)).find(name).map(|it| it.zone)
 }
 
-/// The recurrence id of each component of a calendar in which an event is written; none for the whole, and for zones.
+/// The recurrence ID of each component in `calendar`, which is the iCalendar form of `event`. It is `None` for the
+/// series' main component and for time zones.
 pub fn recurrence_ids(event: &Object, calendar: &Component) -> Vec<Option<String>> {
     let (clock, zones) = (writing::clock(event), Zones::of(calendar.components.iter()));
     calendar.components.iter().map(|it| reading::recurrence_id(it, &clock, &zones)).collect()
 }
 
-/// An event as it is read again of what is written of it.
+/// The event after a round trip through iCalendar, or an empty object if it cannot be read back.
 pub fn as_read(event: &Object) -> Object {
     let file = read(write(std::slice::from_ref(event)).as_bytes());
     file.events.into_iter().next().map(|it| it.1).unwrap_or_default()
 }
 
-/// Which members of an event another program changed between two readings of it: not those that it does not know of, and
-/// lost, nor those that are derived, nor when it was written.
+/// The members that another program changed between two readings of an event.
+///
+/// It ignores derived members, modification times, and members that the program dropped because it does not support
+/// `JSPROP`.
 pub fn changed<'a>(before: &'a Object, after: &'a Object) -> BTreeSet<&'a str> {
     let without_json = read_back(before);
     let is_changed = |name: &&str| {
@@ -283,7 +289,7 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Begins a file, with these properties of the whole; their values are texts.
+    /// Writes the start of a file to `out`. `properties` are the calendar's own, as names and unescaped text values.
     pub fn begin(properties: &[(&str, &str)], out: &mut String) -> Self {
         let lines = properties.iter().map(|(name, it)| Line::new(name, &[], &values::escaped(it)));
         Self::with(lines.collect(), out)

@@ -1,18 +1,30 @@
-//! What a calendar event means: JSCalendar (RFC 8984), when its occurrences are, and how it is written in
-//! iCalendar (RFC 5545). Pure functions of JSON and text: no clock, no files, and time zones from the
-//! IANA data that is built in, so that every node of one version gives the same answers.
+//! Recurrence, time zones and iCalendar (RFC 5545) conversion for JSCalendar (RFC 8984) events.
 //!
-//! | module | what is there |
+//! An event is a JSON [`Object`]. A recurrence [`Rule`] expands to local date-times, each of which is the *recurrence
+//! ID* of one occurrence. An *override* is a patch that changes, adds or excludes the occurrence with a given
+//! recurrence ID. A [`Series`] combines an event's rules and overrides with its [`Zone`] to compute each
+//! [`Occurrence`]. An event without a zone is *floating*, and uses a default zone that the caller supplies.
+//!
+//! Invariants:
+//!
+//! - The crate reads no clock or file, and uses a bundled IANA time zone database. All nodes of one release therefore
+//!   compute the same results.
+//! - An invalid rule, override or zone does not hide its event. It is ignored, and [`Series::problems`] reports it.
+//! - A search for occurrences is bounded. [`Found::is_partial`] tells the caller if there may be more.
+//! - iCalendar properties without a JSCalendar equivalent are preserved for export.
+//!
+//! | Task | Start with |
 //! |---|---|
-//! | `object`, `duration`, `zone` | JSCalendar's values |
-//! | `patch`, `recurrence` | what an override changes; which dates a rule means |
-//! | `occurrences` | when an event takes place |
-//! | `agenda` | many events by time |
-//! | `split` | "this and all that follow" |
-//! | `ical` | iCalendar as JSCalendar, and back |
-//! | `encoding`, `reader` | files and feeds, with their errors and warnings |
-//! | `normalize`, `diagnostics` | values that are not standard: applied if they are clear, else reported |
-//! | `merge` | importing an event again |
+//! | List one event's occurrences | [`Series::occurrences`] |
+//! | Query many events by time | [`Agenda`], [`Span`] |
+//! | Expand one recurrence rule | [`Rule::occurrences`] |
+//! | Apply a JSCalendar patch | [`apply_patch`] |
+//! | Edit "this and all following" occurrences | [`split()`] |
+//! | Find overrides whose occurrences no longer exist | [`lost()`] |
+//! | Convert between iCalendar and JSCalendar | [`ical`] |
+//! | Read a file or feed, with errors and warnings | [`encoding`], [`reader`] |
+//! | Correct or report nonstandard values | [`normalize()`], [`diagnose`], [`repair`] |
+//! | Merge a reimported event with the stored one | [`merge`] |
 
 mod agenda;
 mod diagnostics;

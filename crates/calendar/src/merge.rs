@@ -131,7 +131,9 @@ pub fn is_unrelated(stored: &Object, incoming: &Incoming, is_other_calendar: boo
     }
 }
 
-/// Whether the file's item is about the stored event wherever that is: the same meeting or policy, a part of it, or a message.
+/// Whether an imported item refers to the stored event, regardless of its calendar. That is so if both have the same
+/// `replyTo`, either is a single occurrence, the item's METHOD is one other than PUBLISH or REQUEST, or the stored
+/// event is a policy.
 pub fn is_addressed_to(stored: &Object, incoming: &Incoming) -> bool {
     let event = &incoming.event;
     let is_same_meeting =

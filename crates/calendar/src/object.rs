@@ -1,4 +1,4 @@
-//! What an event is to this crate: a JSON object, with members that JSCalendar knows, and some that it doesn't.
+//! The representation of an event: a JSON object with JSCalendar members and extensions.
 
 use serde_json::{Map, Value};
 
@@ -8,37 +8,38 @@ pub type Object = Map<String, Value>;
 /// The member of an override that says whether it holds for the occurrences after it as well (RFC 5545, 3.2.13), which
 /// JSCalendar can't say: [`THIS_AND_FUTURE`].
 pub(crate) const RANGE: &str = "fasti:range";
-/// The member of an override that says that its occurrence was added: none follows from the rules, and none was there before.
+/// The member that marks an override as a deliberately added occurrence, which no rule produces. It distinguishes the
+/// override from a [lost](crate::lost()) one.
 pub const ADDED: &str = "fasti:added";
 pub(crate) const THIS_AND_FUTURE: &str = "thisAndFuture";
 
-/// What a calendar holds.
+/// The type of a calendar object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Something that takes place.
+    /// An event, such as a meeting.
     Event,
-    /// Something to do.
+    /// A to-do item.
     Task,
-    /// A note, on a day or on none (RFC 5545, section 3.6.3). JSCalendar has no type for it.
+    /// A journal entry, with or without a date (RFC 5545, section 3.6.3). JSCalendar has no type for it.
     Journal,
 }
 
 impl Kind {
-    /// All of them, in the order of their numbers.
+    /// All kinds, in the order of their discriminants.
     pub const ALL: [Self; 3] = [Self::Event, Self::Task, Self::Journal];
 
-    /// What an object is; an event, unless it says otherwise.
+    /// The kind that an object's `@type` names. A missing or unknown type counts as an event.
     pub fn of(object: &Object) -> Self {
         let said = object.get("@type").and_then(Value::as_str);
         Self::ALL.into_iter().find(|it| said == Some(it.name())).unwrap_or(Self::Event)
     }
 
-    /// What a component of this name is, if it is any of them.
+    /// The kind for an iCalendar component name such as `VTODO`, or `None` for other components.
     pub fn of_component(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|it| it.component() == name)
     }
 
-    /// Its `@type`.
+    /// The JSCalendar `@type`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Event => "Event",
@@ -47,7 +48,7 @@ impl Kind {
         }
     }
 
-    /// Its component in iCalendar.
+    /// The iCalendar component name.
     pub fn component(self) -> &'static str {
         match self {
             Self::Event => "VEVENT",

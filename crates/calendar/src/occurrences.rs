@@ -1,9 +1,7 @@
-//! When an event takes place: its recurrence rules, exclusions and overrides (RFC 8984, 4.3) put on the
-//! clock of its time zone. Which date-times a rule means is in `recurrence`, many events at once are in
-//! `agenda`.
+//! Computes an event's occurrences from its rules, exclusions, overrides and time zone (RFC 8984, 4.3). `recurrence`
+//! expands single rules, and `agenda` combines many events.
 //!
-//! What is wrong in a part of an event takes away that part only, and is reported in
-//! [`Series::problems`]: an event that can't be read whole shall still be seen.
+//! An invalid part of an event is ignored and reported in [`Series::problems`], so that the event stays visible.
 
 pub(crate) mod lost;
 mod reading;
@@ -38,42 +36,42 @@ const ZONE_SECONDS_MAX: i64 = 26 * 3600;
 /// Why an event has no occurrences at all.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SeriesError {
-    /// It does not say when it starts (nor when it is due, for a Task).
+    /// The event has no valid `start`. For a task, `due` can take its place.
     #[error("start: expected a local date-time such as \"2024-04-01T00:00:00\"")]
     Start,
 }
 
-/// A part of an event that was left out, because it can't be understood.
+/// A part of an event's schedule that was ignored because it is invalid or exceeds a limit.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// A rule that is wrong; its occurrences are missing.
+    /// A rule is invalid and has no effect.
     #[error(transparent)]
     Rule(#[from] RuleError),
-    /// More rules than are heeded.
+    /// The event has too many rules. Only the first `max` apply.
     #[error("{path}: expected at most {max} rules, found {found}")]
     ManyRules {
         /// The property.
         path: String,
-        /// The most.
+        /// The maximum number of rules.
         max: usize,
-        /// How many there are.
+        /// The actual number of rules.
         found: usize,
     },
-    /// A rule whose count is not reached by stepping through it; it ends before.
+    /// A rule's count was not reached within the step limit, so the rule ends early.
     #[error("{path}: expected a count that is reached within {max} steps")]
     LongCount {
         /// The rule.
         path: String,
-        /// The most steps.
+        /// The step limit.
         max: u64,
     },
-    /// A key of the overrides that is no local date-time, or no object beneath it.
+    /// An override's key is not a local date-time, or its value is not an object.
     #[error("recurrenceOverrides/{key}: expected a PatchObject with a local date-time as its key")]
     Override {
         /// The key.
         key: String,
     },
-    /// An override whose patch is refused; the occurrence is as the others.
+    /// An override's patch was rejected, so its occurrence is unchanged.
     #[error("recurrenceOverrides/{key}: the patch cannot be applied to the event")]
     Patch {
         /// The key.
@@ -81,62 +79,62 @@ pub enum Problem {
         /// Why it is refused.
         source: PatchError,
     },
-    /// A zone that is not known; local times are taken in the default zone.
+    /// A time zone is unknown, so the default zone applies.
     #[error("{path}: expected an IANA time zone or one defined in timeZones, found \"{name}\"")]
     Zone {
         /// The property.
         path: String,
-        /// The zone that is asked for.
+        /// The unknown zone's name.
         name: String,
     },
-    /// A time or duration that can't be read; it is taken for absent.
+    /// A time or duration is invalid, and is treated as absent.
     #[error("{path}: expected {expected}")]
     Time {
         /// The property.
         path: String,
-        /// What it may be.
+        /// A description of the valid values.
         expected: &'static str,
     },
 }
 
-/// What puts an occurrence on the world's clock.
+/// The source of an occurrence's time zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Anchor {
     /// The time zone of the event.
     Zone,
-    /// The default zone, as the event has none: it takes place at the same local time everywhere.
+    /// The default zone, because the event has none. It takes place at the same local time everywhere.
     Floating,
-    /// The default zone, as the event's is not known.
+    /// The default zone, because the event's zone is unknown.
     UnknownZone,
 }
 
 /// One occurrence of an event.
 #[derive(Clone, Debug)]
 pub struct Occurrence {
-    /// Which one it is: the local start it has by the rules, even where an override moves it.
+    /// The original local start, which identifies the occurrence even if an override moves it.
     pub recurrence_id: DateTime,
     /// When it starts, in `zone`.
     pub start: DateTime,
     /// When it ends, in `zone`.
     pub end: DateTime,
-    /// The moment at which it starts.
+    /// The start as a timestamp.
     pub starts_at: Timestamp,
-    /// The moment at which it ends: from here on it is over. Equal to `starts_at` where it takes no time.
+    /// The exclusive end as a timestamp. It equals `starts_at` if the duration is zero.
     pub ends_at: Timestamp,
     /// The zone of `start` and `end`.
     pub zone: Zone,
-    /// Why it is that zone.
+    /// The source of `zone`.
     pub anchor: Anchor,
     /// Whether an override changes or adds it.
     pub is_override: bool,
 }
 
-/// What an event has in a range.
+/// One event's occurrences in a time range.
 #[derive(Clone, Debug, Default)]
 pub struct Found {
-    /// In the order of their starts.
+    /// The occurrences, sorted by start.
     pub occurrences: Vec<Occurrence>,
-    /// Whether there are, or may be, more than were asked for or can be looked at.
+    /// Whether occurrences may be missing, because the requested maximum or the search limit was reached.
     pub is_partial: bool,
 }
 
@@ -156,7 +154,7 @@ enum Override {
     Changed(Placement),
 }
 
-/// An event made ready to say when it takes place.
+/// An event with its parsed schedule, from which occurrences are computed. The event need not recur.
 #[derive(Clone, Debug)]
 pub struct Series {
     event: Arc<Object>,
@@ -172,10 +170,10 @@ pub struct Series {
 }
 
 impl Series {
-    /// Reads what an event or a task says of its times.
+    /// Parses the schedule of an event or task.
     ///
     /// # Errors
-    /// [`SeriesError`] where it has no start. What else is wrong is in [`problems`](Self::problems).
+    /// [`SeriesError`] if it has no valid start. Other errors are listed in [`problems`](Self::problems).
     pub fn new(event: Arc<Object>) -> Result<Self, SeriesError> {
         let mut problems = Vec::new();
         let zones = OwnZones::default();
@@ -215,18 +213,20 @@ impl Series {
         &self.event
     }
 
-    /// What was left out, as it can't be understood.
+    /// The parts of the schedule that were ignored.
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
-    /// Whether it has more than its one occurrence.
+    /// Whether the event has a usable recurrence rule or override.
     pub fn is_recurring(&self) -> bool {
         !self.rules.is_empty() || !self.overrides.is_empty()
     }
 
-    /// The occurrences that overlap a range of time, at most `max` of them. Those that take no time are
-    /// in the range where it holds their start. `default_zone` is for events without a zone.
+    /// Returns at most `max` occurrences that overlap `range`.
+    ///
+    /// An occurrence with zero duration is included if the range contains its start. `default_zone` applies to events
+    /// without a known zone.
     pub fn occurrences(&self, range: Range<Timestamp>, default_zone: &Zone, max: usize) -> Found {
         let mut found = Found::default();
         // One more than asked for: whether there are more must come out.
@@ -346,8 +346,8 @@ impl Series {
         (ids, is_all)
     }
 
-    /// An occurrence as an event of its own (RFC 8984, 4.3.5): with its recurrence id, without the
-    /// rules, and with what an override changes. A patch that does not fit is left out, as a whole.
+    /// Returns an occurrence as a standalone event (RFC 8984, 4.3.5), with its recurrence ID, its override applied and
+    /// no rules. An invalid patch is ignored entirely. It does not check that the occurrence exists.
     pub fn instance(&self, recurrence_id: DateTime) -> Object {
         let mut event = template(&self.event);
         if !self.is_recurring() {
@@ -391,7 +391,8 @@ impl Series {
         overrides.find(of_id).and_then(|(_, patch)| patch.as_object())
     }
 
-    /// Seconds since 1970 after which nothing of it takes place, in any zone; none if it goes on without end.
+    /// An upper bound on the end of the last occurrence in any zone, as Unix time in seconds. `None` for an endless
+    /// series.
     pub fn last_second(&self) -> Option<i64> {
         self.envelope().1
     }

@@ -1,27 +1,27 @@
-//! PatchObjects (RFC 8984, 1.4.9): what an override says of its occurrence.
+//! Applies PatchObjects (RFC 8984, 1.4.9), with which overrides change their occurrences.
 
 use serde_json::Value;
 
 use crate::Object;
 
-/// Why a patch is refused, as a whole.
+/// Why a patch was rejected. No part of a rejected patch is applied.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatchError {
-    /// It goes into something that is no object, or is not there.
+    /// A key's parent is missing or is not an object.
     #[error("{pointer}: expected its parent to be an object")]
     NoParent {
         /// The key of the patch.
         pointer: String,
     },
-    /// Two of its keys are about the same place.
+    /// One key's path is a prefix of another's.
     #[error("{pointer}: expected no overlapping patch, found {other}")]
     Overlap {
         /// The key of the patch.
         pointer: String,
-        /// The key of the other one.
+        /// The key that overlaps it.
         other: String,
     },
-    /// A key is no JSON Pointer, without the leading slash.
+    /// A key is empty or has an invalid JSON Pointer escape.
     #[error("{pointer}: expected a JSON pointer without the leading slash")]
     Pointer {
         /// The key of the patch.
@@ -52,7 +52,7 @@ pub(crate) const NOT_OVERRIDDEN: &[&str] = &[
 /// Applies a PatchObject: each key is a JSON Pointer without the leading slash, and null removes.
 ///
 /// # Errors
-/// [`PatchError`], and then the object is as it was.
+/// [`PatchError`] if any key is invalid. The object is then unchanged.
 pub fn apply_patch(object: &mut Object, patch: &Object) -> Result<(), PatchError> {
     apply(object, patch.iter())
 }

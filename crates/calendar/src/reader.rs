@@ -1,4 +1,4 @@
-//! Reads an iCalendar file or feed, with everything that its user should be told about it.
+//! Reads an iCalendar file or feed, and collects errors and warnings for the user.
 
 use serde_json::Value;
 

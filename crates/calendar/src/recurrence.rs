@@ -1,8 +1,8 @@
-//! Recurrence rules of JSCalendar (RFC 8984, 4.3.3): which local date-times they mean. A rule knows no
-//! time zone: what its date-times are on the world's clock is for `occurrences` to say.
+//! Expands JSCalendar recurrence rules (RFC 8984, 4.3.3) to local date-times. Rules have no time zone, and
+//! `occurrences` converts their results to timestamps.
 //!
-//! Where RFC 8984 is silent, RFC 5545, 3.3.10 decides: a day with `nthOfPeriod` in a yearly rule counts
-//! within its month where the rule has `byMonth`.
+//! RFC 5545, section 3.3.10 applies where RFC 8984 is silent: in a yearly rule with `byMonth`, `nthOfPeriod` counts
+//! within the month.
 
 mod dates;
 mod expand;
@@ -18,19 +18,19 @@ pub use expand::Expansion;
 pub(crate) use parse::local_date_time;
 pub(crate) use plan::Plan;
 
-/// What is wrong with a recurrence rule.
+/// An invalid property of a recurrence rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{path}: expected {expected}, found {found}")]
 pub struct RuleError {
     /// The property, as a JSON Pointer without the leading slash, such as `recurrenceRules/0/byDay`.
     pub path: String,
-    /// What it may be.
+    /// A description of the valid values.
     pub expected: String,
-    /// What it is, shortened.
+    /// The actual value, truncated.
     pub found: String,
 }
 
-/// How often a rule's periods come.
+/// The unit of time by which a rule repeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Frequency {
     /// Years.
@@ -86,7 +86,7 @@ pub struct Rule {
 }
 
 impl Rule {
-    /// Reads a RecurrenceRule. `path` is where it stands, for errors: `recurrenceRules/0`.
+    /// Parses a RecurrenceRule object. `path` is its location for error messages, such as `recurrenceRules/0`.
     ///
     /// # Errors
     /// [`RuleError`] naming the first property that is wrong.
@@ -94,12 +94,12 @@ impl Rule {
         parse::rule(value, path)
     }
 
-    /// How often its periods come.
+    /// The unit of time by which the rule repeats.
     pub fn frequency(&self) -> Frequency {
         self.frequency
     }
 
-    /// After how many occurrences it ends.
+    /// The number of occurrences after which the rule ends, if it has a count.
     pub fn count(&self) -> Option<u64> {
         self.count
     }
@@ -109,15 +109,17 @@ impl Rule {
         self.until
     }
 
-    /// Its occurrences in their order, from `start` on. The start is the first of them, and counts, also
-    /// where it does not match the rule (RFC 8984, 4.3.3). They end with the year 9999 at the latest, and
-    /// where a rule matches nothing, after a bounded search.
+    /// Iterates over the rule's occurrences in order, from `start`.
+    ///
+    /// The start is always the first occurrence and is included in the count, even if it does not match the rule
+    /// (RFC 8984, 4.3.3). Iteration ends with the year 9999 at the latest, or after a bounded search if nothing
+    /// matches.
     pub fn occurrences(&self, start: DateTime) -> Expansion<'static> {
         Expansion::new(Plan::new(self, start), true)
     }
 
-    /// Those of its [`occurrences`](Self::occurrences) in `from..to`. What lies before is jumped over
-    /// where the rule has no count, else stepped through.
+    /// Like [`occurrences`](Self::occurrences), restricted to `from..to`. A rule without a count skips directly to
+    /// `from`. A rule with a count must step through the earlier occurrences.
     pub fn occurrences_between(
         &self,
         start: DateTime,
@@ -133,8 +135,8 @@ impl Rule {
         plan::Implied::new(self, start).to_json()
     }
 
-    /// The date-times that the rule takes away where it is one of `excludedRecurrenceRules`: the start is
-    /// among them only where it matches the rule.
+    /// The date-times that the rule excludes as one of `excludedRecurrenceRules`. They include `start` only if it
+    /// matches the rule.
     pub fn exclusions(&self, start: DateTime) -> Expansion<'static> {
         Expansion::new(Plan::new(self, start), false)
     }

@@ -1,5 +1,4 @@
-//! "This and all that follow": an event cut in two at one of its occurrences, so that the second part can
-//! be edited by itself (RFC 8984, 4.1.3).
+//! Splits a series in two, so that "this and all following" occurrences can be edited separately (RFC 8984, 4.1.3).
 
 use std::sync::Arc;
 
@@ -16,31 +15,33 @@ use crate::recurrence::{Rule, local_date_time};
 /// the same.
 const COMPARED: usize = 200;
 
-/// Why an event can't be split there.
+/// Why an event cannot be split at a recurrence ID.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SplitError {
-    /// It says no time.
+    /// The event has no valid start.
     #[error(transparent)]
     Series(#[from] SeriesError),
-    /// It has no such occurrence.
+    /// The event has no occurrence with this recurrence ID.
     #[error("expected one of the event's recurrence ids, found {0}")]
     NoOccurrence(DateTime),
-    /// Nothing comes before it: the whole event can be edited instead.
+    /// The occurrence is not after the event's start. Edit the whole event instead.
     #[error("expected an occurrence after the first, found {0}")]
     IsFirst(DateTime),
-    /// Two events can't say what the rules of the one say, as where one of several rules has its own
-    /// step, or what it says can't be read whole.
+    /// The two parts might not reproduce the original occurrences. For example, the rules have different intervals,
+    /// part of the schedule is invalid, or an earlier override has `RANGE=THISANDFUTURE`.
     #[error("expected rules that continue unchanged from {0}")]
     NotTheSame(DateTime),
 }
 
-/// Splits an event at a recurrence id: the first part ends before it; the second, under a uid of its
-/// own, starts there, and has the overrides from there on. The parts are linked by `relatedTo`: the
-/// first part's `next` is the second, whose `first` is the first of all.
+/// Splits an event at a recurrence ID, and returns the earlier and the later part.
+///
+/// The later part starts at `recurrence_id`, has the UID `uid_after`, and takes the overrides from there on.
+/// `relatedTo` links the parts: the earlier part's `next` is the later part, whose `first` is the first part of the
+/// original series.
 ///
 /// # Errors
-/// [`SplitError`] where it is not an occurrence after the first, or where the parts would not have the
-/// same occurrences as the whole.
+/// [`SplitError`] if `recurrence_id` is not an occurrence after the first, or if the split would change the
+/// occurrences.
 pub fn split(
     event: &Object,
     recurrence_id: DateTime,

@@ -1,5 +1,4 @@
-//! Time zones: those of the IANA, from the data that is built in, and those that an event brings along
-//! (RFC 8984, 4.7.2).
+//! Time zones from the bundled IANA database, and custom zones that an event defines (RFC 8984, 4.7.2).
 
 pub(crate) mod names;
 mod posix;
@@ -24,7 +23,7 @@ const CUSTOM_CHANGES_MAX: usize = 5_000;
 /// Most periods that the rules of a custom zone are searched for them, together.
 const CUSTOM_PERIODS_MAX: u64 = 100_000;
 
-/// A time zone: how local times and moments belong together.
+/// A time zone, which converts between local times and timestamps.
 #[derive(Clone, Debug)]
 pub struct Zone(Arc<Named>);
 
@@ -47,8 +46,7 @@ impl Zone {
         Self::named("Etc/UTC", Kind::Rules(TimeZone::UTC))
     }
 
-    /// A zone of the IANA database by its name, such as `America/Denver`. `None` where it has none so
-    /// named.
+    /// Looks up a zone such as `America/Denver` in the bundled IANA database. Returns `None` for an unknown name.
     pub fn iana(name: &str) -> Option<Self> {
         Some(Self::named(name, Kind::Rules(DATABASE.get(name).ok()?)))
     }
@@ -83,13 +81,14 @@ impl Zone {
         Self(Arc::new(Named { name: name.to_owned(), kind }))
     }
 
-    /// Its name, as events have it in `timeZone`.
+    /// The zone's name, as used in an event's `timeZone`.
     pub fn name(&self) -> &str {
         &self.0.name
     }
 
-    /// The moment of a local time. Of one that occurs twice it is the first; one that is skipped is
-    /// taken with the offset from before (RFC 8984, 1.4.4). `None` at the ends of time.
+    /// Converts a local time to a timestamp, or returns `None` if the result is out of range.
+    ///
+    /// A time that a clock change repeats or skips uses the offset from before the change (RFC 8984, 1.4.4).
     pub fn to_timestamp(&self, local: DateTime) -> Option<Timestamp> {
         self.place(local).map(|(at, _)| at)
     }
@@ -110,7 +109,7 @@ impl Zone {
         }
     }
 
-    /// The local time of a moment.
+    /// Converts a timestamp to the local time in this zone.
     pub fn to_local(&self, at: Timestamp) -> DateTime {
         match &self.0.kind {
             Kind::Rules(zone) => zone.to_datetime(at),

@@ -1,4 +1,4 @@
-//! An event's content lines in groups: those that say one thing together. By these they are written, kept and merged.
+//! Groups an event's related content lines. A group is the unit that is written, preserved and merged.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::Object;
 
-/// The member of an event that holds what came in: by place and group the lines, and what would have been written.
+/// For each component and group of lines, this member records the original lines and the output that they replace.
 pub const KEPT: &str = "fasti:icalendar";
 
 /// Lines by the component that they stand in (see [`component_path`]) and the thing that they say.

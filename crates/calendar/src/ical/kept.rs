@@ -1,8 +1,9 @@
-//! Lossless round trips. An event that was read from iCalendar keeps the lines that would not be
-//! written so: unknown properties and parameters, and known ones that are written otherwise. It keeps them
-//! in groups (see `groups`), each with what would have been written at that time; as long as the same would be
-//! written, the lines of the group come out as they came in. So an edit rewrites only what it changed,
-//! and each group merges by itself.
+//! Preserves original iCalendar lines, for lossless round trips.
+//!
+//! An imported event keeps the lines that Fasti would not generate identically: unknown properties and parameters, and
+//! known ones in a different form. Each group of lines (see `groups`) is stored with a record of the output that Fasti
+//! would have generated at import. While that output stays the same, an export uses the original lines. An edit
+//! therefore rewrites only the groups that it changes, and each group merges independently.
 
 use std::collections::{BTreeMap, BTreeSet};
 

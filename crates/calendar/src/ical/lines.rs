@@ -1,4 +1,4 @@
-//! Content lines and components (RFC 5545, 3.1 and 3.6): the syntax, with every line kept as it came.
+//! The syntax of content lines and components (RFC 5545, 3.1 and 3.6). Each line keeps its original text.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -16,24 +16,24 @@ const LINE_BYTES_MAX: usize = 32 << 20;
 /// A content line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
-    /// As it stands, unfolded.
+    /// The whole line, unfolded.
     pub text: String,
-    /// In capitals.
+    /// The property name, in uppercase.
     pub name: String,
     /// Names in capitals; values without their quotes.
     params: Vec<(String, Vec<String>)>,
-    /// As it stands.
+    /// The raw value, with its escapes.
     pub value: String,
 }
 
-/// What stands between BEGIN and END.
+/// A component: the lines between a BEGIN and its END.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Component {
-    /// In capitals.
+    /// The name in uppercase, such as `VEVENT`.
     pub name: String,
     /// Its own content lines.
     pub lines: Vec<Line>,
-    /// Those inside of it.
+    /// Its nested components.
     pub components: Vec<Component>,
     /// Where it begins in the file, counted from 1.
     pub(crate) at: usize,
@@ -69,7 +69,8 @@ impl Line {
         is_line.then(|| Self { text: text.to_owned(), name, params, value })
     }
 
-    /// A line to be written. Parameters without values are left out.
+    /// Builds a line from an already escaped value. It omits empty parameters, and the value's control characters
+    /// except tabs.
     pub fn new(name: &str, params: &[(&str, &str)], value: &str) -> Self {
         let params: Vec<(String, Vec<String>)> = params
             .iter()
@@ -85,7 +86,8 @@ impl Line {
         Self { text, name: name.to_owned(), params, value }
     }
 
-    /// Gives a parameter this value; an empty one takes it away. A line that says so already stays as it is written.
+    /// Sets a parameter, or removes it if `value` is empty. If it already has this value, the line keeps its original
+    /// text.
     pub fn set(&mut self, name: &str, value: &str) {
         if self.param(name).unwrap_or_default() == value {
             return;
@@ -121,7 +123,7 @@ impl Line {
 }
 
 impl Component {
-    /// An empty one.
+    /// Creates an empty component.
     pub fn new(name: &str) -> Self {
         Self { name: name.to_owned(), lines: Vec::new(), components: Vec::new(), at: 0 }
     }
@@ -155,14 +157,14 @@ impl Component {
         texts
     }
 
-    /// What [`Self::write`] writes.
+    /// Returns the output of [`Self::write`] as a string.
     pub fn text(&self) -> String {
         let mut text = String::new();
         self.write(&mut text);
         text
     }
 
-    /// As text: folded, with the line ends of the standard.
+    /// Appends the component to `out`, with folded lines and CRLF line endings.
     pub fn write(&self, out: &mut String) {
         for text in self.texts() {
             fold(&text, out);

@@ -1,4 +1,4 @@
-//! From components to JSCalendar: what each property means. What has no meaning here is left to `kept`.
+//! Maps iCalendar components and properties to JSCalendar. `kept` preserves the unmapped ones.
 
 use std::collections::BTreeMap;
 
@@ -518,7 +518,7 @@ pub(super) fn meaning(names: Names, name: &str) -> Option<&'static str> {
     names.iter().find(|(own, _)| own.eq_ignore_ascii_case(name)).map(|(_, meaning)| *meaning)
 }
 
-/// The id of a participant who is read without one, by its address, such as `mailto:anna@example.org`.
+/// Derives the ID of a participant who has none from an address such as `mailto:anna@example.org`.
 pub fn participant_id(address: &str) -> String {
     hashed(&address.to_ascii_lowercase())
 }

@@ -1,4 +1,4 @@
-//! Property values (RFC 5545, 3.3) as JSCalendar has them, and back.
+//! Converts property values (RFC 5545, 3.3) to and from JSCalendar.
 
 use std::fmt::Write as _;
 

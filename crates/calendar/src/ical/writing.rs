@@ -1,4 +1,4 @@
-//! From JSCalendar to content lines, in groups: the lines that say one thing together.
+//! Converts a JSCalendar event to groups of related content lines.
 
 use jiff::Span;
 use jiff::civil::DateTime;

@@ -1,5 +1,4 @@
-//! Time zones of a file: IANA's by their names, others as the file defines them (VTIMEZONE), and the
-//! definitions that a written file needs.
+//! Resolves a file's time zones by IANA name or from their VTIMEZONE definitions, and generates definitions for export.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

@@ -1,6 +1,9 @@
-//! Overrides of occurrences that an event has no more. By RFC 8984 (4.3.5) an override whose recurrence id follows from no rule
-//! adds an occurrence. So when one office moves a series, and another one of its occurrences, that one takes place twice. Here
-//! an added occurrence that is changed says so itself, and the others are *lost*: a person has to say what became of them.
+//! Finds overrides whose occurrences no longer exist.
+//!
+//! In RFC 8984 (4.3.5), an override whose recurrence ID matches no rule adds an occurrence. If one office moves a
+//! series while another edits one occurrence, that occurrence would therefore take place twice. To detect this, Fasti
+//! marks the overrides of deliberately added occurrences. An unmarked override that has changes and matches no rule is
+//! *lost*, and a user must resolve it.
 
 use std::sync::Arc;
 
@@ -21,14 +24,15 @@ const NEAR_MAX: usize = 10_000;
 /// How often a rule is asked whether it gives a date: some 0.1 s. What a liar says beyond that adds occurrences.
 const LOOKED_UP_MAX: usize = 4096;
 
-/// The recurrence ids of changes to occurrences that an event has no more, as they are written there.
+/// The keys of *lost* overrides, which change an occurrence that the rules no longer produce and lack the [`ADDED`]
+/// mark.
 pub fn lost(event: &Object) -> Vec<String> {
     let changes = changes(event).filter(|it| it.1.get(ADDED).is_none());
     without_rule(event, changes.map(|it| it.0))
 }
 
-/// The recurrence ids of occurrences that an edit adds, and that say more than when they are: these have to say
-/// [`ADDED`], so that they aren't taken for lost.
+/// The keys of the overrides with which an edit adds occurrences that have their own changes. The caller must mark them
+/// with [`ADDED`], or they will count as lost.
 pub fn added(before: &Object, after: &Object) -> Vec<String> {
     let is_added = |it: &(&String, &Object)| it.1.get(ADDED).is_none();
     let mut added = without_rule(after, changes(after).filter(is_added).map(|it| it.0));
@@ -42,7 +46,8 @@ pub fn added(before: &Object, after: &Object) -> Vec<String> {
     added
 }
 
-/// Of the occurrences that the rules give the one that is nearest to a recurrence id.
+/// The recurrence ID nearest to `id` that the rules produce and no override excludes. `None` if there is none within 31
+/// days.
 pub fn nearest(event: &Object, id: &str) -> Option<DateTime> {
     let (id, rules) = (local_date_time(id)?, rules(event)?);
     let excluded = |it: &DateTime| {

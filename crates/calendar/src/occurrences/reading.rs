@@ -1,5 +1,4 @@
-//! What an event's properties say of its times. Each that can't be read leaves a [`Problem`] and is
-//! taken for absent.
+//! Parses the properties of an event's schedule. An invalid property yields a [`Problem`] and is treated as absent.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;

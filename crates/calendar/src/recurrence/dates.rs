@@ -1,5 +1,4 @@
-//! Days as numbers, and which days of a period a rule names. Days count from 1970-01-01; weekdays from
-//! Monday as 0.
+//! Day numbers, and the days of a period that match a rule. Day 0 is 1970-01-01, and weekday 0 is Monday.
 
 use super::{NDay, Skip};
 

@@ -1,8 +1,7 @@
-//! Expansion: the local date-times of a rule, lazily, one period at a time.
+//! Expands a rule to local date-times lazily, one period at a time.
 //!
-//! A period's candidates are never listed: they are the product of its days and of the hours, minutes
-//! and seconds that the rule names, and are found by their place in it. So a yearly rule for each second
-//! takes no more memory than one for each year.
+//! A period's candidates are the Cartesian product of its days and the rule's hours, minutes and seconds. They are
+//! computed by index and never listed, so a yearly rule that matches every second needs little memory.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -16,7 +15,7 @@ use super::{Frequency, Skip};
 /// daily rule has until the year 9999, so that only rules that match nothing end by it.
 const EMPTY_PERIODS_MAX: u32 = 6_000_000;
 
-/// The occurrences of a rule in their order: an iterator that computes as far as it is asked.
+/// A lazy iterator over a rule's local date-times, in ascending order.
 #[derive(Clone, Debug)]
 pub struct Expansion<'a> {
     plan: Cow<'a, Plan>,

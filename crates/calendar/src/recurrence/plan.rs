@@ -1,5 +1,5 @@
-//! A rule made ready for one start: what it leaves unsaid is said, and what is asked of each candidate is
-//! in the form that is fast to test.
+//! Compiles a rule for one start time. It fills in the implied properties, and converts the filters to forms that are
+//! fast to test.
 
 use jiff::civil::DateTime;
 use serde_json::json;
