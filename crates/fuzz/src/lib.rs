@@ -1,22 +1,26 @@
-//! What reads bytes of others, and the gate for entries, under inputs that nobody meant.
+//! Fuzz targets for the code that parses untrusted input and validates log entries.
 //!
-//! Each target is a function that takes bytes, and panics if what it watches doesn't hold. libFuzzer runs them
-//! (`fuzz_targets/`, `.ci/fuzz`), and so does an ordinary test, over the inputs in `corpus/`. What they watch:
+//! A [`Target`] is a function that takes arbitrary bytes, and panics if a property is violated. libFuzzer runs the
+//! targets through `fuzz_targets/` and `.ci/fuzz`, and an ordinary test replays the inputs in `corpus/`. To reproduce a
+//! failure, pass the target's name and its input to [`run`].
 //!
-//! | target | takes | watches |
+//! | Target | Input | Property |
 //! |---|---|---|
-//! | `frames` | what comes over a lane, in pieces | no frame beyond its limit; the cuts decide nothing |
-//! | `message`, `notice`, `statement`, `join`, `ticket` | encodings of the protocol | what was read is the same when it is written and read again, and nothing may follow it |
-//! | `rows` | rows of a damaged disk | a core opens on them or says why not |
-//! | `bundle` | reports that prove themselves, as files and as records | what is taken says the same as the sound one |
-//! | `event` | JSCalendar and publications | fields make the event again; an edit made twice is an edit made once |
-//! | `icalendar` | iCalendar files | expansion is bounded; exported events can be imported again |
-//! | `mail_reply` | iMIP replies, as MIME messages | a reply changes only the participation of invited addresses |
-//! | `automerge` | the changes of an editing client | only checks refuse a change; after an answer, the client equals the node |
-//! | `node_file` | `node.json` | as for encodings |
-//! | `http` | requests | no request is answered with an error of ours, and what was written loads again |
-//! | `guard` | signed entries of members | see `guard` |
-//! | `frame_of_member` | a frame of a member | the core goes on, and what it stored loads again |
+//! | `frames` | A peer's byte stream, in chunks | Frames respect the size limit, and do not depend on chunk boundaries |
+//! | `message`, `notice`, `statement`, `join`, `ticket` | Protocol encodings | Decoded values survive a round trip, and trailing bytes are rejected (not checked for version 2 joins) |
+//! | `rows` | Damaged log rows | The core opens or returns an error |
+//! | `bundle` | Report bundles, as files and as records | An altered bundle is rejected or yields the original report |
+//! | `event` | JSCalendar events, patches and publications | Flattened fields survive a round trip, and patches are idempotent |
+//! | `icalendar` | iCalendar files | Expansion is bounded, and exported events can be imported again |
+//! | `mail_reply` | iMIP replies, as MIME messages | A reply changes only the participation of invited addresses |
+//! | `automerge` | An editing client's changes | Only validation rejects a change, and the client matches the node after each response |
+//! | `node_file` | `node.json` | Decoded values survive a round trip |
+//! | `http` | HTTP requests | No response has a 5xx status, and a restart preserves the state |
+//! | `guard` | Histories that members signed | Nodes show the same state, regardless of delivery order and restarts |
+//! | `frame_of_member` | A frame from a member | The core keeps running, and can reload its stored state |
+//!
+//! [`mutations`] alters honest entries and signs them again, so that they pass the hash and signature checks and reach
+//! validation.
 
 mod automerge_changes;
 mod bundle;
@@ -34,10 +38,10 @@ mod node;
 mod rng;
 mod rows;
 
-/// A target: panics if something doesn't hold.
+/// A fuzz target, which panics if its input violates a property.
 pub type Target = fn(&[u8]);
 
-/// All of them, by name.
+/// All targets, by name.
 pub const TARGETS: &[(&str, Target)] = &[
     ("automerge", automerge_changes::automerge),
     ("bundle", bundle::bundle),
@@ -57,10 +61,10 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("ticket", codecs::ticket),
 ];
 
-/// Runs the target of that name.
+/// Runs the named target on one input.
 ///
 /// # Panics
-/// If there is none, or if it found something.
+/// If the name is unknown, or the target finds a violation.
 pub fn run(name: &str, bytes: &[u8]) {
     let (_, target) = TARGETS.iter().find(|(known, _)| *known == name).expect("a known target");
     target(bytes);
