@@ -1,78 +1,102 @@
-//! The simulator: many offices in one process, under one seed. Each runs the real `fasti-core`; the disk,
-//! the clock, the network and the people around it are simulated, and unkind. It is Fasti's main test.
+//! A deterministic simulator of a Fasti network, and the project's main test.
 //!
-//! # What a run is
+//! Many offices run the real `fasti-core` in one process. Their disks, clocks, network, users and external systems are
+//! simulated, with injected faults. A [`Scenario`] describes the network, workload and faults, and a *seed* determines
+//! every random choice. *Oracles* check the invariants throughout. [`run()`] runs one seed, and [`sweep`] runs many.
+//!
+//! # A run
+//!
 //! ```text
 //!   scenario (TOML) + seed
 //!           │
-//!           ▼            edits, crashes, partitions,      faults over            all agree
-//!   founding, members ──► garbage, joins, clock jumps ──► and everyone up ──► within a bound? ──► quiet?
-//!                         (oracles watch all the while)
+//!           ▼             edits, crashes, partitions,      faults stop,         do nodes converge     does traffic
+//!   found the network ──► garbage, joins, clock jumps ──► all nodes run ──────► within a bound? ────► stop?
 //! ```
-//! A run is a pure function of scenario and seed: one virtual clock, one queue of events ordered by time
-//! and number, one source of random numbers, ordered maps. [`Outcome::trace`] is a SHA-256 over all that
-//! happened; it is the same in every process.
 //!
-//! # What must hold (see [`Invariant`])
-//! 1. Nodes with equal frontiers show the same, byte for byte.
-//! 2. Once faults stop, all members hold the same and know it of each other, within a bound.
-//! 3. What a caller was told is written is there after any crash, and at the end everywhere. Nobody
-//!    acknowledges what is not durable.
-//! 4. What anybody called settled is held, there and wherever as much is known, unless a promise was broken on which
-//!    it hangs; and never is more held than fits.
-//! 5. What an external system wants is owed to it until it confirmed that version, or somebody ended it; versions rise;
-//!    one attempt for an event is under way at a time; in the end each system has what its office shows.
-//! 6. Nothing that a peer sends stops a node, makes it keep more than the limits say, or makes the network talk for
-//!    ever. Nobody believes of an honest office that it holds what it doesn't.
-//! 7. What removals cut off shows nowhere, and what they don't counts; an admin always remains; whom nobody removed
-//!    stays. (Honest offices that admit each other must agree: those whom a removal parted need not.)
-//! 8. Somebody who is told an office's entries one by one, in another order, shows what it shows.
-//! 9. Who reads an office's disk sees a state that was there; who follows it by numbers misses nothing, what becomes of
-//!    bookings among it.
+//! A run is a pure function of its scenario and seed. It has one virtual clock, one event queue ordered by time and
+//! sequence number, one random number generator, and ordered maps. [`Outcome::trace`] is a SHA-256 of the run's events,
+//! and is the same in every process.
 //!
-//! That the oracles bite is a test of its own: see [`Mutation`].
+//! # Invariants
 //!
-//! # Code map
-//! From the lowest to the highest: each module uses those above it in this table, and none below. In a folder each file can be
-//! read by itself, after the one that has the folder's name.
+//! The numbers are those of [`Invariant`]. A *frontier* summarizes the log entries that a node has.
 //!
-//! | module | what is there |
+//! 1. Nodes with equal frontiers show byte-identical state.
+//! 2. After faults stop, all members converge within a time bound, and each knows that the others have.
+//! 3. A successful write survives any crash and eventually reaches every node. Nodes acknowledge only durable entries.
+//! 4. A settled booking stays granted at the office that reported it, and at every office with at least the same
+//!    entries, unless it depends on a broken promise (see `docs/protocol.md`). No resource is overbooked.
+//! 5. A delivery is kept until its external system confirms that version or an operator ends it. Versions increase, and
+//!    only one attempt per event and system is in flight. Eventually each system has its office's state.
+//! 6. No input from a peer stops a node, makes it exceed its limits or causes endless traffic. No node believes that an
+//!    honest office has entries that it lacks.
+//! 7. Entries that a removal cuts off have no effect, and the others still count. An admin always remains, and an
+//!    office that was not removed stays a member. Honest offices that admit each other must agree, but those that a
+//!    removal separated need not.
+//! 8. A node that receives an office's entries one at a time, in another order, shows the same state.
+//! 9. A reader of an office's disk sees a consistent state. A reader that follows changes by sequence number misses
+//!    none, including changes to bookings.
+//! 10. Erased content that an office reports as destroyed is no longer on its disk.
+//! 11. Reports show the receipts, confirmations and sign-offs that happened, and never lose them.
+//! 12. The newest of concurrent values is shown, and no policy ends before it starts.
+//!
+//! In addition, a run with only honest offices has no alarm, rejected entry or fork. To test the oracles themselves, a
+//! [`Mutation`] injects a bug that they must detect.
+//!
+//! # Modules
+//!
+//! Each module depends only on those listed before it. In a directory, read the parent module first, and then the files
+//! in any order.
+//!
+//! | Module | Job |
 //! |---|---|
-//! | `rng`, `trace`, `entries`, `memo`, `measure` | random numbers; the running hash; sets of entries; remembered signature checks; how fast changes get around |
-//! | `scenario`, `mutation` | what a run is like: the TOML files in `scenarios/`; bugs made on purpose |
-//! | `world` | what there is: clock, queue, offices with their disks, links, external systems; and what can be done with it |
-//! | `oracles` | what must hold: a file for each invariant. They look at the world, and are told what offices answer |
-//! | `life` | what happens: offices take their steps, people edit, book and decide, liars lie, and things go wrong |
-//! | `run` | one run from seed to outcome; many runs |
+//! | `rng`, `trace` | Random numbers, and the running hash |
+//! | `entries`, `memo` | Sets of entries, and a cache of signature checks |
+//! | `measure` | Propagation latency and duplicate counts |
+//! | `scenario`, `mutation` | The TOML files in `scenarios/`, and deliberate bugs |
+//! | `world` | The simulated state and its operations: clock, queue, offices, links and external systems |
+//! | `oracles` | Check the invariants against the world and the offices' responses |
+//! | `life` | Drives offices, users, malicious members and faults |
+//! | `run` | Runs one seed or many |
+//! | `settling` | Measures how soon an edit is settled and confirmed |
 //!
-//! | in `world` | what is there |
+//! | In `world` | Models |
 //! |---|---|
-//! | `office`, `disk`, `reserved` | a node and its clocks; what is durable; what entries say of resources |
-//! | `links`, `apart` | links, latency, loss, partitions; links that can never be |
-//! | `lies` | what a liar makes of its own node's frames |
-//! | `systems` | external systems and their moods |
+//! | `office`, `disk` | A node with its clocks, and its durable state |
+//! | `reserved` | Entries about resources, decoded independently of the core |
+//! | `links` | Latency, loss and partitions |
+//! | `apart` | Offices that cannot connect directly |
+//! | `lies` | A malicious member's changes to its own frames |
+//! | `systems` | External systems and their failure modes |
 //!
-//! | in `oracles` | invariant |
-//! |---|---|
-//! | `views`, `frontiers` | all that an office shows; equal frontiers show the same (1) |
-//! | `agreement` | all agree in the end (2) |
-//! | `claims` | what was answered is kept (3) |
-//! | `promises` | what is settled is held (4) |
-//! | `settled` | settled and confirmed edits have really reached all offices (3, 4) |
-//! | `deliveries`, `delivered` | nothing owed vanishes; what external systems must have in the end (5) |
-//! | `quiet` | nothing stops a node, and honest runs raise no alarm (6) |
-//! | `members` | who was removed counts for nothing (7) |
-//! | `witness` | any order shows the same (8) |
-//! | `readers` | readers miss nothing (9) |
+//! | In `oracles` | Subject | Invariant |
+//! |---|---|---|
+//! | `views`, `frontiers` | Visible state at equal frontiers | 1 |
+//! | `agreement` | Convergence | 2 |
+//! | `claims` | Durability | 3 |
+//! | `promises` | Settled bookings | 4 |
+//! | `settled` | Settled and confirmed edits have reached all offices | 3, 4 |
+//! | `deliveries`, `delivered` | Outstanding deliveries, and the final state of external systems | 5 |
+//! | `published` | Publications reach their subscriptions | 5 |
+//! | `quiet` | Stopped nodes, endless traffic and false alarms | 6 |
+//! | `members`, `roles` | Removals and role changes | 7 |
+//! | `witness` | Order independence | 8 |
+//! | `readers` | Consistent reads and change feeds | 9 |
+//! | `erased` | Erasure | 10 |
+//! | `receipts` | Evidence in reports | 11 |
+//! | `winners` | Concurrent values | 12 |
+//! | `accepted` | Confirmations and approved schedules match the accepted messages | 5, 11 |
 //!
-//! | in `life` | who acts |
+//! | In `life` | Simulates |
 //! |---|---|
-//! | `steps`, `connections` | offices: start, step, commit, crash; what they hear of their links |
-//! | `requests`, `questions` | what is asked of offices; what is asked for the oracles |
-//! | `clients`, `bookers`, `operators` | people who edit; who book, and decide about resources and policies; who subscribe external systems |
-//! | `setup`, `members` | the network as a run finds it; who comes and who leaves |
-//! | `faults` | crashes, partitions, garbage, clock jumps |
-//! | `liars`, `forge` | members that lie; what they sign |
+//! | `steps`, `connections` | Offices' starts, steps, commits, crashes and link events |
+//! | `requests`, `questions` | Requests to offices, and queries for the oracles |
+//! | `clients`, `bookers` | Users who edit, book, and manage resources and policies |
+//! | `operators` | Operators who manage subscriptions |
+//! | `compliance`, `erasers`, `roles` | Sign-offs and reports, erasures, and role changes |
+//! | `setup`, `members` | The initial network, and membership changes |
+//! | `faults` | Crashes, partitions, garbage frames and clock jumps |
+//! | `liars`, `forge` | Malicious members and the entries that they sign |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
