@@ -254,7 +254,8 @@ impl Node {
     pub fn stop(&mut self) -> anyhow::Result<()> {
         self.api = None;
         if let Some(mut process) = self.process.take() {
-            Command::new("kill").arg(process.id().to_string()).status()?;
+            // The shell has it built in, and slim containers have no `kill` program.
+            Command::new("/bin/sh").args(["-c", &format!("kill {}", process.id())]).status()?;
             let status = process.wait()?;
             if !status.success() {
                 bail!("{} stopped with {status}", self.name);
