@@ -218,7 +218,7 @@ pub enum Call {
         #[command(subcommand)]
         call: CalendarCall,
     },
-    /// Manage read-only calendar feeds
+    /// Manage calendar feeds and Automerge URLs
     ///
     /// A feed is a secret iCalendar URL for apps that can only subscribe. Anyone with the URL can read the calendar
     /// until the feed is removed.
