@@ -20,7 +20,7 @@ impl Level {
     /// The level of Fasti 0.1, and of every network without an activation.
     pub const BASE: Self = Self(1);
     /// The highest level that this release supports.
-    pub const NEWEST: Self = Self(4);
+    pub const NEWEST: Self = Self(5);
 
     /// Appends this level to a program version. Fasti 0.1 cannot decode additional fields in notices and report
     /// bundles, but accepts any version text.

@@ -1,4 +1,4 @@
-//! Feature level 4 between offices: values merge by their parts, and the author's time decides.
+//! Feature levels 4 and 5 between offices: values merge by their parts, and the author's time decides.
 #![allow(clippy::unwrap_used)]
 
 mod annotations;
@@ -6,6 +6,7 @@ mod authors;
 mod carry;
 mod concurrent;
 mod generated;
+mod prose;
 mod saves;
 mod times;
 mod write_backs;

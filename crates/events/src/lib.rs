@@ -42,7 +42,7 @@
 //! ```
 //! use fasti_events::document::{Document, Edit};
 //! use fasti_events::event::Leaf;
-//! use fasti_events::merge::{Shape, merge};
+//! use fasti_events::merge::{BLOCKS_LEVEL, Shape, merge_at};
 //! use serde_json::json;
 //!
 //! // An edit's author is the ID of its log entry.
@@ -65,7 +65,7 @@
 //!
 //! // The merge has one variant for each side. Equal variants mean that there is no conflict.
 //! let merged = json!("Meals are $60. Submit by June.");
-//! let variants = merge(Shape::Text, &json!(base), &[&live[1], &live[0]]);
+//! let variants = merge_at(BLOCKS_LEVEL, Shape::Text, &json!(base), &[&live[1], &live[0]]);
 //! assert_eq!(variants, Some(vec![merged.clone(), merged]));
 //! # Ok::<(), fasti_events::document::Broken>(())
 //! ```
@@ -100,6 +100,7 @@ pub mod scheduling;
 pub mod series_edit;
 pub mod series_move;
 pub mod status;
-pub mod text;
 pub mod time_fields;
 pub mod timing;
+
+pub use self::merge::legacy::lines as text;

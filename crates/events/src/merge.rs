@@ -1,29 +1,39 @@
 //! The three-way merge of one field's values, from feature level 4 on.
 //!
-//! Texts merge by sentence and lists by item, through Automerge. Offices, documents and skipped days merge as sets.
+//! Texts merge by block and then by sentence, and lists by item. Offices, documents and skipped days merge as sets.
 //! The result is part of the protocol: "Merging values" in `docs/protocol.md` specifies it.
 
+#[cfg(test)]
+mod benchmarks;
 mod diff;
+mod groups;
 mod hunks;
+pub(crate) mod legacy;
 mod passages;
 mod sequence;
 mod sets;
-mod spacing;
 #[cfg(test)]
 mod tests;
+mod text;
 mod tokens;
 
 use std::borrow::Cow;
 
+use fasti_base::level::Level;
 use fasti_base::mutation::{Mutation, is};
 use serde_json::Value;
 
+use self::hunks::Hunks;
 pub use self::passages::Passage;
 pub use self::passages::passages;
 pub use self::sets::{DOCUMENTS_MAX, SKIPPED_DAYS_MAX};
 use self::tokens::Tokens;
 use super::event::{AMENDMENTS, canonical};
 
+/// The level from which values merge by their parts.
+pub const PARTS_LEVEL: Level = Level(4);
+/// The level from which texts merge by block, and no side stands in for an unknown base.
+pub const BLOCKS_LEVEL: Level = Level(5);
 /// The limit on concurrent values that are merged.
 pub const SIDES_MAX: usize = 8;
 /// The limit on the base, each side and each result, which must fit into an entry when it is edited.
@@ -72,7 +82,8 @@ impl Shape {
         }
     }
 
-    /// Whether an author can change one part of the value and leave another.
+    /// Whether an author can change one part of the value and leave another. A doubtful boundary in a text counts at
+    /// every level, so that an amendment is checked against earlier periods even if the result is a conflict.
     pub fn has_parts(self, value: &Value) -> bool {
         match (self, value) {
             (Self::Text | Self::Custom, Value::String(text)) => {
@@ -108,7 +119,7 @@ impl Shape {
 }
 
 /// The parts of a stored value that different authors can write, in a form for comparing. A value without parts is one.
-pub fn parts<'a>(path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
+pub fn parts<'a>(level: Level, path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
     let encode = |value: &Value| Cow::from(String::from_utf8_lossy(&canonical(value)).into_owned());
     match (Shape::of(path).filter(|shape| shape.accepts(value)), value) {
         (Some(Shape::Meeting), Value::Array(meetings)) => {
@@ -120,6 +131,7 @@ pub fn parts<'a>(path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
             items.collect()
         }
         (Some(_), Value::Array(items)) => items.iter().map(encode).collect(),
+        (Some(_), Value::String(text)) if level >= BLOCKS_LEVEL => text::parts(text),
         (Some(_), Value::String(text)) => {
             tokens::sentences(text).map(|range| text[range].into()).collect()
         }
@@ -127,11 +139,11 @@ pub fn parts<'a>(path: &str, value: &'a Value) -> Vec<Cow<'a, str>> {
     }
 }
 
-/// Merges stored values. `base` is null if the field was absent, and `sides` are ordered newest first.
+/// Merges stored values by the rules of a level. `base` is null if the field was absent, and `sides` are ordered newest first.
 ///
 /// Returns one variant for each side: the merge in which that side wins the clashes. If all variants are equal, there is
 /// no conflict. `None` means that the sides clash whole.
-pub fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
+pub fn merge_at(level: Level, shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
     let values = || sides.iter().copied().chain([base]);
     if sides.len() > SIDES_MAX || !values().all(|value| shape.accepts(value)) {
         return None;
@@ -156,7 +168,7 @@ pub fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>>
             for_all(changed.iter().filter_map(|side| side.as_array()).flatten().cloned().collect())
         }
         Shape::Custom if base.is_array() => merge_lists(base, &changed)?,
-        Shape::Text | Shape::Custom => merge_texts(base, &changed)?,
+        Shape::Text | Shape::Custom => merge_texts(level, base, &changed)?,
         Shape::Audience => for_all(sets::audience(base, &changed)?),
         Shape::Stay => for_all(sets::stay(base, &changed)?),
         Shape::Documents => for_all(sets::documents(base, &changed)?),
@@ -168,22 +180,26 @@ pub fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>>
     variants.iter().all(fits).then(|| by_side.collect())
 }
 
+/// [`merge_at`] with the rules of level 4.
+pub fn merge(shape: Shape, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
+    merge_at(PARTS_LEVEL, shape, base, sides)
+}
+
 fn fits(value: &Value) -> bool {
     value.as_str().map_or_else(|| canonical(value).len(), str::len) <= BYTES_MAX
 }
 
-fn merge_texts(base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
-    // Two texts that replace a blank one are alternatives, like two new texts.
-    let base = Some(Tokens::of_text(base.as_str()?)).filter(|base| !base.items.is_empty())?;
-    let sides = sides.iter().map(|side| side.as_str().map(Tokens::of_text));
-    let variants = sequence::merge(base, sides.collect::<Option<_>>()?)?;
-    Some(variants.iter().map(|variant| Value::from(variant.to_text())).collect())
+fn merge_texts(level: Level, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
+    let sides: Vec<_> = sides.iter().map(|side| side.as_str()).collect::<Option<_>>()?;
+    let merge = if level >= BLOCKS_LEVEL { text::merge } else { legacy::merge_sentences };
+    Some(merge(base.as_str()?, &sides)?.into_iter().map(Value::from).collect())
 }
 
 fn merge_lists(base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
     let base = tokens::encode_items(base)?;
     let sides: Vec<_> = sides.iter().copied().map(tokens::encode_items).collect::<Option<_>>()?;
     let sides = sides.iter().map(|side| Tokens::of_list(side)).collect();
-    let variants = sequence::merge(Tokens::of_list(&base), sides)?;
-    variants.iter().map(|variant| tokens::decode_items(&variant.items)).collect()
+    let hunks = Hunks::new(Tokens::of_list(&base), sides)?;
+    let variants = sequence::merge(&hunks)?;
+    variants.iter().map(|variant| tokens::decode_items(&variant.items(&hunks))).collect()
 }

@@ -1,8 +1,9 @@
 //! The values of one field in each period. An amendment stores its value whole, so a change to an earlier period has to be
-//! carried into it. Level 4 does that with [`fasti_events::merge`], and [`apply`] has the rules of level 3.
+//! carried into it. From level 4, [`fasti_events::merge`] does that. [`apply`] has the rules of level 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::level::Level;
 use fasti_events::event::{Flat, Leaf};
 use fasti_events::merge::{self, Shape};
 use fasti_events::text::merge as merge_lines;
@@ -68,14 +69,20 @@ pub fn with_parts(fields: &Flat) -> BTreeMap<String, Shape> {
 
 /// `own` with the change from `before` to `after`: the result in which its passages win the clashes, and the one in which
 /// those of `after` do. `None` if they clash whole.
-pub fn variants(shape: Shape, before: &Value, after: &Value, own: &Value) -> Option<[Value; 2]> {
+pub fn variants(
+    level: Level,
+    shape: Shape,
+    before: &Value,
+    after: &Value,
+    own: &Value,
+) -> Option<[Value; 2]> {
     if before == after || after == own {
         return Some([own.clone(), own.clone()]);
     }
     if before == own {
         return Some([after.clone(), after.clone()]);
     }
-    merge::merge(shape, before, &[own, after])?.try_into().ok()
+    merge::merge_at(level, shape, before, &[own, after])?.try_into().ok()
 }
 
 /// `own` with the change from `before` to `after`. `None` if both change the same paragraph or document.

@@ -1,6 +1,7 @@
 //! The three-way merge of a returned record: `docs/reference/write-backs.md`.
 
 use fasti_base::error::Object;
+use fasti_base::level::Level;
 use fasti_events::event::Leaf;
 use fasti_policy::PolicyKind;
 use fasti_policy::sender_time::Sender;
@@ -16,8 +17,8 @@ const TEXT: &str = "Meals are $50. Submit by May.";
 struct Log;
 
 impl History for Log {
-    fn merges_parts(&self) -> bool {
-        true
+    fn level(&self) -> Level {
+        Level::NEWEST
     }
 
     fn protected(&self) -> Option<&Object> {

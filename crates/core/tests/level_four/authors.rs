@@ -20,7 +20,7 @@ impl Network {
         of_field.map(|edit| edit.by).collect()
     }
 
-    fn writing_offices(&mut self, field: &str) -> Vec<OfficeId> {
+    pub(super) fn writing_offices(&mut self, field: &str) -> Vec<OfficeId> {
         self.writers(field).iter().map(|by| by.office).collect()
     }
 }

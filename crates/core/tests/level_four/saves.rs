@@ -36,6 +36,17 @@ fn a_calendar_apps_save_keeps_the_pending_passages_that_it_did_not_edit() {
 }
 
 #[test]
+fn a_calendar_apps_save_mixes_no_sentence_with_a_pending_one() {
+    let mut offices = Offices::new();
+    offices.publish("policy_update", json!({"description": "Due Mar. 15."})).unwrap();
+    offices.approve("YSP", &[]);
+    offices.publish("policy_update", json!({"description": "Due Mar. 31."})).unwrap();
+    let written = upload(&mut offices, ("Due Mar", "Due Apr"));
+    assert!(written.warnings.concat().contains("replaced a pending change"), "{written:?}");
+    assert_eq!(offices.working_copy()["description"], "Due Apr. 15.");
+}
+
+#[test]
 fn a_save_that_applies_at_once_puts_no_pending_passage_in_force() {
     let mut offices = Offices::new();
     offices.publish("policy_update", json!({"description": APPROVED})).unwrap();

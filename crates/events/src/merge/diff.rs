@@ -49,7 +49,8 @@ pub(super) fn changes(old: &Numbered<'_>, new: &Numbered<'_>) -> Option<Vec<Chan
     Some(changes)
 }
 
-fn compare<T: Ord>(old: &[T], new: &[T]) -> Option<Vec<Change>> {
+/// The ranges between the matches of the protocol's longest common subsequence. `None` beyond [`DISTANCE_MAX`].
+pub(super) fn compare<T: Ord>(old: &[T], new: &[T]) -> Option<Vec<Change>> {
     let prefix = old.iter().zip(new).take_while(|(a, b)| a == b).count();
     let from_end = old[prefix..].iter().rev().zip(new[prefix..].iter().rev());
     let suffix = from_end.take_while(|(a, b)| a == b).count();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use super::diff::{self, Numbered};
+use super::groups::groups;
 use super::tokens::Tokens;
 
 /// The limit on the hunks of all sides together.
@@ -105,7 +106,7 @@ impl<'a> Hunks<'a> {
             }
             sides.push(Side::new(&base, version, &all, first..all.len()));
         }
-        let (groups, none) = (groups(&all, &sides), vec![Vec::new(); all.len()]);
+        let (groups, none) = (groups(all.len(), moves(&all, &sides)), vec![Vec::new(); all.len()]);
         let (id_count, clashes, included_in) = (dictionary.len(), none.clone(), none);
         let mut hunks = Self { base, sides, all, id_count, groups, clashes, included_in };
         for (newer, older) in hunks.touching_pairs() {
@@ -218,21 +219,9 @@ impl<'a> Side<'a> {
     }
 }
 
-/// The first hunk that moves connect with each hunk, found with a disjoint-set forest.
-fn groups(all: &[Hunk], sides: &[Side<'_>]) -> Vec<usize> {
-    fn root(parents: &mut [usize], mut hunk: usize) -> usize {
-        while parents[hunk] != hunk {
-            parents[hunk] = parents[parents[hunk]];
-            hunk = parents[hunk];
-        }
-        hunk
-    }
-    let mut parents = Vec::from_iter(0..all.len());
-    for (source, hunk) in all.iter().enumerate() {
-        for (_, target) in sides[hunk.side].moves.range(hunk.old.clone()) {
-            let (a, b) = (root(&mut parents, source), root(&mut parents, *target));
-            parents[a.max(b)] = a.min(b);
-        }
-    }
-    (0..all.len()).map(|hunk| root(&mut parents, hunk)).collect()
+/// The hunks at the two ends of each move.
+fn moves(all: &[Hunk], sides: &[Side<'_>]) -> impl Iterator<Item = (usize, usize)> {
+    all.iter().enumerate().flat_map(|(source, hunk)| {
+        sides[hunk.side].moves.range(hunk.old.clone()).map(move |(_, target)| (source, *target))
+    })
 }

@@ -1,4 +1,4 @@
-//! Tests of the merge: the protocol's vectors, tables for each shape, and properties of random edits.
+//! Tests of the merge at level 4: the protocol's vectors, tables for each shape, and properties of random edits.
 
 use std::collections::BTreeSet;
 
@@ -314,7 +314,7 @@ fn values_beyond_a_limit_clash_whole() {
 }
 
 /// Generates texts whose sentences are single words, each followed by its gap.
-struct Author {
+pub(super) struct Author {
     seed: u64,
     written: usize,
 }
@@ -322,12 +322,16 @@ struct Author {
 type Draft = Vec<(String, &'static str)>;
 
 impl Author {
+    pub(super) fn new() -> Self {
+        Self { seed: 1, written: 0 }
+    }
+
     fn below(&mut self, bound: usize) -> usize {
         self.seed = self.seed * 48_271 % 2_147_483_647;
         self.seed as usize % bound
     }
 
-    fn sentence(&mut self) -> (String, &'static str) {
+    pub(super) fn sentence(&mut self) -> (String, &'static str) {
         self.written += 1;
         let endings =
             [(".", " "), (".", " "), ("!", "\n"), (".", "\n\n"), ("", "\r\n"), ("。", "")];
@@ -336,7 +340,7 @@ impl Author {
     }
 
     /// Rewrites, adds and deletes sentences. If `is_wild`, it also moves and repeats them.
-    fn edit(&mut self, mut draft: Draft, is_wild: bool) -> Draft {
+    pub(super) fn edit(&mut self, mut draft: Draft, is_wild: bool) -> Draft {
         for _ in 0..=self.below(3) {
             let at = self.below(draft.len());
             let added = match self.below(if is_wild { 6 } else { 3 }) {
@@ -359,7 +363,7 @@ impl Author {
     }
 }
 
-fn render(draft: &Draft) -> Value {
+pub(super) fn render(draft: &Draft) -> Value {
     json!(String::from_iter(draft.iter().flat_map(|(sentence, gap)| [sentence, *gap])).trim_end())
 }
 
@@ -402,7 +406,7 @@ fn checked_merge(base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
 
 #[test]
 fn random_edits_are_neither_lost_nor_invented() {
-    let mut author = Author { seed: 1, written: 0 };
+    let mut author = Author::new();
     for run in 0..1500 {
         let is_wild = run % 3 > 0;
         let mut draft = Draft::from_iter((0..7 + author.below(8)).map(|_| author.sentence()));

@@ -1,4 +1,6 @@
-//! Splits a text into sentences and a list into items.
+//! Splits a list into items, and a text at every stop and line break.
+//!
+//! Level 4 merges texts by these tokens. At every level, they locate the passages of a conflict.
 
 use std::iter;
 use std::ops::Range;
@@ -37,11 +39,6 @@ impl<'a> Tokens<'a> {
         Self { items: items.iter().map(String::as_str).collect(), gaps, is_list: true }
     }
 
-    pub(super) fn to_text(&self) -> String {
-        let items = self.items.iter().chain([&""]);
-        self.gaps.iter().zip(items).flat_map(|(gap, item)| [*gap, *item]).collect()
-    }
-
     /// The whitespace between an item and the previous one. `None` at the start and the end.
     pub(super) fn inner_gap(&self, index: usize) -> Option<&'a str> {
         (1..self.items.len()).contains(&index).then(|| self.gaps[index])
@@ -71,6 +68,11 @@ pub(super) fn separates(sentence: &str, gap: &str) -> bool {
     gap.contains('\n')
         || sentence.ends_with(FULL_WIDTH_STOPS)
         || !gap.is_empty() && sentence.ends_with(STOPS) && !is_number(sentence)
+}
+
+/// How much a gap divides: 0 within a line, 1 between lines, 2 between paragraphs, and 3 at the start or the end.
+pub(super) fn strength(gap: Option<&str>) -> usize {
+    gap.map_or(3, |gap| gap.matches('\n').take(2).count())
 }
 
 pub(super) fn encode_items(list: &Value) -> Option<Vec<String>> {

@@ -1,9 +1,10 @@
 //! Merges a value that a system changed with the value that changed in Fasti, from the delivered one.
 
 use fasti_base::error::Object;
+use fasti_base::level::Level;
 use fasti_events::event::Leaf;
 use fasti_events::event::LeafExt as _;
-use fasti_events::merge::{Shape, merge};
+use fasti_events::merge::{PARTS_LEVEL, Shape, merge_at};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -13,8 +14,12 @@ use crate::{amendments, carry, paths};
 
 /// The data that a write-back needs from the log to compare a value, and to merge it by its parts.
 pub trait History {
+    /// The network's active feature level.
+    fn level(&self) -> Level;
     /// False below feature level 4, where values are replaced whole.
-    fn merges_parts(&self) -> bool;
+    fn merges_parts(&self) -> bool {
+        self.level() >= PARTS_LEVEL
+    }
     /// The adopted version, if the write-back takes effect at once. A merge must not put a pending passage in force.
     fn protected(&self) -> Option<&Object>;
     /// The stored form of a value from a payload, for the field with this path within an amendment.
@@ -78,7 +83,9 @@ impl NewAmendment<'_> {
         }
         let base = history.find(name, &|value| held.knows(salt, name, Some(value)));
         let is_unseen = !held.has_seen(&target, Some(&preceding));
-        match base.and_then(|base| carry::variants(shape, &base, &preceding, &sent)) {
+        match base
+            .and_then(|base| carry::variants(history.level(), shape, &base, &preceding, &sent))
+        {
             Some([result, other]) => Some((Leaf::of(&result)?, is_unseen && result != other)),
             None => Some((own.clone(), is_unseen && sent != preceding)),
         }
@@ -112,7 +119,7 @@ impl Sides<'_> {
         let current = current.or(paths::split(&target).0.is_none().then_some(&Value::Null))?;
         let own = history.stored_form(name, own)?;
         let sides = if is_newer { [&own, current] } else { [current, &own] };
-        let variants = merge(shape, &base, &sides)?;
+        let variants = merge_at(history.level(), shape, &base, &sides)?;
         Some([Leaf::of(&variants[0])?, Leaf::of(&variants[1])?])
     }
 }

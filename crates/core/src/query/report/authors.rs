@@ -117,7 +117,7 @@ fn with_coauthors(
         .iter()
         .filter(|field| has_level_4 && field.last.is_none_or(|at| rules.is_level_4(at)));
     let is_authored = |at| rules.authorship(at).cause == Cause::Authored && !reverts.contains(&at);
-    let mut origins = parts::origins(graph, edits, traced, &is_authored);
+    let mut origins = parts::origins(graph, rules, edits, traced, &is_authored);
     let mut by_edit: BTreeMap<Index, Vec<String>> = BTreeMap::new();
     for Field { path, last, .. } in fields {
         let mut writers = origins.remove(path.as_str()).unwrap_or_default();

@@ -203,7 +203,8 @@ impl Withdrawal<'_, '_> {
         }
         // The edit ends the field's open conflicts, so it must either settle them or keep one of their values as its rival.
         let base = if self.has_mark(Mark::Outdated(path.clone())) { &known } else { before };
-        let rebase = |value: &Value| carry::variants(shape, base, after, value);
+        let rebase =
+            |value: &Value| carry::variants(log.levels().active(), shape, base, after, value);
         let [value, other] =
             rebase(&own.to_json()).unwrap_or_else(|| [own.to_json(), after.clone()]);
         let earlier = writers

@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 
 use fasti_base::error::Object;
+use fasti_base::level::Level;
 use fasti_events::event::{Flat, Leaf};
 use fasti_policy::amendments::locate;
 use fasti_policy::fields::REVIEW;
@@ -39,8 +40,8 @@ impl<'a, 't> Earlier<'a, 't> {
 }
 
 impl History for Earlier<'_, '_> {
-    fn merges_parts(&self) -> bool {
-        self.tx.is_level_4()
+    fn level(&self) -> Level {
+        self.tx.log().levels().active()
     }
 
     fn protected(&self) -> Option<&Object> {

@@ -159,7 +159,7 @@ pub(super) fn resolve(
             && log.levels().active() >= ANNOTATIONS.level
             && record.is_some_and(awaits_approval)
         {
-            seen::merge_with_pending(fields, base, &mut named);
+            seen::merge_with_pending(log.levels().active(), fields, base, &mut named);
         }
         let names_end = saw_effective || named.contains_key(LAST_DAY);
         let mut edits = target.complete(named)?;

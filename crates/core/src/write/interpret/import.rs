@@ -170,9 +170,10 @@ fn resolve(
     if let Some((copy, _)) = import.before.as_ref().filter(|_| effective.is_some() && !is_private) {
         let record = PolicyRecord::now(log, calendars, uid);
         let known = base.as_ref().unwrap_or(target.fields());
-        let merges = log.levels().active() >= ANNOTATIONS.level && !record.applies_edits_at_once();
+        let level = Some(log.levels().active())
+            .filter(|level| *level >= ANNOTATIONS.level && !record.applies_edits_at_once());
         if record.protected().is_some() {
-            marks = seen::merge_copy(copy, current.event.object(), known, merges, &mut wanted);
+            marks = seen::merge_copy(copy, current.event.object(), known, level, &mut wanted);
         }
     }
     let combined = base.as_ref().and_then(|base| {

@@ -4,10 +4,11 @@
 //! reverts a pending change, and labels and notes never become content.
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::level::Level;
 use fasti_calendar::three_way::{self, Outcome};
 use fasti_events::event::LeafExt as _;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
-use fasti_events::merge::{Shape, merge};
+use fasti_events::merge::{Shape, merge_at};
 use fasti_events::overwrite;
 use fasti_events::policy_terms::Policy;
 use fasti_events::schedule::Schedule;
@@ -48,12 +49,18 @@ pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> 
 
 /// Merges each edited value with a pending change that its editor did not see. `base` is the version that the editor saw.
 /// Where nothing clashes, it gets the pending value, because the edit then replaces no change.
-pub(super) fn merge_with_pending(working_copy: &Flat, base: &mut Flat, edits: &mut FieldEdits) {
+pub(super) fn merge_with_pending(
+    level: Level,
+    working_copy: &Flat,
+    base: &mut Flat,
+    edits: &mut FieldEdits,
+) {
     let seen = base.clone();
     for (path, leaf) in edits.iter_mut() {
         let (Some(shape), Some(own)) = (Shape::of(path), leaf.as_ref()) else { continue };
         let [old, pending] = [&seen, working_copy].map(|fields| carry::value_at(fields, path));
-        let variants = (old != pending).then(|| merge(shape, &old, &[&own.to_json(), &pending]));
+        let variants =
+            (old != pending).then(|| merge_at(level, shape, &old, &[&own.to_json(), &pending]));
         let Some([merged, other]) = variants.as_ref().and_then(Option::as_deref) else { continue };
         *leaf =
             Leaf::of(merged).filter(|_| !merged.is_null() || path.starts_with(event::AMENDMENTS));
@@ -67,11 +74,12 @@ pub(super) fn merge_with_pending(working_copy: &Flat, base: &mut Flat, edits: &m
 
 /// Like [`merge_with_pending`], for the text in a synced calendar's `copy`. `known` has the working copy's fields as of that
 /// copy. A calendar gets no outcomes, so this returns the mark that lists a replaced change as a conflict.
+/// Without a `level`, the text replaces the pending one whole.
 pub(super) fn merge_copy(
     copy: &Object,
     working_copy: &Object,
     known: &Flat,
-    merges: bool,
+    level: Option<Level>,
     edits: &mut FieldEdits,
 ) -> FieldEdits {
     let is_text =
@@ -84,8 +92,8 @@ pub(super) fn merge_copy(
     }
     let mut base = Flat::from_iter((!shown.is_empty()).then(|| (path.clone(), Leaf::Text(shown))));
     let mut own = FieldEdits::from_iter(edits.remove_entry(&path));
-    if merges {
-        merge_with_pending(known, &mut base, &mut own);
+    if let Some(level) = level {
+        merge_with_pending(level, known, &mut base, &mut own);
     }
     let replaces = base.get(&path) != known.get(&path)
         && own.get(&path).is_some_and(|leaf| leaf.as_ref() != known.get(&path));

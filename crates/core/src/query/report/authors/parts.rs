@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use fasti_base::level::Level;
 use fasti_events::event::Leaf;
 use fasti_events::merge;
 use fasti_policy::amendments::path_in;
@@ -11,10 +12,13 @@ use fasti_replication::log::graph::{Graph, Index};
 
 use super::Field;
 use crate::state::calendars::documents::edit_of;
+use crate::state::calendars::documents::ranking::Rules;
 
 /// The writes that led to one field's reported value, ancestors first.
 struct History<'a> {
     field: &'a Field,
+    /// The level whose rules split its values into parts.
+    level: Level,
     /// The distinct parts of the value, in its order.
     parts: Vec<String>,
     positions: BTreeMap<String, usize>,
@@ -32,17 +36,25 @@ struct Write {
 /// The edits that introduced the parts of each field. Only those that `is_authored` accepts can introduce any.
 pub(super) fn origins<'a>(
     graph: &Graph,
+    rules: Rules<'_>,
     mut edits: Vec<Index>,
     fields: impl Iterator<Item = &'a Field>,
     is_authored: &dyn Fn(Index) -> bool,
 ) -> BTreeMap<&'a str, BTreeSet<Index>> {
-    let mut all =
-        BTreeMap::from_iter(fields.map(|field| (field.path.as_str(), History::new(field))));
-    if all.is_empty() {
+    let mut fields = fields.peekable();
+    if fields.peek().is_none() {
         return BTreeMap::new();
     }
     // The order of arrival differs between nodes.
     edits.sort_by_cached_key(|at| (graph.node(*at).counter, graph.node(*at).hash));
+    let mut levels = BTreeMap::new();
+    let mut all = BTreeMap::from_iter(fields.map(|field| {
+        let last = field.last.or(edits.last().copied());
+        // The value can be a merge with any edit that its last one did not know.
+        let is_side = |at: &Index| Some(*at) == last || !graph.is_ancestor(*at, last.as_slice());
+        let lowest = || rules.lowest_level(edits.iter().copied().filter(is_side));
+        (field.path.as_str(), History::new(field, *levels.entry(last).or_insert_with(lowest)))
+    }));
     for at in edits {
         for (path, leaf) in edit_of(graph, at).into_iter().flat_map(|edit| edit.fields) {
             // A mark removes a whole amendment.
@@ -59,15 +71,15 @@ pub(super) fn origins<'a>(
 }
 
 impl<'a> History<'a> {
-    fn new(field: &'a Field) -> Self {
+    fn new(field: &'a Field, level: Level) -> Self {
         let (mut parts, mut positions) = (Vec::new(), BTreeMap::new());
-        for part in merge::parts(&field.path, &field.value.to_json()) {
+        for part in merge::parts(level, &field.path, &field.value.to_json()) {
             positions.entry(part.into_owned()).or_insert_with_key(|part: &String| {
                 parts.push(part.clone());
                 parts.len() - 1
             });
         }
-        Self { field, parts, positions, writes: Vec::new() }
+        Self { field, level, parts, positions, writes: Vec::new() }
     }
 
     fn push(&mut self, graph: &Graph, at: Index, value: Option<Leaf>) {
@@ -79,7 +91,8 @@ impl<'a> History<'a> {
         let (mut has, mut hasher, mut next) =
             (vec![false; self.parts.len()], DefaultHasher::new(), 0);
         value.hash(&mut hasher);
-        for part in value.iter().flat_map(|value| merge::parts(&self.field.path, value)) {
+        for part in value.iter().flat_map(|value| merge::parts(self.level, &self.field.path, value))
+        {
             // Most parts keep their order, which spares a search.
             let in_order = self.parts.get(next).is_some_and(|own| *own == part).then_some(next);
             if let Some(position) = in_order.or_else(|| self.positions.get(&*part).copied()) {

@@ -1,10 +1,11 @@
-//! Finds the bases of a field's concurrent values in an event's history, and merges the values by the rules of level 4.
+//! Finds the bases of a field's concurrent values in an event's history, and merges the values, from level 4 on.
 
 use std::collections::BTreeSet;
 
+use fasti_base::level::Level;
 use fasti_events::event::Leaf;
 use fasti_events::event::LeafExt as _;
-use fasti_events::merge::{self, SIDES_MAX, Shape};
+use fasti_events::merge::{self, BLOCKS_LEVEL, PARTS_LEVEL, SIDES_MAX, Shape};
 use fasti_policy::amendments::{ORIGINAL, locate, path_in};
 use fasti_policy::{marks, text};
 use fasti_replication::log::graph::Index;
@@ -33,10 +34,27 @@ struct Group {
     variants: Vec<Value>,
 }
 
+/// How far the search for a base has descended.
+#[derive(Clone, Copy)]
+struct Search {
+    depth: usize,
+    /// The level of the outermost merge.
+    level: Level,
+}
+
+/// Why sides do not merge.
+enum Failure {
+    /// They clash whole, so users saw their own values.
+    Clash,
+    /// Their base is beyond [`DEPTH_MAX`]. Users may have seen a merge of them.
+    TooDeep,
+}
+
 impl Ancestry<'_> {
     /// What each of these sides becomes. They are newest first. `None` if they clash whole.
     pub(super) fn merge(&self, path: &str, sides: Vec<Side>) -> Option<Vec<Value>> {
-        self.merge_at(path, sides, 0)
+        let level = self.rules.lowest_level(sides.iter().map(|(at, _)| *at));
+        self.merge_at(path, sides, Search { depth: 0, level }).ok()
     }
 
     /// The merge of a field's live values with a concurrent removal, if that counts as an empty set and nothing clashes.
@@ -51,34 +69,42 @@ impl Ancestry<'_> {
     }
 
     /// Sides that share more history than the others merge first, so that neither revives what the other has undone.
-    fn merge_at(&self, path: &str, sides: Vec<Side>, depth: usize) -> Option<Vec<Value>> {
-        let (shape, order) = (Shape::of(path)?, Vec::from_iter(sides.iter().map(|(at, _)| *at)));
-        if order.len() > SIDES_MAX || !order.iter().all(|at| self.rules.is_level_4(*at)) {
-            return None;
+    fn merge_at(
+        &self,
+        path: &str,
+        sides: Vec<Side>,
+        search: Search,
+    ) -> Result<Vec<Value>, Failure> {
+        let shape = Shape::of(path).ok_or(Failure::Clash)?;
+        let order = Vec::from_iter(sides.iter().map(|(at, _)| *at));
+        let level = self.rules.lowest_level(order.iter().copied());
+        if order.len() > SIDES_MAX || level < PARTS_LEVEL {
+            return Err(Failure::Clash);
         }
         if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
-            return Some(sides.into_iter().map(|(_, value)| value).collect());
+            return Ok(sides.into_iter().map(|(_, value)| value).collect());
         }
         if !sides.iter().all(|(_, value)| shape.accepts(value)) {
-            return None;
+            return Err(Failure::Clash);
         }
+        let deeper = Search { depth: search.depth + 1, ..search };
         let group = |(at, value)| Group { writers: vec![at], variants: vec![value] };
         let mut groups = Vec::from_iter(sides.into_iter().map(group));
         while groups.len() > 1 {
             let closest = self.closest(path, &groups);
             let members = Vec::from_iter(closest.iter().map(|index| &groups[*index]));
-            let bases = self.values(path, &|at| self.is_common(at, &members), depth + 1)?;
+            let bases = self.values(path, &|at| self.is_common(at, &members), deeper)?;
             // A side that kept one value of a conflict made a decision, so it must differ from the base.
             let is_kept =
                 |value: &Value| members.iter().any(|group| group.variants.contains(value));
-            let base = bases.iter().find(|base| bases.len() == 1 || !is_kept(base))?;
-            let joined = Group::join(shape, base, &members)?;
+            let base = bases.iter().find(|base| bases.len() == 1 || !is_kept(base));
+            let joined = base.and_then(|base| Group::join(level, shape, base, &members));
             closest[1..].iter().rev().for_each(|index| drop(groups.remove(*index)));
-            groups[closest[0]] = joined;
+            groups[closest[0]] = joined.ok_or(Failure::Clash)?;
         }
-        let Group { writers, variants } = groups.pop()?;
+        let Group { writers, variants } = groups.pop().ok_or(Failure::Clash)?;
         let variant = |at| Some(variants[writers.iter().position(|other| other == at)?].clone());
-        order.iter().map(variant).collect()
+        order.iter().map(variant).collect::<Option<_>>().ok_or(Failure::Clash)
     }
 
     /// The positions of the groups that have the latest common write, ascending.
@@ -112,17 +138,17 @@ impl Ancestry<'_> {
     }
 
     /// The distinct values that some edits merge to, newest first. An amendment without the field has those of the
-    /// preceding period, and an absent field is null. `None` if they are unknown.
+    /// preceding period, and an absent field is null.
     fn values(
         &self,
         path: &str,
         within: &dyn Fn(Index) -> bool,
-        depth: usize,
-    ) -> Option<Vec<Value>> {
-        let own = self.own_values(path, within, depth)?;
+        search: Search,
+    ) -> Result<Vec<Value>, Failure> {
+        let own = self.own_values(path, within, search)?;
         let inherits = |(day, _): &(_, &str)| own.is_empty() && *day != ORIGINAL;
         let Some((day, name)) = locate(path).filter(inherits) else {
-            return Some(if own.is_empty() { vec![Value::Null] } else { own });
+            return Ok(if own.is_empty() { vec![Value::Null] } else { own });
         };
         let edits = self.entries.iter().filter(|at| within(**at)).filter_map(|at| (self.read)(*at));
         let mut earlier = BTreeSet::new();
@@ -135,12 +161,12 @@ impl Ancestry<'_> {
         // The latest period is last, and the original text follows its copy.
         earlier.sort_by_key(|path| (locate(path).map(|(from, _)| from), path != text::COPY_PATH));
         for other in earlier.iter().rev() {
-            let values = self.own_values(other, within, depth)?;
+            let values = self.own_values(other, within, search)?;
             if !values.is_empty() {
-                return Some(values);
+                return Ok(values);
             }
         }
-        Some(vec![Value::Null])
+        Ok(vec![Value::Null])
     }
 
     /// Empty for an absent field, and for one of a removed amendment.
@@ -148,35 +174,42 @@ impl Ancestry<'_> {
         &self,
         path: &str,
         within: &dyn Fn(Index) -> bool,
-        depth: usize,
-    ) -> Option<Vec<Value>> {
+        search: Search,
+    ) -> Result<Vec<Value>, Failure> {
         if let Some((day, _)) = locate(path).filter(|(day, _)| *day != ORIGINAL) {
             let edited = self.writes(&path_in(day, marks::EDITED), within);
             if edited.iter().all(|(_, leaf)| leaf.is_none()) {
-                return Some(Vec::new());
+                return Ok(Vec::new());
             }
         }
         let writes = self.writes(path, within);
         if writes.iter().all(|(_, leaf)| leaf.is_none()) {
-            return Some(Vec::new());
+            return Ok(Vec::new());
         }
         let sides = Vec::from_iter(writes.into_iter().map(side));
         if sides.windows(2).all(|pair| pair[0].1 == pair[1].1) {
-            return Some(sides.into_iter().take(1).map(|(_, value)| value).collect());
+            return Ok(sides.into_iter().take(1).map(|(_, value)| value).collect());
         }
         // Below level 4, the value that users saw may be the result of other rules.
-        if depth > DEPTH_MAX || !sides.iter().all(|(at, _)| self.rules.is_level_4(*at)) {
-            return None;
+        if !sides.iter().all(|(at, _)| self.rules.is_level_4(*at)) {
+            return Err(Failure::Clash);
         }
-        let variants = self.merge_at(path, sides.clone(), depth);
+        if search.depth > DEPTH_MAX {
+            return Err(Failure::TooDeep);
+        }
+        let variants = match self.merge_at(path, sides.clone(), search) {
+            Ok(variants) => variants,
+            // With one side as the base, an edit that restores its wording would look like no edit.
+            Err(Failure::TooDeep) if search.level >= BLOCKS_LEVEL => return Err(Failure::TooDeep),
+            Err(_) => sides.into_iter().map(|(_, value)| value).collect(),
+        };
         let mut distinct = Vec::new();
-        for value in variants.unwrap_or_else(|| sides.into_iter().map(|(_, value)| value).collect())
-        {
+        for value in variants {
             if !distinct.contains(&value) {
                 distinct.push(value);
             }
         }
-        Some(distinct)
+        Ok(distinct)
     }
 
     fn latest_writes(&self, path: &str, within: &dyn Fn(Index) -> bool) -> Vec<Side> {
@@ -202,9 +235,9 @@ impl Ancestry<'_> {
 
 impl Group {
     /// Each side merges with the newest side of each other group.
-    fn join(shape: Shape, base: &Value, groups: &[&Self]) -> Option<Self> {
+    fn join(level: Level, shape: Shape, base: &Value, groups: &[&Self]) -> Option<Self> {
         let newest = Vec::from_iter(groups.iter().map(|group| &group.variants[0]));
-        let common = merge::merge(shape, base, &newest)?;
+        let common = merge::merge_at(level, shape, base, &newest)?;
         let mut joined = Self { writers: Vec::new(), variants: Vec::new() };
         for (position, group) in groups.iter().enumerate() {
             for (writer, own) in group.writers.iter().zip(&group.variants) {
@@ -213,7 +246,7 @@ impl Group {
                 joined.writers.push(*writer);
                 joined.variants.push(match own == newest[position] {
                     true => common[position].clone(),
-                    false => merge::merge(shape, base, &sides)?.swap_remove(position),
+                    false => merge::merge_at(level, shape, base, &sides)?.swap_remove(position),
                 });
             }
         }

@@ -75,6 +75,16 @@ impl Rules<'_> {
         self.has_level(at, ANNOTATIONS.level)
     }
 
+    /// The lowest level at which one of these entries was written, which selects the rules for merging them.
+    pub(crate) fn lowest_level(self, entries: impl IntoIterator<Item = Index>) -> Level {
+        let level = |at: Index| {
+            let known =
+                self.activations.iter().filter(|(by, _)| self.graph.is_ancestor(**by, &[at]));
+            known.map(|(_, level)| *level).max().unwrap_or(Level::BASE)
+        };
+        entries.into_iter().map(level).min().unwrap_or(Level::BASE)
+    }
+
     pub(crate) fn authorship(self, at: Index) -> Authorship {
         let (hash, arrival) = {
             let node = self.graph.node(at);

@@ -1,4 +1,4 @@
-//! The merge rules of feature levels 2 and 4, which apply on top of the field-by-field merge.
+//! The merge rules of feature levels 2 and above, which apply on top of the field-by-field merge.
 //!
 //! They read only the live values and the accepted edits, and store nothing. The result is
 //! therefore the same in any order of arrival, and for past states.
@@ -22,7 +22,7 @@ use super::ranking::Rules;
 
 /// The limit on the texts that are merged in one event below level 4.
 const TEXTS_MAX: usize = 8;
-/// The limit on the values that are merged in one event at level 4.
+/// The limit on the values that are merged in one event from level 4.
 const VALUES_MAX: usize = 256;
 /// The limit on the participants without an address that are examined in one event.
 const GUESTS_MAX: usize = 64;

@@ -2,8 +2,9 @@
 //! leave a concurrently moved meeting without its day.
 
 use fasti_base::error::Object;
+use fasti_base::level::Level;
 use fasti_events::event::{self, FieldEdits, Flat};
-use fasti_events::merge::Shape;
+use fasti_events::merge::{PARTS_LEVEL, Shape};
 use fasti_events::parsed::Event;
 use fasti_policy::amendments::{self, ORIGINAL, locate, path_in};
 use fasti_policy::fields::{DOCUMENTS, MEETING, MOVES, SUSPENDED};
@@ -53,8 +54,8 @@ pub(crate) struct Outdated {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// It undoes a concurrent change. The shape is present if the merge of level 4 applies.
-    Concurrent(Option<Shape>),
+    /// It undoes a concurrent change. From level 4, it has the rules by which the values merge.
+    Concurrent(Option<(Level, Shape)>),
     /// It changes a passage of a change that was rejected or removed.
     Withdrawn,
     /// It had one of those conflicts when the policy's history was erased.
@@ -123,11 +124,11 @@ impl Outdated {
         let Self { name, base, preceding, value, .. } = self;
         match self.kind {
             // A stay for all offices is no set.
-            Kind::Concurrent(Some(shape))
+            Kind::Concurrent(Some((level, shape)))
                 if !self.is_stay()
                     || [base, preceding, value].iter().all(|stay| **stay != true) =>
             {
-                carry::variants(shape, base, preceding, value)
+                carry::variants(level, shape, base, preceding, value)
             }
             Kind::Concurrent(_) => {
                 carry::apply(name, base, preceding, value).map(|value| [value.clone(), value])
@@ -262,8 +263,8 @@ fn search(scope: Scope<'_>, uid: &str, max_per_field: usize) -> Vec<Outdated> {
                 .iter()
                 .rfind(|(at, from)| *from < day && log.is_concurrent(*at, &[writer]))?;
             let known = scope.fields(uid, |at| scope.precedes(at, writer))?;
-            let is_level_4 = unseen.iter().chain([&writer]).all(|at| rules.is_level_4(*at));
-            let shape = shapes.get(name).copied().filter(|_| is_level_4);
+            let level = rules.lowest_level(unseen.iter().copied().chain([writer]));
+            let shape = shapes.get(name).copied().filter(|_| level >= PARTS_LEVEL);
             if shape.is_none() && !FIELDS.contains(&name) {
                 return None;
             }
@@ -272,7 +273,7 @@ fn search(scope: Scope<'_>, uid: &str, max_per_field: usize) -> Vec<Outdated> {
             let found = Outdated {
                 day,
                 name: name.to_owned(),
-                kind: Kind::Concurrent(shape),
+                kind: Kind::Concurrent(shape.map(|shape| (level, shape))),
                 path,
                 value,
                 writer,

@@ -3,13 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::hunks::{Hunk, Hunks, Placed};
-use super::tokens::{Tokens, separates};
-
-/// How much a gap divides: 0 within a line, 1 between lines, 2 between paragraphs, and 3 at the start or the end.
-pub(super) fn strength(gap: Option<&str>) -> usize {
-    gap.map_or(3, |gap| gap.matches('\n').take(2).count())
-}
+use crate::merge::hunks::{Hunk, Hunks, Placed};
+use crate::merge::tokens::{Tokens, separates, strength};
 
 /// The whitespace of one variant.
 pub(super) struct Spacing<'h, 'a> {

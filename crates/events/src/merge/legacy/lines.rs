@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::document::Author;
-use super::overrides;
+use crate::document::Author;
+use crate::overrides;
 
 /// The limit on concurrent versions that are merged.
 pub const SIDES_MAX: usize = 8;
@@ -23,7 +23,7 @@ pub type Version<'a> = (Author, &'a str);
 pub fn is_mergeable(path: &str) -> bool {
     overrides::field_of(path).unwrap_or(path) == "description"
         || path.starts_with("fasti:policy/payload/")
-        || path.starts_with(super::event::AMENDMENTS)
+        || path.starts_with(crate::event::AMENDMENTS)
 }
 
 /// Applies each side's changes to the base. `None` if they overlap or exceed a limit.

@@ -1,0 +1,30 @@
+//! The text merges of feature levels 2 to 4. Entries of those levels keep their results, so these rules never change.
+
+pub mod lines;
+mod spacing;
+
+use self::spacing::Spacing;
+use super::hunks::Hunks;
+use super::sequence;
+use super::tokens::Tokens;
+
+/// The merge of level 4, which treats a text as a flat list of sentences. `None` if the sides clash whole.
+pub(super) fn merge_sentences(base: &str, sides: &[&str]) -> Option<Vec<String>> {
+    // Two texts that replace a blank one are alternatives, like two new texts.
+    let base = Some(Tokens::of_text(base)).filter(|base| !base.items.is_empty())?;
+    let hunks = Hunks::new(base, sides.iter().copied().map(Tokens::of_text).collect())?;
+    let mut variants: Vec<Tokens<'_>> = Vec::new();
+    for merged in sequence::merge(&hunks)? {
+        let spacing = Spacing::new(&hunks, &merged.accepted, &merged.applied);
+        let variant = spacing.join(&merged.placed, &merged.duplicates);
+        // Whitespace alone is no conflict.
+        let same = variants.iter().find(|earlier| earlier.items == variant.items);
+        variants.push(same.cloned().unwrap_or(variant));
+    }
+    Some(variants.iter().map(to_text).collect())
+}
+
+fn to_text(tokens: &Tokens<'_>) -> String {
+    let items = tokens.items.iter().chain([&""]);
+    tokens.gaps.iter().zip(items).flat_map(|(gap, item)| [*gap, *item]).collect()
+}

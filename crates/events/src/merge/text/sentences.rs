@@ -1,0 +1,179 @@
+//! Splits a block into sentences. At a doubtful boundary the sentence continues, which costs a conflict at worst.
+//!
+//! Characters are classified by fixed ranges, because Unicode's tables change between releases.
+
+use std::iter;
+use std::ops::Range;
+
+use super::marks::Mark;
+use super::units::Span;
+use super::whitespace::is_space;
+
+pub(super) const STOPS: [char; 3] = ['.', '?', '!'];
+pub(super) const FULL_WIDTH_STOPS: [char; 3] = ['。', '？', '！'];
+
+/// Abbreviations that their spelling does not reveal, sorted.
+pub(super) const ABBREVIATIONS: &[&str] = &[
+    "abs", "adm", "anl", "approx", "apr", "art", "assoc", "asst", "aug", "ave", "ca", "capt", "co",
+    "col", "corp", "dec", "dept", "dez", "dipl", "dir", "div", "esp", "etc", "evtl", "excl",
+    "exec", "feb", "fed", "fig", "fri", "gem", "gen", "gov", "hon", "inc", "incl", "ing", "inkl",
+    "insb", "jan", "jul", "jun", "mar", "max", "min", "mind", "mio", "mme", "mon", "no", "nov",
+    "oct", "okt", "prof", "pub", "reg", "rep", "rev", "sat", "sec", "sen", "sep", "sept", "sog",
+    "sra", "stat", "sun", "supp", "thu", "thurs", "tue", "tues", "univ", "usw", "viz", "vol",
+    "wed",
+];
+/// After these words, a letter is a name and not an initial: "See Appendix B."
+pub(super) const BEFORE_LETTER: &[&str] = &[
+    "annex",
+    "appendix",
+    "clause",
+    "exhibit",
+    "item",
+    "line",
+    "office",
+    "option",
+    "paragraph",
+    "part",
+    "plan",
+    "rule",
+    "schedule",
+    "section",
+    "sentence",
+];
+/// German writes an ordinal with a period, and the noun after it with a capital: "am 3. Werktag".
+pub(super) const BEFORE_ORDINAL: &[&str] = &[
+    "ab", "am", "beim", "bis", "das", "dem", "den", "der", "des", "die", "im", "jede", "jedem",
+    "jeden", "oder", "und", "vom", "zum", "zur",
+];
+pub(super) const AFTER_ORDINAL: &[&str] = &[
+    "Januar",
+    "Februar",
+    "März",
+    "April",
+    "Mai",
+    "Juni",
+    "Juli",
+    "August",
+    "September",
+    "Oktober",
+    "November",
+    "Dezember",
+];
+
+/// A block's sentences. One that `is_known` from the base also starts after a doubtful end.
+pub(super) fn split<'a>(text: &'a str, is_known: &dyn Fn(&str) -> bool) -> Vec<Span<'a>> {
+    let mut sentences: Vec<Span<'a>> = Vec::new();
+    let (mut start, mut previous) = (0, 0..0);
+    for fragment in fragments(text) {
+        let (before, next) = (&text[previous.clone()], &text[fragment.clone()]);
+        let is_boundary = before.ends_with(FULL_WIDTH_STOPS)
+            || can_start(next) && (surely_ends(before, next) || is_known(next));
+        if let Some(last) = sentences.last_mut().filter(|_| !is_boundary) {
+            last.text = &text[start..fragment.end];
+        } else {
+            start = fragment.start;
+            let gap = &text[previous.end..start];
+            sentences.push(Span { gap, mark: Mark::default(), text: next });
+        }
+        previous = fragment;
+    }
+    sentences
+}
+
+/// The byte ranges between all possible ends of sentences. There is at least one.
+pub(super) fn fragments(text: &str) -> impl Iterator<Item = Range<usize>> {
+    let mut next = Some(0);
+    iter::from_fn(move || {
+        let start = next?;
+        let gap = first_gap(&text[start..]);
+        next = gap.as_ref().map(|gap| start + gap.end);
+        Some(start..gap.map_or(text.len(), |gap| start + gap.start))
+    })
+}
+
+/// Whether a text starts with a capital, or with a letter of a script that has none.
+pub(super) fn can_start(text: &str) -> bool {
+    text.trim_start_matches(['"', '\'', '*', '_', '“', '„', '«', '¿', '¡']).starts_with(|first| {
+        matches!(first, 'A'..='Z' | '\u{c0}'..='\u{de}' | '\u{386}'..='\u{3ab}' | '\u{400}'..='\u{42f}' | '\u{5d0}'..='\u{1dff}' | '\u{3040}'..='\u{d7a3}')
+    })
+}
+
+/// Whether a text ends with a stop, apart from closing punctuation.
+pub(super) fn has_stop(text: &str) -> bool {
+    let text = text.trim_end_matches(['"', '\'', ')', '*', '_', '”', '»']);
+    text.ends_with(STOPS) || text.ends_with(FULL_WIDTH_STOPS)
+}
+
+/// Whether a text ends with a stop that belongs to no abbreviation or ordinal.
+pub(super) fn surely_ends(text: &str, following: &str) -> bool {
+    let mut words = text.rsplit(is_space).filter(|word| !word.is_empty());
+    let Some(stem) = words.next().and_then(|word| word.strip_suffix('.')) else {
+        return has_stop(text);
+    };
+    let stem = stem.trim_start_matches(['(', '"', '\'', '*', '_', '“', '„', '«', '[']);
+    let before = words.next().unwrap_or_default();
+    match stem.as_bytes() {
+        [b'0'..=b'9'] | [b'0'..=b'9', b'0'..=b'9'] => {
+            !is_listed(BEFORE_ORDINAL, before)
+                && !AFTER_ORDINAL.iter().any(|month| following.starts_with(month))
+        }
+        [_] if is_listed(BEFORE_LETTER, before) => true,
+        _ => !is_abbreviation(stem),
+    }
+}
+
+/// The whitespace after the first possible end of a sentence.
+fn first_gap(text: &str) -> Option<Range<usize>> {
+    for (index, byte) in text.bytes().enumerate() {
+        // Testing bytes spares decoding each character.
+        if matches!(byte, b' ' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z') {
+            continue;
+        }
+        let Some((before, after)) = text.split_at_checked(index + 1) else { continue };
+        let is_full_width = before.ends_with(FULL_WIDTH_STOPS);
+        if !is_full_width && !before.ends_with(STOPS) && !ends_quotation(before) {
+            continue;
+        }
+        let rest = after.trim_start_matches(is_space);
+        let may_end = match is_full_width {
+            true => !rest.starts_with(['」', '』', '）']) && !rest.starts_with(FULL_WIDTH_STOPS),
+            false => rest.len() < after.len(),
+        };
+        if may_end && !rest.is_empty() {
+            return Some(before.len()..text.len() - rest.len());
+        }
+    }
+    None
+}
+
+fn ends_quotation(text: &str) -> bool {
+    let quoted = text.strip_suffix(['"', '”']).map(str::as_bytes);
+    matches!(quoted, Some([.., b'a'..=b'z', b'a'..=b'z', b'.']))
+}
+
+/// Whether a word without its last period may be an abbreviation or an ellipsis.
+fn is_abbreviation(stem: &str) -> bool {
+    stem.ends_with('.') || is_initials(stem) || lacks_vowels(stem) || is_listed(ABBREVIATIONS, stem)
+}
+
+/// As in "J.", "U.S." and "Ph.D.".
+fn is_initials(stem: &str) -> bool {
+    let is_letter = |letter| matches!(letter, 'A'..='Z' | 'a'..='z' | '\u{c0}'..='\u{52f}');
+    let mut parts = stem.rsplit('.');
+    parts.next().and_then(|last| last.strip_prefix(is_letter)) == Some("")
+        && parts.all(|part| {
+            matches!(part.len(), 1 | 2) && part.bytes().all(|byte| byte.is_ascii_alphabetic())
+        })
+}
+
+/// As in "Mr." and "bzw.", but not the acronym "HR".
+fn lacks_vowels(stem: &str) -> bool {
+    let is_consonant = |byte: &u8| byte.is_ascii_lowercase() && !b"aeiouy".contains(byte);
+    let [first, rest @ ..] = stem.as_bytes() else { return false };
+    is_consonant(&first.to_ascii_lowercase()) && rest.iter().all(is_consonant)
+}
+
+fn is_listed(sorted: &[&str], word: &str) -> bool {
+    let folded = || word.bytes().map(|byte| byte.to_ascii_lowercase());
+    sorted.binary_search_by(|listed| listed.bytes().cmp(folded())).is_ok()
+}

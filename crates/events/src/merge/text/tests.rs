@@ -1,0 +1,138 @@
+//! The specification's vectors, named cases and limits. The core's `text_merges` tests generate whole documents.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::sentences::{ABBREVIATIONS, AFTER_ORDINAL, BEFORE_LETTER, BEFORE_ORDINAL};
+use crate::merge::{BLOCKS_LEVEL, Shape, merge_at};
+
+const SPECIFICATION: &str = include_str!("../../../../../docs/reference/text-merge.md");
+
+#[derive(Deserialize)]
+struct Case {
+    name: String,
+    base: String,
+    newer: String,
+    older: String,
+    /// The result, or the values of the conflict.
+    values: Vec<String>,
+    /// The result with the sides swapped, if that changes the order of two insertions.
+    swapped: Option<String>,
+}
+
+/// The values that users see, newest side first.
+fn values(base: &str, sides: &[impl AsRef<str>]) -> Vec<String> {
+    let sides = Vec::from_iter(sides.iter().map(|side| json!(side.as_ref())));
+    let merged = merge_at(BLOCKS_LEVEL, Shape::Text, &json!(base), &Vec::from_iter(&sides));
+    let mut values = merged.unwrap_or(sides);
+    values.dedup();
+    serde_json::from_value(Value::Array(values)).unwrap()
+}
+
+#[test]
+fn each_case_holds_in_both_orders() {
+    let cases = include_str!("../../../../../tests/cases/text-merges.json");
+    for mut case in serde_json::from_str::<Vec<Case>>(cases).unwrap() {
+        assert_eq!(values(&case.base, &[&case.newer, &case.older]), case.values, "{}", case.name);
+        case.values.reverse();
+        let swapped = case.swapped.map_or(case.values, |text| vec![text]);
+        assert_eq!(values(&case.base, &[case.older, case.newer]), swapped, "{}", case.name);
+    }
+}
+
+#[test]
+fn the_specifications_vectors_hold() {
+    let vectors = SPECIFICATION.split_once("```texts\n").unwrap().1.split_once("```").unwrap().0;
+    let parse = |texts: &str| serde_json::from_str::<Vec<String>>(&format!("[{texts}]")).unwrap();
+    for line in vectors.lines() {
+        let (inputs, variants) = line.split_once(" => ").unwrap();
+        let inputs = parse(inputs);
+        let expected = if variants == "sides" { inputs[1..].to_vec() } else { parse(variants) };
+        assert_eq!(values(&inputs[0], &inputs[1..]), expected, "{line}");
+    }
+}
+
+#[test]
+fn the_word_lists_are_as_specified() {
+    for list in [ABBREVIATIONS, BEFORE_LETTER, BEFORE_ORDINAL, AFTER_ORDINAL] {
+        assert!(SPECIFICATION.contains(&format!("| {} |", list.join(" "))), "{list:?}");
+        assert!(list == AFTER_ORDINAL || list.is_sorted(), "{list:?}");
+    }
+}
+
+#[test]
+fn no_abbreviation_or_wrap_lets_two_edits_of_a_sentence_mix() {
+    let phrases = [
+        "by Mar. 31",
+        "on Sept. 5",
+        "100 U.S. dollars",
+        "the U.S. Treasury",
+        "under 5 U.S.C. § 552",
+        "form No. 4",
+        "tools, e.g. Slack",
+        "to Dr. Lee",
+        "to J. Smith",
+        "bis 15. März",
+        "am 3. Werktag",
+        "z. B. Hotels",
+        "approx. $40",
+        "in para. 7",
+        "ten (10) days",
+        "meals; Travel",
+    ];
+    for phrase in phrases {
+        let sentence = format!("Staff at every office must send {phrase} each day.");
+        let spaces = sentence.match_indices(' ').map(|(at, _)| at);
+        let wrapped = spaces.map(|at| format!("{}\n{}", &sentence[..at], &sentence[at + 1..]));
+        for base in wrapped.chain([sentence.clone()]) {
+            let sides = [base.replace("Staff", "Interns"), base.replace("day.", "week.")];
+            assert_eq!(values(&base, &sides), sides);
+        }
+    }
+}
+
+#[test]
+fn a_text_with_too_many_sentences_clashes_whole() {
+    for (count, expected) in [(8192, 1), (8193, 2)] {
+        let base = String::from_iter((0..count).map(|n| format!("- Item {n}\n")));
+        let sides = [" 10\n", " 20\n"].map(|end| base.replace(end, &format!(" no{end}")));
+        assert_eq!(values(&base, &sides).len(), expected);
+    }
+}
+
+#[test]
+fn too_many_changes_to_search_for_moves_clash_whole() {
+    for (count, expected) in [(256, 1), (257, 2)] {
+        let base = String::from_iter((0..count).map(|n| format!("# Unit {n}\nPay {n} euros.\n")));
+        let sides = [base.replace("euros", "pounds"), format!("{base}Ask HR.\n")];
+        assert_eq!(values(&base, &sides).len(), expected);
+    }
+}
+
+/// Peers choose the texts, so no input may panic.
+#[test]
+fn arbitrary_texts_merge_without_inventing_characters() {
+    const PIECES: &[&str] = &[
+        "\n", "\n", "\n\n", "\r\n", "\r", " ", " ", "\t", ". ", ". ", ":", "#", "- ", "|", "1. ",
+        "(a) ", "§", "§ 2 ", "。", "」", "上", "é", "Pay", "Ask", "now.”", "U.S.", "•", "\u{a0}",
+    ];
+    let mut seed = 1_u64;
+    let mut below = |bound: usize| {
+        seed = seed * 48_271 % 2_147_483_647;
+        seed as usize % bound
+    };
+    for run in 0..10_000 {
+        let base = Vec::from_iter((0..below(30)).map(|_| PIECES[below(PIECES.len())]));
+        let sides = Vec::from_iter((0..2 + run % 4).map(|_| {
+            let (mut side, start) = (base.clone(), below(base.len() + 1));
+            let removed = start..base.len().min(start + below(4));
+            side.splice(removed, (0..below(4)).map(|_| PIECES[below(PIECES.len())]));
+            side.concat()
+        }));
+        let (base, written) = (base.concat(), sides.concat());
+        for value in values(&base, &sides) {
+            let is_written = |letter: char| letter.is_whitespace() || written.contains(letter);
+            assert!(value.chars().all(is_written), "{base:?} with {sides:?} gave {value:?}");
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The blocks or sentences that a merge compares.
+
+use std::borrow::Cow;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::marks::{Mark, Symbol};
+use super::similarity::is_word_character;
+use super::whitespace::{Gap, collapse};
+use super::{blocks, sentences};
+
+/// The kind of unit. A text merges by block, and a block that several sides edit merges by sentence.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scale {
+    Blocks,
+    Sentences,
+}
+
+/// Three consecutive slices of a text.
+#[derive(Clone, Copy)]
+pub(super) struct Span<'a> {
+    pub(super) gap: &'a str,
+    pub(super) mark: Mark<'a>,
+    pub(super) text: &'a str,
+}
+
+/// A block or a sentence.
+#[derive(Clone)]
+pub(super) struct Unit<'a> {
+    /// The whitespace before its mark.
+    pub(super) gap: Gap<'a>,
+    pub(super) mark: Mark<'a>,
+    pub(super) text: Cow<'a, str>,
+    pub(super) wording: Wording,
+    pub(super) id: Id,
+}
+
+/// Equal for texts that differ only in the kind and amount of whitespace between words.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Wording(usize);
+
+/// Identifies a unit across versions.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Id {
+    /// It keeps or edits the base's unit with this index.
+    Base(usize),
+    New(Wording),
+}
+
+/// A unit's parent is the nearest preceding unit of a lower depth.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Depth {
+    indent: usize,
+    pub(super) rank: Rank,
+}
+
+/// The order of units with equal indentation, outermost first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Rank {
+    Heading(usize),
+    /// Ends with a colon.
+    LeadIn,
+    /// A heading in plain text.
+    Title,
+    Prose,
+    Numbered,
+    Lettered,
+    Bullet,
+}
+
+/// Numbers the wordings of one merge, so that comparing two units takes constant time.
+#[derive(Default)]
+pub(super) struct Dictionary(RefCell<BTreeMap<String, Wording>>);
+
+impl Unit<'_> {
+    /// Whether two units differ at most in their gaps and wrapping.
+    pub(super) fn reads_like(&self, other: &Self) -> bool {
+        self.wording == other.wording && self.mark == other.mark
+    }
+
+    pub(super) fn is_new(&self) -> bool {
+        matches!(self.id, Id::New(_))
+    }
+
+    /// False for a rule or a table's delimiter row, for example.
+    pub(super) fn has_words(&self) -> bool {
+        self.text.contains(is_word_character)
+    }
+
+    pub(super) fn depth(&self) -> Depth {
+        let is_number = |label: &str| label.starts_with(|first| matches!(first, '§' | '0'..='9'));
+        let stands_alone = self.gap.has_blank_line() && self.text.ends_with(is_word_character);
+        let rank = match (self.mark.symbol, self.mark.label) {
+            (Some(Symbol::Heading(level)), _) => {
+                return Depth { indent: 0, rank: Rank::Heading(level) };
+            }
+            (Some(_), _) => Rank::Bullet,
+            (_, Some(label)) if !is_number(label) => Rank::Lettered,
+            (_, Some(_)) if stands_alone => Rank::Title,
+            (_, Some(_)) => Rank::Numbered,
+            _ if sentences::has_stop(&self.text) => Rank::Prose,
+            _ if self.text.ends_with(':') => Rank::LeadIn,
+            _ => Rank::Title,
+        };
+        Depth { indent: self.mark.indent, rank }
+    }
+}
+
+impl Dictionary {
+    pub(super) fn wording(&self, text: &str) -> Wording {
+        let (text, mut all) = (collapse(text), self.0.borrow_mut());
+        let next = Wording(all.len());
+        all.get(&*text).copied().unwrap_or_else(|| *all.entry(text.into_owned()).or_insert(next))
+    }
+
+    /// The units of the base and of each side. A unit of the base stays separate from new text before it.
+    pub(super) fn split<'a>(
+        &self,
+        scale: Scale,
+        base: &'a str,
+        sides: &[&'a str],
+    ) -> (Vec<Unit<'a>>, Vec<Vec<Unit<'a>>>) {
+        let known = self.units(scale, base, &|_| false).into_iter().filter(Unit::has_words);
+        let known = BTreeSet::from_iter(known.map(|unit| unit.wording));
+        let split = |text| self.units(scale, text, &|text| known.contains(&self.wording(text)));
+        (split(base), sides.iter().copied().map(split).collect())
+    }
+
+    pub(super) fn units<'a>(
+        &self,
+        scale: Scale,
+        text: &'a str,
+        is_known: &dyn Fn(&str) -> bool,
+    ) -> Vec<Unit<'a>> {
+        let spans = match scale {
+            Scale::Blocks => blocks::split(text, is_known),
+            Scale::Sentences => sentences::split(text, is_known),
+        };
+        let unit = |Span { gap, mark, text }| {
+            let wording = self.wording(text);
+            Unit { gap: Gap::new(gap), mark, text: text.into(), wording, id: Id::New(wording) }
+        };
+        spans.into_iter().map(unit).collect()
+    }
+
+    /// The sentences of some units, in order.
+    pub(super) fn sentences<'u>(&self, units: &'u [Unit<'_>]) -> Vec<Unit<'u>> {
+        units.iter().flat_map(|unit| self.units(Scale::Sentences, &unit.text, &|_| false)).collect()
+    }
+
+    /// The distinct wordings of some units' sentences.
+    pub(super) fn sentence_set(&self, units: &[Unit<'_>]) -> BTreeSet<Wording> {
+        self.sentences(units).iter().map(|sentence| sentence.wording).collect()
+    }
+}
+
+/// How often each key occurs.
+pub(super) fn count<K: Ord>(keys: impl IntoIterator<Item = K>) -> BTreeMap<K, usize> {
+    let mut counts = BTreeMap::new();
+    keys.into_iter().for_each(|key| *counts.entry(key).or_default() += 1);
+    counts
+}
