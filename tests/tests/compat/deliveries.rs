@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::Release;
 use super::policies::POLICIES;
-use crate::upgrade::{self, does};
+use crate::upgrade::does;
 
 /// Waits until a subscription has confirmed everything, and returns the number of deliveries since the node started.
 pub(super) fn drain(node: &Node, system: &str) -> Value {
