@@ -58,6 +58,7 @@ mod stored_bookings;
 mod stories;
 mod subscriptions;
 mod takeover;
+mod text_merges;
 mod timeline;
 mod told;
 mod undo;

@@ -5,6 +5,7 @@
 pub mod history;
 pub mod mallory;
 pub mod planned;
+pub mod prose;
 pub mod records;
 pub mod systems;
 
