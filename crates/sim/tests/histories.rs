@@ -20,6 +20,9 @@ mod network;
 mod node;
 mod oracles;
 mod passages;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../core/tests/common/prose/mod.rs"]
+mod prose;
 mod regressions;
 mod run;
 mod sample;
@@ -61,7 +64,7 @@ fn every_rule_holds_except_for_the_known_failures() {
 }
 
 #[test]
-fn the_rules_hold_with_rooms_invitations_and_crashes() {
+fn the_rules_hold_with_documents_rooms_invitations_and_crashes() {
     Sweep::run(CURRENT_SEEDS..CURRENT_SEEDS + 6, 1).assert_nothing_new();
 }
 

@@ -201,14 +201,14 @@ impl Editor<'_> {
     /// Splices a list or a Text, and replaces a scalar.
     fn revise(&mut self, path: &str, value: &Value, revisions: &[Revision]) {
         let old = passages::split(value);
-        let new = passages::revise(old.clone(), revisions);
+        let new = old.revised(revisions);
         let name = path.rsplit('/').next().unwrap();
         let member = |map: ObjId, key| Some(self.copy.get(map, key).ok()??.1);
         let id = path.split('/').try_fold(ROOT, member).unwrap_or(ROOT);
         match self.copy.object_type(&id) {
             _ if new == old => {}
             Ok(ObjType::List) => {
-                let first = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
+                let first = old.iter().zip(new.iter()).take_while(|(old, new)| old == new).count();
                 let ends = old[first..].iter().rev().zip(new[first..].iter().rev());
                 let kept = ends.take_while(|(old, new)| old == new).count();
                 (first..old.len() - kept).for_each(|_| self.copy.delete(&id, first).unwrap());
@@ -217,7 +217,7 @@ impl Editor<'_> {
                 }
             }
             Ok(ObjType::Text) => {
-                let (old, new) = (self.copy.text(&id).unwrap(), passages::join(TEXT, &new));
+                let (old, new) = (self.copy.text(&id).unwrap(), new.value(TEXT));
                 let new = new.as_str().unwrap();
                 let same = old.bytes().zip(new.bytes()).take_while(|(old, new)| old == new).count();
                 // A splice within a word could leave another marker in the history.
@@ -225,7 +225,7 @@ impl Editor<'_> {
                 let removed = (old.len() - first).cast_signed();
                 self.copy.splice_text(&id, first, removed, &new[first..]).unwrap();
             }
-            _ => self.set(path, &passages::join(name, &new)),
+            _ => self.set(path, &new.value(name)),
         }
     }
 

@@ -3,6 +3,7 @@
 mod calendars;
 mod clients;
 mod level_4;
+mod level_5;
 
 use std::collections::BTreeMap;
 
@@ -72,7 +73,7 @@ enum Inputs {
 
 /// Earlier seeds stay at level 3.
 pub(crate) const LEVEL_4_SEEDS: u64 = 100_000;
-/// Seeds from this one on have every input.
+/// Seeds from this one on have every input, and reach level 5.
 pub(crate) const CURRENT_SEEDS: u64 = 1_000_000;
 
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
@@ -88,6 +89,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         steps: Vec::new(),
         today: FIRST_DAY,
         texts: 0,
+        writes_documents: false,
         policies: Vec::new(),
         amended: Vec::new(),
         registers: BTreeMap::new(),
@@ -98,6 +100,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         clients: Vec::new(),
         backups: Vec::new(),
     };
+    generator.writes_documents = inputs == Inputs::All && generator.rng.chance(0.85);
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
     let of_level_4 = [level_4::ACTIVITIES, clients::ACTIVITIES].concat();
@@ -124,9 +127,12 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if inputs >= Inputs::Level4 {
         generator.add_reasons();
-        generator.activate_level(first);
+    }
+    if inputs == Inputs::Level4 {
+        generator.activate(Step::ActivateLevel4, first);
     }
     if inputs == Inputs::All {
+        generator.activate_level_5(first);
         generator.add_crashes();
     }
     generator.steps
@@ -140,6 +146,8 @@ struct Generator {
     steps: Vec<Step>,
     today: Date,
     texts: u32,
+    /// Whether texts have structure and abbreviations. Level 4 damages those, so such a history skips it.
+    writes_documents: bool,
     policies: Vec<&'static str>,
     amended: Vec<Date>,
     registers: BTreeMap<Office, Vec<Row>>,

@@ -7,7 +7,7 @@ use jiff::civil::{Date, DateTime, date};
 use jiff::tz::TimeZone;
 use jiff::{Span, ToSpan as _};
 
-use super::passages::{self, TEXT};
+use super::passages::{self, Passages, TEXT};
 use super::step::{Edit, Invitation, ROOM_ADDRESS, ZONE};
 
 /// The oracles compare calendars on these days, which include all that a history names.
@@ -129,7 +129,7 @@ impl Calendar {
     }
 
     /// The description without its notes.
-    pub(crate) fn sentences(&self) -> Vec<String> {
+    pub(crate) fn sentences(&self) -> Passages {
         passages::split(&self.description().replace("\\n", "\n").into())
     }
 
@@ -182,7 +182,7 @@ impl Calendar {
             Edit::Delete => return Some(Vec::new()),
             Edit::Rename(title) => edited.events[0].set("SUMMARY", &format!(":{title}")),
             Edit::Revise(revisions) => {
-                let text = passages::join(TEXT, &passages::revise(self.sentences(), revisions));
+                let text = self.sentences().revised(revisions).value(TEXT);
                 let mut lines = self.notes();
                 lines.extend(text.as_str()?.lines().map(String::from));
                 edited.events[0].set("DESCRIPTION", &format!(":{}", lines.join("\\n")));

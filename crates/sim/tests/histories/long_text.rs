@@ -8,13 +8,19 @@ pub(crate) fn sentence(beginning: &str) -> String {
     format!("{beginning} {}ipsum.", WORD.repeat(WORDS))
 }
 
+/// Makes a document's sentence that long. It still ends with its marker.
+pub(crate) fn lengthen(document: &str, marker: &str) -> String {
+    document.replace(marker, &format!("{}{marker}", WORD.repeat(WORDS)))
+}
+
 /// Whether a text has such a sentence, or a part of one.
 pub(crate) fn is_in(text: &str) -> bool {
     text.contains(WORD)
 }
 
 pub(crate) fn is_cut(text: &str) -> bool {
-    !text.matches(WORD).count().is_multiple_of(WORDS)
+    // A wrapped line ends without a space.
+    !text.matches(WORD.trim_end()).count().is_multiple_of(WORDS)
 }
 
 /// Replaces the filler with its length, for a failure's description.

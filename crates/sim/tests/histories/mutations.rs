@@ -51,6 +51,25 @@ fn a_partition_finds_a_merge_that_loses_a_sentence() {
 }
 
 #[test]
+fn a_partition_finds_a_merge_that_loses_an_indentation() {
+    let write = |office, text: &str| {
+        let fields = json!({ TEXT: text }).as_object().unwrap().clone();
+        Step::Publish { by: bob(office), policy: "A", kind: "policy_update", fields }
+    };
+    let base = "Apply by Mar. 31 zqs1qz.\n\n- Hotels zqs2qz\n- Meals zqs3qz";
+    let history = [
+        Step::ActivateLevel5,
+        start(),
+        write(Core, base),
+        Step::Isolate(Boston),
+        write(Boston, &base.replace("- Meals", "   - Meals")),
+        write(Denver, &base.replace("Mar.", "Apr.")),
+        Step::Reconnect,
+    ];
+    assert_finds(Mutation::MergeNewestOnly, &[merges::DAMAGED], &history);
+}
+
+#[test]
 fn a_partition_finds_a_merge_that_doubles_an_item() {
     assert_finds(Mutation::ConcatenateLists, &[merges::INVENTED], &concurrent_revisions(LIST));
 }

@@ -1,10 +1,13 @@
 //! Reads and edits values that have parts. A passage is a sentence of a text, an item of a list, or an office in an audience.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::ops::Deref;
 
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
+use super::prose::{self, Author};
 use super::step::{Office, POLICIES, Revision, policy_uid};
 use super::world::{World, items, text};
 
@@ -23,9 +26,17 @@ pub(crate) struct WorkingCopies(BTreeMap<(&'static str, &'static str), Field>);
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Field {
     /// The passages of the original terms, and of each amendment that sets the field.
-    pub(crate) periods: BTreeMap<Date, Vec<String>>,
+    pub(crate) periods: BTreeMap<Date, Passages>,
     /// The conflicts over the field, and over the removal of an amendment.
     pub(crate) conflicts: Vec<Value>,
+}
+
+/// The passages of one value.
+#[derive(Clone, PartialEq)]
+pub(crate) struct Passages {
+    list: Vec<String>,
+    /// The text, if it is a generated document. Its structure can change while its sentences stay.
+    pub(crate) document: Option<String>,
 }
 
 impl WorkingCopies {
@@ -59,22 +70,22 @@ impl WorkingCopies {
 }
 
 impl Field {
-    pub(crate) fn on(&self, day: Date) -> &[String] {
+    pub(crate) fn on(&self, day: Date) -> &Passages {
         self.periods.range(..=day).next_back().unwrap().1
     }
 
     /// The passages of the period before a day.
     pub(crate) fn before(&self, day: Date) -> &[String] {
-        self.periods.range(..day).next_back().map_or(&[], |(_, passages)| passages)
+        self.periods.range(..day).next_back().map_or(&[], |(_, passages)| &passages.list)
     }
 
     /// The passages of all periods.
     pub(crate) fn all(&self) -> BTreeSet<&String> {
-        self.periods.values().flatten().collect()
+        self.periods.values().flat_map(|passages| &passages.list).collect()
     }
 
     /// The values that the conflicts list. The sides of a removal are decisions, not values.
-    pub(crate) fn rivals(&self) -> impl Iterator<Item = Vec<String>> {
+    pub(crate) fn rivals(&self) -> impl Iterator<Item = Passages> {
         let is_removal = |conflict: &&Value| text(&conflict["path"]).ends_with("removed");
         let conflicts = self.conflicts.iter().filter(move |conflict| !is_removal(conflict));
         let values = conflicts.flat_map(|conflict| items(&conflict["values"]));
@@ -82,10 +93,57 @@ impl Field {
     }
 }
 
-/// Without the notes that calendars add to a text. Generated sentences end with a period or a line.
-pub(crate) fn split(value: &Value) -> Vec<String> {
-    let lines = text(value).lines().filter(|line| !line.starts_with("[Fasti]"));
-    let sentences = lines.flat_map(|line| line.split_inclusive(". ")).map(str::trim);
+impl Passages {
+    /// The value of a field with these passages.
+    pub(crate) fn value(&self, name: &str) -> Value {
+        self.document.as_ref().map_or_else(|| join(name, self), |text| json!(text))
+    }
+
+    pub(crate) fn revised(&self, revisions: &[Revision]) -> Self {
+        revisions.iter().fold(self.clone(), |old, revision| {
+            let &Revision::Prose { operation, seed, last_marker } = revision else {
+                return Self::from_iter(revise(old.list, revision));
+            };
+            let mut document = prose::read(text(&old.value(TEXT)));
+            operation.apply(&mut document, &mut Author::new(seed, last_marker));
+            split(&prose::render(&document).into())
+        })
+    }
+}
+
+impl Deref for Passages {
+    type Target = [String];
+
+    fn deref(&self) -> &[String] {
+        &self.list
+    }
+}
+
+impl FromIterator<String> for Passages {
+    fn from_iter<I: IntoIterator<Item = String>>(passages: I) -> Self {
+        Self { list: Vec::from_iter(passages), document: None }
+    }
+}
+
+impl fmt::Debug for Passages {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.document {
+            Some(text) => text.fmt(f),
+            None => self.list.fmt(f),
+        }
+    }
+}
+
+/// Without the notes that calendars add to a text. A document's sentences end with their markers. Other texts have no
+/// abbreviations or wrapped lines, so their sentences end with a period or a line.
+pub(crate) fn split(value: &Value) -> Passages {
+    let lines = Vec::from_iter(text(value).lines().filter(|line| !line.starts_with("[Fasti]")));
+    if lines.iter().copied().any(prose::is_in) {
+        let text = lines.join("\n").trim_matches('\n').to_owned();
+        let list = prose::read(&text).sentences().cloned().collect();
+        return Passages { list, document: Some(text) };
+    }
+    let sentences = lines.iter().flat_map(|line| line.split_inclusive(". ")).map(str::trim);
     let listed = items(value).iter().map(|item| text(item.get("name").unwrap_or(item)));
     sentences.chain(listed).filter(|passage| !passage.is_empty()).map(String::from).collect()
 }
@@ -104,29 +162,28 @@ pub(crate) fn join(name: &str, passages: &[String]) -> Value {
 }
 
 /// At least one passage remains.
-pub(crate) fn revise(mut passages: Vec<String>, revisions: &[Revision]) -> Vec<String> {
-    for revision in revisions {
-        let count = passages.len();
-        match revision {
-            Revision::Insert(at, new) => passages.insert(at % (count + 1), new.clone()),
-            Revision::Replace(_, new) if count == 0 => passages.push(new.clone()),
-            Revision::Replace(at, new) => passages[at % count].clone_from(new),
-            Revision::Toggle(office) if !passages.contains(&office.to_string()) => {
-                passages.push(office.to_string());
-            }
-            _ if count < 2 => {}
-            Revision::Toggle(office) => passages.retain(|name| *name != office.to_string()),
-            Revision::Delete(at) => drop(passages.remove(at % count)),
-            Revision::Move(from, to) => {
-                let moved = passages.remove(from % count);
-                passages.insert(to % count, moved);
-            }
+fn revise(mut passages: Vec<String>, revision: &Revision) -> Vec<String> {
+    let count = passages.len();
+    match revision {
+        Revision::Insert(at, new) => passages.insert(at % (count + 1), new.clone()),
+        Revision::Replace(_, new) if count == 0 => passages.push(new.clone()),
+        Revision::Replace(at, new) => passages[at % count].clone_from(new),
+        Revision::Toggle(office) if !passages.contains(&office.to_string()) => {
+            passages.push(office.to_string());
         }
+        _ if count < 2 => {}
+        Revision::Toggle(office) => passages.retain(|name| *name != office.to_string()),
+        Revision::Delete(at) => drop(passages.remove(at % count)),
+        Revision::Move(from, to) => {
+            let moved = passages.remove(from % count);
+            passages.insert(to % count, moved);
+        }
+        Revision::Prose { .. } => unreachable!("a document is not edited as a list"),
     }
     passages
 }
 
-fn periods(event: &Value, name: &str) -> BTreeMap<Date, Vec<String>> {
+fn periods(event: &Value, name: &str) -> BTreeMap<Date, Passages> {
     let terms = &event["fasti:policy"];
     let original = match name {
         TEXT => &event[TEXT],

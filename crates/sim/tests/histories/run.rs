@@ -177,6 +177,9 @@ impl Run {
             Step::ActivateLevel4 => {
                 self.world.expect(admin, "PUT /v1/level", &json!({ "level": 4, "force": true }));
             }
+            Step::ActivateLevel5 => {
+                self.world.expect(admin, "PUT /v1/level", &json!({ "level": 5, "force": true }));
+            }
             Step::WithReason(reason, step) => {
                 self.reason = Some(reason.clone());
                 return self.perform(step);

@@ -74,6 +74,7 @@ pub(crate) enum Step {
     AddRoom(Office),
     /// Networks start at level 3.
     ActivateLevel4,
+    ActivateLevel5,
     RequireApproval(bool),
     FourEyes(bool),
     AddStaff,
@@ -224,6 +225,12 @@ pub(crate) enum Revision {
     Move(usize, usize),
     /// Adds an office to an audience, or removes it.
     Toggle(Office),
+    /// Edits a text as a document. The seed chooses the place and the words.
+    Prose {
+        operation: super::prose::Operation,
+        seed: u64,
+        last_marker: u32,
+    },
 }
 
 /// Timed changes of one field that do not see each other, in their order of arrival.
@@ -429,6 +436,7 @@ impl fmt::Display for Step {
                 write!(f, "{office} adds a webhook: {version:?}, {format:?}, {filter:?}")
             }
             Self::ActivateLevel4 => write!(f, "Core activates level 4"),
+            Self::ActivateLevel5 => write!(f, "Core activates level 5"),
             Self::WithReason(reason, step) => write!(f, "With the reason {reason:?}, {step}"),
             Self::Revise { by, policy, field, from, revisions } => {
                 let from = from.map(|day| format!(" from {day}")).unwrap_or_default();

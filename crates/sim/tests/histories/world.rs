@@ -197,8 +197,13 @@ impl World {
         }
     }
 
+    /// Whether level 4 or a later one is active.
     pub(crate) fn is_level_4(&mut self, office: Office) -> bool {
-        self.get(office.operator(), "/v1/status")["level"]["active"].as_u64().unwrap() >= 4
+        self.level(office) >= 4
+    }
+
+    pub(crate) fn level(&mut self, office: Office) -> u64 {
+        self.get(office.operator(), "/v1/status")["level"]["active"].as_u64().unwrap()
     }
 
     pub(crate) fn now(&self) -> Timestamp {

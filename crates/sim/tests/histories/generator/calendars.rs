@@ -228,10 +228,15 @@ impl Generator {
 
     /// A policy gets a text that not every server keeps, and a user then edits one of its copies.
     fn lengthen_text(&mut self) {
-        let mut sentences = [(); 4].map(|()| self.text("Rule") + ".");
-        sentences[2] = long_text::sentence(&self.text("Rule"));
+        let text = if self.writes_documents {
+            json!(self.long_document())
+        } else {
+            let mut sentences = [(); 4].map(|()| self.text("Rule") + ".");
+            sentences[2] = long_text::sentence(&self.text("Rule"));
+            passages::join(TEXT, &sentences)
+        };
         let policy = self.policy();
-        let fields = object(&json!({ TEXT: passages::join(TEXT, &sentences) }));
+        let fields = object(&json!({ TEXT: text }));
         self.publish(policy, "policy_update", fields);
         for host in self.synced.clone() {
             let edit = match self.rng.below(5) {

@@ -54,7 +54,11 @@ impl Generator {
         for name in [TEXT, LIST] {
             let parts = Vec::from_iter((0..self.rng.within([2, 5])).map(|_| self.passage(name)));
             if self.rng.chance(0.85) {
-                fields.insert(name.into(), passages::join(name, &parts));
+                let value = match name {
+                    TEXT if self.writes_documents => json!(self.document()),
+                    _ => passages::join(name, &parts),
+                };
+                fields.insert(name.into(), value);
             }
         }
         if self.rng.chance(0.15) {
@@ -87,7 +91,7 @@ impl Generator {
     }
 
     /// Before the step at `first`, later, or never. A later activation can fall into a partition.
-    pub(super) fn activate_level(&mut self, first: usize) {
+    pub(super) fn activate(&mut self, activation: Step, first: usize) {
         let isolations =
             (first..self.steps.len()).filter(|at| matches!(self.steps[*at], Step::Isolate(_)));
         let isolations = Vec::from_iter(isolations);
@@ -97,7 +101,7 @@ impl Generator {
             1..7 => self.rng.within([first as u64, self.steps.len() as u64]) as usize,
             _ => first,
         };
-        self.steps.insert(at, Step::ActivateLevel4);
+        self.steps.insert(at, activation);
     }
 
     fn revise_once(&mut self) {
@@ -280,6 +284,9 @@ impl Generator {
             return vec![Revision::Toggle(self.single_office())];
         }
         let count = self.pick(&[1, 1, 2]);
+        if name == TEXT && self.writes_documents {
+            return (0..count).map(|_| self.document_revision()).collect();
+        }
         let revision = |_| {
             let at = self.rng.below(6) as usize;
             match self.rng.below(12) {

@@ -240,11 +240,11 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
     all
 }
 
-/// Every `zq<number>qz`, and the guest's name.
+/// Every `zq<number>qz` and `zqs<number>qz`, and the guest's name.
 pub(crate) fn markers(bytes: &[u8]) -> BTreeSet<String> {
     let text = String::from_utf8_lossy(bytes).replace("\r\n ", "");
-    let numbers =
-        text.split("zq").skip(1).filter_map(|rest| rest.split_once("qz")?.0.parse::<u32>().ok());
+    let numbers = text.split("zq").skip(1).filter_map(|rest| Some(rest.split_once("qz")?.0));
+    let numbers = numbers.filter(|number| number.trim_start_matches('s').parse::<u32>().is_ok());
     let guest = text.contains(GUEST).then(|| GUEST.to_owned());
     numbers.map(|number| format!("zq{number}qz")).chain(guest).collect()
 }

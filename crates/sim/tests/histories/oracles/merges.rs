@@ -8,7 +8,10 @@ use serde_json::Value;
 
 use super::{Fault, Findings, Rule, copies};
 use crate::histories::long_text;
-use crate::histories::passages::{self, AUDIENCE, Field, LIST, ORIGINAL, TEXT, WorkingCopies};
+use crate::histories::passages::{
+    self, AUDIENCE, Field, LIST, ORIGINAL, Passages, TEXT, WorkingCopies,
+};
+use crate::histories::prose::{self, Document, oracle};
 use crate::histories::step::{Fields, Office};
 use crate::histories::world::{World, text};
 
@@ -17,6 +20,7 @@ pub(crate) const INVENTED: Fault =
 pub(crate) const LOST_IN_PARTITION: Fault =
     Fault(Rule::MergesKeepPassages, "a passage is lost after a partition");
 pub(crate) const UNMERGED: Fault = Fault(Rule::MergesKeepPassages, "an edit without a clash");
+pub(crate) const DAMAGED: Fault = Fault(Rule::MergesKeepPassages, "a damaged document");
 
 /// The fault of a write that loses or revives a passage.
 pub(crate) const fn fault(input: &'static str) -> Fault {
@@ -30,7 +34,7 @@ pub(crate) struct Written(BTreeSet<String>);
 impl Written {
     pub(crate) fn add(&mut self, fields: &Fields) {
         let values = [TEXT, LIST].into_iter().filter_map(|name| fields.get(name));
-        self.0.extend(values.flat_map(passages::split));
+        self.0.extend(values.flat_map(|value| passages::split(value).to_vec()));
     }
 
     pub(crate) fn check(&self, working: &WorkingCopies, findings: &mut Findings) {
@@ -42,10 +46,12 @@ impl Written {
                         || self.0.contains(passage)
                         || passage.starts_with("Ask ") && passage.ends_with("qz")
                 };
+                // Two wordings of one sentence are a double too.
+                let identities = value.iter().map(|one| prose::identity(one).unwrap_or(one));
                 if value.iter().any(|passage| long_text::is_cut(passage)) {
                     findings.add(copies::SHORTENED, format!("{name} of {policy} has {value:?}"));
                 } else if !value.iter().all(is_known)
-                    || BTreeSet::from_iter(&value).len() < value.len()
+                    || BTreeSet::from_iter(identities).len() < value.len()
                 {
                     findings.add(INVENTED, format!("{name} of {policy} has {value:?}"));
                 }
@@ -57,7 +63,7 @@ impl Written {
 /// The offices' working copies whenever a link broke.
 pub(crate) struct Partition {
     starts: Vec<[WorkingCopies; 3]>,
-    /// Whether every edit in it is of level 4.
+    /// Whether every edit in it is of level 4 or later.
     is_level_4: bool,
 }
 
@@ -73,11 +79,12 @@ impl Partition {
         }
     }
 
-    /// `sides` are the working copies before the offices reconnected, and `merged` is one from afterward.
+    /// `sides` are the working copies before the offices reconnected, and `merged` and `level` are from afterward.
     pub(crate) fn check(
         &self,
         sides: &[WorkingCopies; 3],
         merged: &WorkingCopies,
+        level: u64,
         findings: &mut Findings,
     ) {
         for ((policy, name), merged) in merged.fields() {
@@ -102,7 +109,7 @@ impl Partition {
                 && sides.iter().all(|side| side.periods.len() >= base.periods.len())
             {
                 let (sides, has_conflict) = (sides.map(|side| side.on(day)), lists_rivals(merged));
-                let merge = Merge { name, base: base.on(day), sides: &sides };
+                let merge = Merge { name, level, base: base.on(day), sides: &sides };
                 merge.check(&subject, merged.on(day), has_conflict, findings);
             }
         }
@@ -119,7 +126,7 @@ impl Partition {
     ) {
         let all = starts.iter().flatten().chain(&sides).copied().chain([merged]);
         let days = BTreeSet::from_iter(all.flat_map(|field| field.periods.keys().copied()));
-        let mut excused = BTreeSet::from_iter(merged.rivals().flatten());
+        let mut excused = BTreeSet::from_iter(merged.rivals().flat_map(|rival| rival.to_vec()));
         for (start, side) in starts.iter().flat_map(|start| start.iter().zip(sides)) {
             for day in &days {
                 excused.extend(without(start.on(*day), side.on(*day)).cloned());
@@ -155,11 +162,12 @@ impl Partition {
 pub(crate) struct Save<'a> {
     pub(crate) input: &'static str,
     pub(crate) name: &'a str,
-    pub(crate) base: &'a [String],
-    pub(crate) sent: &'a [String],
+    pub(crate) base: &'a Passages,
+    pub(crate) sent: &'a Passages,
     /// The stated outcome, or empty.
     pub(crate) outcome: &'a str,
-    /// Whether the value must merge: at level 4, unless that could put a pending passage in force.
+    pub(crate) level: u64,
+    /// Whether the value must merge: from level 4, unless that could put a pending passage in force.
     pub(crate) merges: bool,
     /// Whether Fasti has another value than the base, which the writer has seen. It loses a clash without a conflict.
     pub(crate) knows_rival: bool,
@@ -167,7 +175,7 @@ pub(crate) struct Save<'a> {
 
 impl Save<'_> {
     pub(crate) fn check(&self, [before, after]: [&Field; 2], findings: &mut Findings) {
-        let Self { input, name, base, sent, outcome, merges, knows_rival } = *self;
+        let Self { input, name, base, sent, outcome, level, merges, knows_rival } = *self;
         let (old, new) = (before.all(), after.all());
         let added = BTreeSet::from_iter(without(sent, base));
         let removed = BTreeSet::from_iter(without(base, sent));
@@ -190,9 +198,10 @@ impl Save<'_> {
             && before.conflicts.is_empty()
             && [before, after].map(|field| field.periods.len()) == [1, 1]
         {
-            let merge = Merge { name, base, sides: &[sent, before.on(ORIGINAL)] };
+            let merge = Merge { name, level, base, sides: &[sent, before.on(ORIGINAL)] };
             let has_conflict = ["conflict", "not_applied"].contains(&outcome);
-            merge.check(name, after.on(ORIGINAL), has_conflict, findings);
+            let wins_silently = knows_rival && merge.may_clash_by_structure();
+            merge.check(name, after.on(ORIGINAL), has_conflict || wins_silently, findings);
         }
     }
 }
@@ -200,8 +209,9 @@ impl Save<'_> {
 /// Concurrent values of a field, and the value from which they started.
 struct Merge<'a> {
     name: &'a str,
-    base: &'a [String],
-    sides: &'a [&'a [String]],
+    level: u64,
+    base: &'a Passages,
+    sides: &'a [&'a Passages],
 }
 
 /// A run of the base's passages, which may be empty, and those that replace it.
@@ -213,7 +223,28 @@ struct Hunk<'a> {
 
 impl Merge<'_> {
     /// The shown value has every edit that clashes with no other, and only a clash is a conflict.
-    fn check(&self, subject: &str, shown: &[String], has_conflict: bool, findings: &mut Findings) {
+    fn check(&self, subject: &str, shown: &Passages, has_conflict: bool, findings: &mut Findings) {
+        let Self { base, sides, .. } = self;
+        let evidence = || {
+            format!(
+                "{subject}, with conflict: {has_conflict}\n  base  {base:?}\n  sides {sides:?}\n  shown {shown:?}"
+            )
+        };
+        if let Some((base, sides)) = self.documents() {
+            // In a conflict, the shown text must be sound, but may lack a side's edits.
+            let losers = self.sides.iter().copied().filter(|_| has_conflict);
+            let values = Vec::from_iter(losers.chain([shown]).map(|value| value.value(TEXT)));
+            let values = Vec::from_iter(values.iter().map(text));
+            if let Err(fault) = oracle::check(&base, &sides, &values) {
+                findings.add(DAMAGED, format!("{fault:?} in {}", evidence()));
+            }
+        }
+        if has_conflict && self.is_by_block() {
+            if !self.may_clash_by_structure() {
+                findings.add(UNMERGED, evidence());
+            }
+            return;
+        }
         let Some(hunks) = self.hunks() else { return };
         let clashes = |one: &Hunk<'_>| {
             let overlaps = |other: &Hunk<'_>| {
@@ -228,21 +259,37 @@ impl Merge<'_> {
         if hunks.iter().any(|hunk| !clashes(hunk) && !is_applied(hunk))
             || has_conflict && !hunks.iter().any(clashes)
         {
-            let Self { base, sides, .. } = self;
-            let evidence = format!(
-                "{subject}, with conflict: {has_conflict}\n  base  {base:?}\n  sides {sides:?}\n  shown {shown:?}"
-            );
-            findings.add(UNMERGED, evidence);
+            findings.add(UNMERGED, evidence());
         }
+    }
+
+    /// From level 5, a doubtful merge of texts is a conflict, even if the sides edit different sentences.
+    fn may_clash_by_structure(&self) -> bool {
+        let must_merge = || match self.documents() {
+            Some((base, sides)) => oracle::must_merge(&base, &sides),
+            None => self.sides.iter().filter(|side| **side != self.base).count() < 2,
+        };
+        self.is_by_block() && !must_merge()
+    }
+
+    fn is_by_block(&self) -> bool {
+        self.name == TEXT && self.level >= 5
+    }
+
+    /// The base and the sides, if all are documents.
+    fn documents(&self) -> Option<(Document, Vec<Document>)> {
+        let read = |passages: &Passages| passages.document.as_deref().map(prose::read);
+        Some((read(self.base)?, self.sides.iter().copied().map(read).collect::<Option<_>>()?))
     }
 
     /// `None` if the sides clash whole, or if a side moved a passage, which has several readings.
     fn hunks(&self) -> Option<Vec<Hunk<'_>>> {
-        let Self { name, base, sides } = *self;
+        let Self { name, base, sides, .. } = *self;
         let is_kept = |office: &String| {
             !base.contains(office) || sides.iter().all(|side| side.contains(office))
         };
-        let leaves_no_office = name == AUDIENCE && !sides.iter().copied().flatten().any(is_kept);
+        let leaves_no_office =
+            name == AUDIENCE && !sides.iter().flat_map(|side| side.iter()).any(is_kept);
         if base.is_empty() || sides.iter().any(|side| side.is_empty()) || leaves_no_office {
             return None;
         }

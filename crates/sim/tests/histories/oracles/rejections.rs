@@ -71,8 +71,9 @@ impl Rejected {
         }
     }
 
-    /// A user has written or chosen the passages in this text.
-    pub(crate) fn release(&mut self, text: &str) {
+    /// A user has written or chosen the passages in this JSON text, where their lines may be wrapped.
+    pub(crate) fn release(&mut self, json: &str) {
+        let text = Vec::from_iter(json.split("\\n").map(str::trim_start)).join(" ");
         self.0.retain(|(.., passage)| !text.contains(passage));
     }
 
@@ -104,5 +105,5 @@ fn adopted<const N: usize>(
     let days = BTreeSet::from_iter(copies.into_iter().flat_map(|field| field.periods.keys()));
     let terms = days.into_iter().map(|day| views::terms(world, office, policy, *day));
     let binding = terms.filter(|terms| terms["standing"] != "draft");
-    binding.flat_map(|terms| passages::split(&terms["payload"][name])).collect()
+    binding.flat_map(|terms| passages::split(&terms["payload"][name]).to_vec()).collect()
 }

@@ -13,7 +13,7 @@ use crate::histories::oracles::invitations::InviteeEdit;
 use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::read_back::{self, CalendarEdit};
 use crate::histories::oracles::{copies, meetings, surprises};
-use crate::histories::passages::{self, TEXT, WorkingCopies};
+use crate::histories::passages::{TEXT, WorkingCopies};
 use crate::histories::step::{
     Actor, Edit, Fidelity, Fields, Item, Office, Place, User, policy_uid,
 };
@@ -54,7 +54,7 @@ impl Run {
         let conflicts = self.conflicts(place.office());
         let revised = match (item, edit) {
             (Item::Policy(policy), Edit::Revise(_)) => {
-                let text = passages::join(TEXT, &saved[0].sentences());
+                let text = saved[0].sentences().value(TEXT);
                 self.rejected.release(&text.to_string());
                 self.written.add(&Fields::from_iter([(TEXT.to_owned(), text)]));
                 Some((policy, WorkingCopies::read(&mut self.world, place.office())))
@@ -182,14 +182,14 @@ impl Run {
         let state = self.world.find(place.office().operator(), &format!("/v1/policies/{policy}"));
         // A user can edit and save the text that another office wrote there, although this office has yet to get it.
         let knows_rival = self.is_shared_in_partition(place);
-        let merges =
-            self.world.is_level_4(place.office()) && state["state"] == "approved" && !knows_rival;
+        let level = self.world.level(place.office());
+        let merges = level >= 4 && state["state"] == "approved" && !knows_rival;
         let input = if matches!(place, Place::App(_)) {
             "a save in an app"
         } else {
             "an edit in a synced calendar"
         };
-        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges, knows_rival }
+        Save { input, name: TEXT, base: &base, sent: &sent, outcome, level, merges, knows_rival }
             .check([before, after], &mut self.findings);
     }
 

@@ -149,6 +149,7 @@ impl Run {
                 base: &base,
                 sent: &sent,
                 outcome: response.outcome(name),
+                level: self.world.level(upload.by.0),
                 // An amendment may have supplied the base.
                 merges: merges && upload.amendments().next().is_none(),
                 knows_rival: is_known && passages::split(&current) != base,
@@ -159,9 +160,9 @@ impl Run {
                 && !answered.before.adopted.is_null()
             {
                 let adopted = Terms::of(&answered.before.adopted).on(from, name);
-                let is_own = |passage: &String| base.contains(passage) && sent.contains(passage);
-                let kept = passages::split(&adopted).into_iter().filter(is_own);
-                before.periods.entry(from).or_insert_with(|| kept.collect());
+                let is_own = |passage: &&String| base.contains(passage) && sent.contains(passage);
+                let kept = passages::split(&adopted).iter().filter(is_own).cloned().collect();
+                before.periods.entry(from).or_insert(kept);
             }
             save.check([&before, after.field(upload.policy, name)], &mut self.findings);
         }

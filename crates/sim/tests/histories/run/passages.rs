@@ -7,7 +7,7 @@ use super::Run;
 use crate::histories::oracles::answers::{FROM, REVIEW};
 use crate::histories::oracles::merges::Partition;
 use crate::histories::oracles::rejections::Withdrawal;
-use crate::histories::passages::{self, WorkingCopies};
+use crate::histories::passages::{self, Passages, WorkingCopies};
 use crate::histories::step::{Fields, Office, Operation, Revision, Writer};
 use crate::histories::world::{Response, World};
 
@@ -19,8 +19,8 @@ impl Run {
         from: Option<Date>,
         revisions: &[Revision],
     ) {
-        let revised = |old: Vec<String>| {
-            let value = passages::join(name, &passages::revise(old, revisions));
+        let revised = |old: &Passages| {
+            let value = old.revised(revisions).value(name);
             let dated = from.map(|day| ("fasti:from".to_owned(), json!(day.to_string())));
             Fields::from_iter([(name.to_owned(), value)].into_iter().chain(dated))
         };
@@ -28,7 +28,7 @@ impl Run {
             Writer::Publication(by) | Writer::Proposal(by) => {
                 let copies = WorkingCopies::read(&mut self.world, by.0);
                 let day = from.unwrap_or(self.world.today());
-                let mut fields = revised(copies.field(policy, name).on(day).to_vec());
+                let mut fields = revised(copies.field(policy, name).on(day));
                 if matches!(writer, Writer::Proposal(_)) {
                     fields.insert("fasti:review".into(), json!("proposal"));
                 }
@@ -45,7 +45,7 @@ impl Run {
             Writer::WriteBack(office, age) => {
                 let Some(received) = self.received(office, policy, age) else { return };
                 let held = self.record_of(received, policy).held(name);
-                self.write_back(received, policy, &revised(passages::split(&held)));
+                self.write_back(received, policy, &revised(&passages::split(&held)));
             }
         }
     }
@@ -98,9 +98,10 @@ impl Run {
         let read = |world: &mut World| Office::ALL.map(|office| WorkingCopies::read(world, office));
         let sides = read(&mut self.world);
         reconnect(self);
+        let level = self.world.level(Office::Core);
         for merged in read(&mut self.world) {
             self.written.check(&merged, &mut self.findings);
-            partition.check(&sides, &merged, &mut self.findings);
+            partition.check(&sides, &merged, level, &mut self.findings);
         }
     }
 }

@@ -127,7 +127,8 @@ impl Run {
 
         let revised = Vec::from_iter(FIELDS.into_iter().filter(|name| changed.contains_key(*name)));
         let before = (!revised.is_empty()).then(|| WorkingCopies::read(&mut self.world, by.0));
-        let is_level_4 = self.world.is_level_4(by.0);
+        let level = self.world.level(by.0);
+        let is_level_4 = level >= 4;
         let has_pending = self.world.find(by, &format!("/v1/policies/{policy}"))["changed"] == true;
         // A value that also changed in Fasti reads back as a merge, which `Save` checks.
         for name in revised.iter().filter(|_| is_level_4) {
@@ -190,6 +191,7 @@ impl Run {
                     base: &base,
                     sent: &sent,
                     outcome: response.outcome(name),
+                    level,
                     merges,
                     // A system knows its own pending value.
                     knows_rival: has_pending
