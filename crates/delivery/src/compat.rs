@@ -82,10 +82,10 @@ impl Notified {
 }
 
 impl Http {
-    /// With authorities of the target's own (PEM), or those of the system.
+    /// Creates a client that trusts the given PEM certificate authorities, or the system's.
     ///
     /// # Errors
-    /// What is wrong with them.
+    /// If the authorities are invalid.
     pub fn new(reach: Reach, ca: Option<&str>, timeout: Duration) -> Result<Self, TargetError> {
         Self::with_proxy(reach, &Proxy::default(), ca, timeout)
     }

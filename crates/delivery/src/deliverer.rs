@@ -1,4 +1,4 @@
-//! Carries out what the core asks for: each attempt in a task of its own, and a task for each system that is read as well.
+//! Runs one task for each delivery attempt, and one for each system that the node imports from.
 
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -28,7 +28,7 @@ use crate::report::Report;
 use crate::system::System;
 use crate::target::TargetError;
 
-/// Delivers. Cheap to clone.
+/// Runs delivery attempts and imports, and sends their results as [`Report`]s. Clones are cheap and share connections.
 #[derive(Clone)]
 pub struct Deliverer(Arc<Inner>);
 
@@ -65,9 +65,9 @@ impl Drop for CachedSystem {
     }
 }
 
-/// People who are told by mail what waits for a decision.
+/// A sender of email notices about items that await a decision.
 pub struct Notified {
-    /// The system that says so.
+    /// The mail subscription that sends the notices.
     pub system: SubscriptionId,
     mail: Arc<Mail>,
     /// A user's address, instead of the subscription's `notices`.
@@ -75,7 +75,7 @@ pub struct Notified {
 }
 
 impl Notified {
-    /// Whether they want to hear of it once a day, and not at once.
+    /// Whether the recipients get a daily digest instead of immediate notices.
     pub fn is_daily(&self) -> bool {
         self.mail.tells_daily()
     }
@@ -86,7 +86,7 @@ impl Notified {
         Self { system: self.system, mail: Arc::clone(&self.mail), address: Some(address) }
     }
 
-    /// Sends them a message.
+    /// Sends a notice to the recipients.
     ///
     /// # Errors
     /// If no recipient gets it.
@@ -113,12 +113,12 @@ impl Deliverer {
         (Self(Arc::new(inner)), results)
     }
 
-    /// To which addresses it delivers.
+    /// The addresses that deliveries may connect to.
     pub fn reach(&self) -> Reach {
         self.0.reach
     }
 
-    /// Tries these, each in a task of its own, inside the current span.
+    /// Starts each attempt in its own task, inside the current span. Each outcome arrives as a [`Report::Tried`].
     pub fn deliver(&self, attempts: Vec<Attempt>) {
         for attempt in attempts {
             let deliverer = self.clone();
@@ -220,8 +220,8 @@ impl Deliverer {
         importer.resolve_held(accept).await
     }
 
-    /// Takes note of all subscriptions: reads the systems that are read as well, unless they are paused, and forgets those that
-    /// are no more.
+    /// Replaces the list of subscriptions. Starts imports for active ones, stops imports for paused ones, and drops the
+    /// connections of changed or removed ones.
     pub fn subscriptions(&self, all: &[Arc<Subscription>]) {
         let is_same = |id: &SubscriptionId, known: &CachedSystem| {
             all.iter().any(|it| it.id == *id && it.target == known.target)
@@ -243,7 +243,7 @@ impl Deliverer {
         }
     }
 
-    /// People who want to be told by mail what waits for a decision.
+    /// A sender for each active mail subscription that sends notices about pending decisions.
     pub fn notified(&self) -> Vec<Notified> {
         let mut all = Vec::new();
         for (id, known) in &*self.systems() {
@@ -269,7 +269,7 @@ impl Deliverer {
         })
     }
 
-    /// Why a system can't be read, of those that are.
+    /// The current error in importing from a subscription's system, if any.
     pub fn problem(&self, subscription: SubscriptionId) -> Option<String> {
         self.systems().get(&subscription)?.system.problem()
     }

@@ -1,5 +1,5 @@
-//! The HTTP client of webhooks and calendars: HTTP/1.1, TLS, no redirects, no cookies; answers up to a
-//! bound, within a time.
+//! The HTTP/1.1 client for webhooks and calendars. It supports TLS, limits the size and duration of responses, follows
+//! no redirects and stores no cookies.
 
 use std::error::Error as _;
 use std::time::{Duration, SystemTime};
@@ -35,7 +35,7 @@ const SHOWN_CHARS_MAX: usize = 120;
 /// What clients say that they are.
 pub(crate) const AGENT: &str = concat!("fasti/", env!("CARGO_PKG_VERSION"));
 
-/// A client for one target, or for whatever else the node asks.
+/// An HTTP client for one delivery target, or for the node's other outbound requests. It follows no redirects.
 pub struct Http {
     reach: Reach,
     timeout: Duration,

@@ -1,21 +1,29 @@
-//! Every way out to external systems. The core says what is to be tried, and when; here it is tried once, and said what
-//! came of it. Nothing is kept here but connections and the attempt log: whatever is lost, the core tries again.
+//! Connectors that deliver Fasti's events to external systems, and import the changes that users make there.
 //!
-//! A target's URL says what kind of system it is (see [`check`]).
+//! A *subscription* connects a node to one external system. Its *target* is a URL and options, which select a webhook,
+//! a message broker, a synced calendar, a read-only feed, email or a directory. A *delivery* is one version of an event
+//! for that system, and an *attempt* is one try at sending it.
 //!
-//! | module | what is there |
+//! The core schedules attempts and retries. A [`Deliverer`] runs each attempt once, and returns the outcome as a
+//! [`Report`]. This crate has no durable queue: if an attempt is lost in a crash, the core retries it.
+//!
+//! [`check`] validates a target without contacting it, and [`Reach`] restricts the addresses that it may use.
+//!
+//! | Module | Job |
 //! |---|---|
-//! | `deliverer` | carries out what the core asks for, each attempt in a task of its own |
-//! | `attempt_log` | each subscription's recent attempts |
-//! | `system` | which kind a target is; all kinds side by side |
-//! | `webhook`, `brokers`, `mail`, `published`, `folder` | a module for each kind: one attempt in, a confirmation or an error out |
-//! | [`error`], `outcome` | typed failures and whether to retry them; their conversion for the core |
-//! | `mirror` | keeps a calendar elsewhere in step, both ways, whoever serves it |
-//! | `remote`, `caldav`, `cloud` | what that asks of a server; how CalDAV does it; how Microsoft and Google do |
-//! | `import` | what is read of systems, on its way to the core |
-//! | `http`, `proxy`, `tls`, `oauth` | the client of those that speak HTTP |
-//! | `target`, `address`, `report`, `reach`, `envelope` | what all have in common: invalid targets, reports, which addresses are allowed, the CloudEvent |
-//! | `compat` | wrappers for released items |
+//! | `deliverer` | Runs each attempt in its own task |
+//! | `attempt_log` | Each subscription's recent attempts |
+//! | `system` | Selects a target's connector |
+//! | `webhook`, `brokers`, `mail`, `folder` | Connectors that turn an attempt into a confirmation or an error |
+//! | `published` | Reads iCalendar feeds |
+//! | [`error`], `outcome` | Typed errors, their retry policy, and their conversion for the core |
+//! | `mirror` | Two-way calendar sync, independent of the provider |
+//! | `remote`, `caldav`, `cloud` | The interface to a calendar server, implemented for CalDAV, Microsoft and Google |
+//! | `import`, `report` | Pass imported changes and outcomes to the core |
+//! | `http`, `proxy`, `tls`, `oauth` | The shared HTTP client |
+//! | `target`, `address`, `reach` | Parse and validate targets and their addresses |
+//! | `envelope` | Encodes a delivery as a CloudEvent |
+//! | `compat` | Wrappers for released items |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,5 +1,5 @@
-//! Protection against server-side request forgery (SSRF): which addresses are delivered to. Whoever may subscribe makes
-//! this node send requests, and could have it reach what is closed to himself.
+//! Protection against server-side request forgery (SSRF). A subscription makes the node send requests, so its creator
+//! could otherwise use the node to reach hosts that they cannot access directly.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -18,13 +18,15 @@ const METADATA: [IpAddr; 3] = [
     IpAddr::V6(Ipv6Addr::new(0xfd20, 0xce, 0, 0, 0, 0, 0, 0x254)),
 ];
 
-/// To which addresses deliveries go.
+/// The IP addresses that deliveries may connect to.
+///
+/// Link-local, unspecified, multicast, broadcast and cloud metadata addresses are always refused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reach {
-    /// All but link-local addresses and cloud metadata services: an office's systems are in its own network.
+    /// Public, private and loopback addresses. This is the default, because an office's systems are on its own network.
     #[default]
     Any,
-    /// Public ones alone.
+    /// Only public addresses.
     Public,
 }
 
@@ -67,7 +69,7 @@ impl Reach {
     }
 }
 
-/// As the HTTP client asks for them. It never asks for an address that is written out: see `http`.
+/// The HTTP client's DNS resolver. IP literals bypass it, so the client checks them separately.
 impl Service<Name> for Reach {
     type Response = std::vec::IntoIter<SocketAddr>;
     type Error = io::Error;

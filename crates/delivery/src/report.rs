@@ -1,4 +1,4 @@
-//! What is reported to the core: outcomes of attempts, and edits that were made in other systems.
+//! Messages to the core: outcomes of attempts, and edits that were made in external systems.
 
 use fasti_core::Reply;
 use fasti_core::command::{
@@ -7,20 +7,21 @@ use fasti_core::command::{
 use fasti_core::outbox::Tried;
 use tokio::sync::oneshot;
 
-/// What a [`Deliverer`](crate::Deliverer) reports.
+/// A message from a [`Deliverer`](crate::Deliverer) to the core.
+///
+/// If a variant has a channel, send the core's reply on it once the request is durable.
 #[derive(Debug)]
 pub enum Report {
-    /// What came of an attempt.
+    /// The outcome of an attempt.
     Tried(Tried),
-    /// What a system says of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit); and who waits for the answer.
+    /// An external system's version of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit).
     Read(ImportEdit, oneshot::Sender<Reply>),
-    /// A change in a synced calendar, and who waits for the outcome. Only for
-    /// [`Deliverer::with_observations`](crate::Deliverer::with_observations).
+    /// A change in a synced calendar. Only for [`Deliverer::with_observations`](crate::Deliverer::with_observations).
     Observed(Box<ImportCopy>, oneshot::Sender<Reply>),
-    /// A synced calendar's sync token to store, and who waits until it is durable. Only for the same constructor.
+    /// A synced calendar's sync token to store. Only for the same constructor.
     Synced(SaveSyncToken, oneshot::Sender<Reply>),
-    /// A new OAuth refresh token to store, and who waits until it is durable.
+    /// A new OAuth refresh token to store.
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),
-    /// The receipt of an incomplete mail delivery to store, and who waits until it is durable.
+    /// The receipt of an incomplete mail delivery to store.
     Mailing(SaveMailReceipt, oneshot::Sender<Reply>),
 }

@@ -1,4 +1,4 @@
-//! An external system of any kind: which kind, its target's URL says.
+//! Dispatches each operation to the connector for a target's kind.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -175,10 +175,10 @@ impl System {
     }
 }
 
-/// Checks that a target can be delivered to, as far as that can be said without asking it.
+/// Validates a target's URL and options without contacting it.
 ///
 /// # Errors
-/// [`TargetError`]
+/// A [`TargetError`] that names the first invalid field.
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
     let options: Value = serde_json::from_str(&target.options).unwrap_or_default();
     check_password("callback_url", &target.url)?;
@@ -188,7 +188,7 @@ pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
     offline(target, reach).map(drop)
 }
 
-/// Whether a target is only read, and wants no changes.
+/// Whether the target is a feed, which is only imported and receives no deliveries.
 pub fn is_read_only(target: &Target) -> bool {
     target.kind() == Some(Kind::Feed)
 }

@@ -1,4 +1,4 @@
-//! What is asked of every target, and what is said of one that can't be delivered to.
+//! Option parsing and validation errors that all targets share.
 
 use std::time::Duration;
 
@@ -14,13 +14,13 @@ pub(crate) mod example {
     pub(crate) const KAFKA: &str = "kafka+tls://user:password@kafka.example.org:9093/topic";
 }
 
-/// Why a target can't be delivered to: for the answer to the request that named it.
+/// A target's URL or one of its options is invalid. The message is meant for the user who supplied it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {problem}")]
 pub struct TargetError {
     /// `callback_url`, or a field of the options.
     pub field: String,
-    /// What is wrong, and what would be right.
+    /// The problem and the expected value.
     pub problem: String,
 }
 
