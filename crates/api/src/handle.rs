@@ -1,5 +1,5 @@
-//! The handle through which the API reaches the node: what is on the disk is read there, beside the core; other commands go to
-//! the thread that runs it, changes come back as they are durable, and [`Services`] provide the rest.
+//! The API's connection to the node. Reads use database snapshots, commands go to the core's thread, changes come back
+//! once they are durable, and [`Services`] provide the rest.
 
 use std::any::TypeId;
 use std::collections::BTreeMap;
@@ -28,9 +28,9 @@ const BATCHES_MAX: usize = 1024;
 /// A command on its way to the core.
 #[derive(Debug)]
 pub struct Request {
-    /// What is asked.
+    /// The command to run.
     pub command: Command,
-    /// Where the answer goes; whoever asked may be gone.
+    /// The channel for the reply. The caller may have dropped its receiver.
     pub reply: oneshot::Sender<Reply>,
 }
 
@@ -38,13 +38,13 @@ pub struct Request {
 /// and event streams end.
 #[derive(Debug)]
 pub struct CoreEnd {
-    /// What is asked, in order.
+    /// The queue of requests, in order of arrival.
     pub requests: mpsc::Receiver<Request>,
-    /// Where changes go as soon as they are durable, in their order.
+    /// The channel on which to broadcast changes, in order, as soon as they are durable.
     pub appended: broadcast::Sender<Arc<[Appended]>>,
 }
 
-/// The API's end; cheap to clone. Reads and commands need a [`Client`](crate::Client).
+/// The API's connection to a node. Cheap to clone. Reads and commands need a [`Client`](crate::Client).
 #[derive(Clone)]
 pub struct Handle {
     requests: mpsc::Sender<Request>,
@@ -60,7 +60,7 @@ pub struct Handle {
 }
 
 impl Handle {
-    /// Creates both ends.
+    /// Creates a handle, and the [`CoreEnd`] on which the node receives its requests.
     pub fn with_services(services: Services) -> (Self, CoreEnd) {
         let services = Arc::new(services);
         let (request_sender, requests) = mpsc::channel(REQUESTS_MAX);

@@ -1,27 +1,35 @@
-//! Every way in for people and programs: the HTTP API, the event stream and the web page.
+//! A Fasti node's HTTP server: the JSON API, the event stream, CalDAV and the web UI.
 //!
-//! A request takes the same way whichever protocol it speaks: [`serve`] limits it, `browser`
-//! refuses what foreign pages send, `auth` asks who it is, and a route parses it. What is on the disk is read there
-//! ([`Client::read`]); a [`Request`](fasti_core::command::Request) waits for the core's answer ([`Client::ask`]). `problem` says in JSON what
-//! went wrong.
+//! The node creates a [`Handle`] from its [`services`], and passes it to [`serve`]. A [`Client`] pairs that handle with
+//! a *viewer*, on whose behalf it reads and writes.
 //!
-//! Deliberately absent: events in memory, the store, the network, and the core's state. Whatever a route needs of them it
-//! asks through the [`Handle`], which the node provides.
+//! Requests of all protocols take the same path:
 //!
-//! | module | what is there |
+//! 1. [`serve`] applies connection limits and timeouts.
+//! 2. The guard rejects forbidden cross-origin requests, and authenticates the caller.
+//! 3. A route parses the request.
+//! 4. The route reads a database snapshot ([`Client::read`]), or sends the core a request ([`Client::ask`]).
+//!
+//! The JSON API reports errors as problem details.
+//!
+//! The crate deliberately does not own the events, the database, the peer network or the core's state. Routes reach
+//! them only through the [`Handle`].
+//!
+//! | Module | Job |
 //! |---|---|
-//! | `server`, `routes` | connections with their limits; which path leads where, and who may go there |
-//! | `guard`, `access` | who asks, and what foreign pages may not do; people, sessions, feeds |
-//! | `v1`, `caldav`, `page` | for programs, for calendar apps, for people |
-//! | `demo` | the controls that only the nodes of `fasti demo` have |
-//! | `http`, `listing`, `openapi` | what routes have in common: errors and conditions, long answers, their description |
-//! | `client`, `handle`, `readers`, `state` | the way to the node |
-//! | `document`, `document_keeper`, `editing` | the policy calendar as an Automerge document, and the writes of its editors |
-//! | `files`, `inventory`, `named_documents` | the files that policies name as their documents |
-//! | `conflict` | a conflict with its passages, for all responses |
-//! | `duties` | the items that each user must act on |
-//! | [`services`] | the traits that the node implements, one per job |
-//! | `compat` | the combined trait of release 0.1 |
+//! | `server`, `routes` | Connection limits, routing, and each route's required permissions |
+//! | `guard`, `access` | Authentication, cross-origin checks, users, sessions and feeds |
+//! | `v1`, `caldav`, `page` | The JSON API, CalDAV and the web UI |
+//! | `demo` | The controls that only the nodes of `fasti demo` have |
+//! | `http`, `listing`, `openapi` | Errors, preconditions, long responses and the OpenAPI description |
+//! | `client`, `handle`, `readers`, `state` | Access to the node |
+//! | `document`, `document_keeper`, `editing` | The policy calendar as an Automerge document, and the writes of its editors |
+//! | `files`, `inventory`, `named_documents` | The files that policies name as their documents |
+//! | `conflict` | A conflict with its passages, for all responses |
+//! | `duties` | The items that each user must act on |
+//! | [`doctor`] | Diagnostic checks for operators |
+//! | [`services`] | The traits that the node implements, one per job |
+//! | `compat` | The combined trait of release 0.1 |
 
 mod access;
 mod caldav;

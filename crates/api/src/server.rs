@@ -1,6 +1,5 @@
-//! The HTTP server: hyper with limits, because anyone who reaches the port may talk to it before
-//! they show a token. axum's own `serve` has no limits on time or connections. Where the certificate for
-//! TLS comes from is the node's affair.
+//! The HTTP server. It uses hyper directly, because unauthenticated clients can reach the port, and axum's `serve` has
+//! no timeouts or connection limit. The node supplies the TLS certificate.
 
 use std::future::Future;
 use std::io;
@@ -57,9 +56,10 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 /// The other end of what comes through the socket.
 const HERE: Peer = Peer(IpAddr::V4(Ipv4Addr::LOCALHOST));
 
-/// Serves HTTP until `shutdown` completes; then takes no more connections, ends event streams,
-/// and returns when the requests under way are answered, after some seconds at the latest. `local` is for callers on this machine
-/// whom nobody else may keep out.
+/// Serves HTTP until `shutdown` completes. It then stops accepting connections, ends event streams, and gives requests
+/// in progress up to five seconds.
+///
+/// `local` is for clients on this machine. It has its own connection limit, so that other clients cannot lock them out.
 ///
 /// # Errors
 /// If the listener can't be used, or the stored users or feeds can't be read.
@@ -218,8 +218,8 @@ async fn converse(
     }
 }
 
-/// Answers one request as [`serve`] does, without a socket and its limits. A stream ends after what there is to
-/// say at once. For tests.
+/// Answers one request as [`serve`] does, without a socket or its limits. A stream ends after the data that is
+/// immediately available. For tests.
 #[cfg(feature = "testing")]
 pub async fn respond(
     handle: Handle,

@@ -1,4 +1,4 @@
-//! What every route may use.
+//! The server's settings, and the state that all routes share.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -35,22 +35,22 @@ use crate::http::problem::Problem;
 use crate::overdue::OverdueCounts;
 use crate::{Client, Handle};
 
-/// Who may ask, and how much.
+/// The server's settings: authentication, TLS, host names and time zone.
 #[derive(Clone)]
 pub struct Guard {
-    /// What the operator has to show.
+    /// The operator's bearer token.
     pub token: Arc<str>,
-    /// None for plain HTTP.
+    /// The TLS configuration. `None` for plain HTTP.
     pub tls: Option<Arc<ServerConfig>>,
-    /// Names, besides `localhost`, under which browsers may ask for this node.
+    /// Host names besides `localhost` that browsers may use.
     pub names: Vec<String>,
-    /// Whether all requests come through a proxy, which says in `X-Forwarded-For` from where.
+    /// Whether all requests come through a proxy that puts the client's address in `X-Forwarded-For`.
     pub behind_proxy: bool,
-    /// Who says who people are, besides this node.
+    /// The single sign-on settings.
     pub sign_on: SignOn,
     /// The single sign-on groups whose members are staff. Like those in [`SignOn::roles`], they restrict access.
     pub staff_groups: BTreeSet<String>,
-    /// The IANA time zone of the office: that of events without one, in calendars that name none.
+    /// The office's IANA time zone. It applies if neither an event nor its calendar has one.
     pub zone: String,
 }
 

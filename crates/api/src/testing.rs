@@ -1,5 +1,5 @@
-//! A node without a network and without a disk, for tests of the API and of its clients: a real core, whose rows are in
-//! memory, behind the real [`Handle`], served over real HTTP on a port of its own.
+//! An in-memory node for tests of the API and its clients. It runs the real core, [`Handle`] and HTTP server on a free
+//! port, without a disk or a peer network.
 
 mod in_memory;
 
@@ -30,8 +30,9 @@ use tokio::sync::{broadcast, mpsc, oneshot};
 pub use self::in_memory::{AutomergeConnection, InMemoryServer};
 use crate::{Backups, Guard, Handle, Metric, MetricKind, Node, Record, Request, SignOn};
 
-/// A running node; dropping it stops it. It is Denver, which founded the network. Boston, which is away, and Austin, which is
-/// linked, are members.
+/// A running test node. Dropping it stops it.
+///
+/// Its office is Denver, the network's founder. The other members are Boston (disconnected) and Austin (connected).
 pub struct TestNode {
     /// Where it serves HTTP.
     pub address: SocketAddr,
@@ -105,10 +106,10 @@ fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl TestNode {
-    /// What callers have to show.
+    /// The operator's token.
     pub const TOKEN: &'static str = "test-token";
 
-    /// Starts one with an empty calendar.
+    /// Starts a node with an empty calendar.
     ///
     /// # Panics
     /// If this machine has no free port or no memory.
@@ -116,7 +117,7 @@ impl TestNode {
         Self::start_with(|_| ())
     }
 
-    /// Starts one whose guard is changed before.
+    /// Like [`Self::start`], but `change` first adjusts the server's settings.
     ///
     /// # Panics
     /// If this machine has no free port or no memory.
@@ -162,7 +163,7 @@ impl TestNode {
         Self { address, state, stop: Some(stop), server: Some(server) }
     }
 
-    /// The office that it is.
+    /// This node's office.
     pub fn office(&self) -> OfficeId {
         signer(DENVER).office()
     }
@@ -172,7 +173,7 @@ impl TestNode {
         self.state.network
     }
 
-    /// Asks its core, as a program on the same machine would.
+    /// Sends a request directly to the core, without HTTP.
     ///
     /// # Errors
     /// The core's.
@@ -180,7 +181,8 @@ impl TestNode {
         R::from_reply(self.state.ask(request.into()))
     }
 
-    /// Boston, as it knows the calendar now and will not hear of anything after.
+    /// Returns Boston with a copy of the current calendar. It receives no later changes, so its edits can conflict with
+    /// them.
     pub fn boston(&self) -> Boston<'_> {
         let disk = Arc::new(Memory::clone(&self.state.disk));
         // What is the node's own, and not the office's.
@@ -191,12 +193,12 @@ impl TestNode {
         Boston { node: self, core, disk }
     }
 
-    /// The next command to the core fails like this.
+    /// Makes the next command fail with `error`.
     pub fn fail_next(&self, error: CommandError) {
         self.fail_after(0, error);
     }
 
-    /// After so many commands one fails like this. Whoever only reads events asks no core.
+    /// Lets `commands` commands through, and fails the next one. Snapshot reads bypass the core and do not count.
     pub fn fail_after(&self, commands: usize, error: CommandError) {
         let successes = std::iter::repeat_n(None, commands);
         locked(&self.state.engine).failures.extend(successes.chain([Some(error)]));
@@ -213,22 +215,22 @@ impl TestNode {
         std::mem::take(&mut locked(&self.state.engine).most_rows_read)
     }
 
-    /// No command fails any more.
+    /// Cancels the injected failures.
     pub fn mend(&self) {
         locked(&self.state.engine).failures.clear();
     }
 
-    /// What the next backup is, piece by piece; without any the node has none to give.
+    /// Sets the chunks of the next backup. Without any, a backup request fails.
     pub fn set_backup(&self, pieces: Vec<io::Result<Vec<u8>>>) {
         *locked(&self.state.backup) = pieces;
     }
 
-    /// What was recorded since this was asked last.
+    /// Takes the audit records that were written since the last call.
     pub fn audited(&self) -> Vec<Record> {
         std::mem::take(&mut *locked(&self.state.audited))
     }
 
-    /// Whether `/readyz` says so.
+    /// Sets the readiness that `/readyz` reports.
     pub fn set_ready(&self, ready: bool) {
         self.state.unready.store(!ready, Ordering::Relaxed);
     }
@@ -256,7 +258,7 @@ pub struct Boston<'a> {
 }
 
 impl Boston<'_> {
-    /// Edits an event, with a JSON Merge Patch. Denver hears of it at once.
+    /// Edits an event with a JSON Merge Patch, and replicates the edit to Denver immediately.
     ///
     /// # Panics
     /// If the core refuses it.

@@ -3,14 +3,14 @@
 /// The prefix of the subject of a user whom the proxy names.
 pub(crate) const PROXY_SUBJECT: &str = "proxy ";
 
-/// Somebody, as they are known elsewhere.
+/// A user's identity at an identity provider or an authenticating proxy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// Names them for good, whatever they are called.
+    /// The permanent identifier, which survives a change of name.
     pub subject: String,
-    /// What they are called there, in short.
+    /// The user's short name at the provider.
     pub name: String,
-    /// Which groups they belong to.
+    /// The user's groups.
     pub groups: Vec<String>,
     /// Whether the provider left the groups out because there are too many, and they could not be looked up.
     pub groups_unknown: bool,

@@ -26,7 +26,7 @@ const COOKIE_BYTES: usize = 32;
 /// Random bytes in a link: 160 bits, 32 letters.
 const CODE_BYTES: usize = 20;
 
-/// How long a link into the page is good: enough to change to the browser.
+/// How long a login link for the web UI is valid: long enough to switch to the browser.
 pub const LINK_TTL: Duration = Duration::from_secs(10 * 60);
 
 /// Links that are good at a time; the oldest ends when there is one more.

@@ -1,5 +1,4 @@
-//! Who says who people are, where that isn't this node: an identity provider (OpenID Connect), to which their browsers are sent,
-//! or the proxy through which they come. What they may do follows from their groups there.
+//! Single sign-on through an OpenID Connect provider or an authenticating proxy. A user's groups determine their role.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -17,23 +16,24 @@ use crate::http::problem::Problem;
 /// A refusal names at most this many of a user's groups.
 const SHOWN_GROUPS_MAX: usize = 20;
 
-/// What a browser keeps while it is at the provider, so that nobody else can end what it began.
+/// The secrets of a sign-on in progress. The browser keeps them, so that no other client can complete the sign-on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Departure {
-    /// Comes back with it.
+    /// The OAuth `state`, which the provider returns in its redirect.
     pub state: String,
-    /// Comes back in what the provider signed.
+    /// The nonce, which the provider returns in the signed ID token.
     pub nonce: String,
-    /// Without it the provider's code is worth nothing (PKCE, RFC 7636).
+    /// The PKCE verifier (RFC 7636), which is required to redeem the authorization code.
     pub verifier: String,
 }
 
-/// An answer to come; or why there is none, for people.
+/// The future result of a [`Provider`] call. An error is a message for the user.
 pub type Answered<T> = Pin<Box<dyn Future<Output = Result<T, String>> + Send>>;
 
 /// An identity provider.
 pub trait Provider: Send + Sync + 'static {
-    /// Where to send a browser that shall come back to this address.
+    /// Starts a sign-on with the redirect URI `back`. Returns the authorization URL, and the secrets for the browser to
+    /// keep.
     fn leave(&self, back: String) -> Answered<(String, Departure)>;
 
     /// Like [`Provider::leave`], without asking for the user's groups.
@@ -41,7 +41,7 @@ pub trait Provider: Send + Sync + 'static {
         self.leave(back)
     }
 
-    /// Whose browser came back to this address, with this code.
+    /// Completes a sign-on: exchanges the authorization code for the user's identity.
     fn identify(&self, back: String, code: String, left: Departure) -> Answered<Identity>;
 
     /// Like [`Provider::identify`], for providers that need the node's trusted audiences or the groups that have a role.
@@ -56,17 +56,17 @@ pub trait Provider: Send + Sync + 'static {
     }
 }
 
-/// Who says who people are, besides this node.
+/// The single sign-on settings.
 #[derive(Clone)]
 pub struct SignOn {
-    /// None if there is none.
+    /// The identity provider, if any.
     pub provider: Option<Arc<dyn Provider>>,
-    /// What the proxy shows that names people; none if none does.
+    /// The secret that an authenticating proxy must present. `None` if there is no such proxy.
     pub proxy: Option<Arc<str>>,
-    /// What people may do, by their groups: the most that one of these allows, and nobody else gets in. If it is empty, everybody
-    /// does, and the operator says what they may.
+    /// The role of each group. Users get the highest role of their groups, and are refused if they have none. If no
+    /// groups are configured, all users are admitted, and the operator assigns their roles.
     pub roles: BTreeMap<String, PersonRole>,
-    /// For how long app passwords are good after their person signed on.
+    /// How long app passwords stay valid after their user's last sign-on.
     pub lapse: Duration,
     /// The audiences that an ID token may have besides this node's client ID.
     pub audiences: Vec<String>,

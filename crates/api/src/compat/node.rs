@@ -16,10 +16,10 @@ use tokio::sync::mpsc;
 
 use crate::services::{Backups, Metric, Record};
 
-/// An answer to come.
+/// The future result of [`Node::target_tested`].
 pub type Tested = Pin<Box<dyn Future<Output = Result<String, String>> + Send>>;
 
-/// Steps that were tried, and what came of each.
+/// The future result of [`Node::target_checked`]: each step's description and outcome.
 pub type Checked = Pin<Box<dyn Future<Output = Vec<(String, Result<(), String>)>> + Send>>;
 
 /// All of a node's [`Services`](crate::services::Services) as one trait, for [`Handle::new`](crate::Handle::new).
@@ -29,67 +29,66 @@ pub trait Node: Send + Sync + 'static {
     /// This office.
     fn office(&self) -> OfficeId;
 
-    /// Multiaddresses at which newcomers can reach this node, or members that let them in as well.
+    /// Multiaddresses for an invitation: this node's, and possibly those of other members.
     fn addresses(&self) -> Vec<String>;
 
-    /// Why the node can't serve yet, for people; none if it can.
+    /// The reason that the node is not ready, or `None` if it is.
     fn unready(&self) -> Option<String>;
 
-    /// Why no member admits this office any more, for people; none as far as it is a member.
+    /// The reason that no member admits this office anymore, or `None` while it is a member.
     fn not_admitted(&self) -> Option<String> {
         None
     }
 
-    /// How the backups fare that the node takes by itself; none if it takes none.
+    /// The status of scheduled backups, or `None` if there is no schedule.
     fn backups(&self) -> Option<Backups> {
         None
     }
 
-    /// Numbers for operators; those with the same name stand together.
+    /// The node's metrics. Those with the same name are adjacent.
     fn metrics(&self) -> Vec<Metric>;
 
-    /// The disk as it is now: a state of its own, which later writes don't change. What was answered or sent to
-    /// [`CoreEnd::appended`](crate::CoreEnd::appended) is on it.
+    /// A database snapshot, which later writes do not change. It includes every change that was acknowledged or sent to
+    /// [`CoreEnd::appended`](crate::CoreEnd::appended).
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     fn disk(&self) -> io::Result<Arc<dyn Disk>>;
 
     /// The number of the last change. Changes count here before they are sent to [`CoreEnd::appended`](crate::CoreEnd::appended).
     fn log_end(&self) -> u64;
 
-    /// Cuts the links with these offices until told otherwise, in place of those before; false if
-    /// this node was not started for such faults.
+    /// Partitions this node from exactly these offices, until the next call. Returns `false` if fault injection is
+    /// disabled.
     fn cut(&self, offices: BTreeSet<OfficeId>) -> bool;
 
-    /// Makes the node's next step fail as a fault in the program would; false as for [`Node::cut`].
+    /// Makes the engine's next step panic. Returns `false` if fault injection is disabled.
     fn panic_once(&self) -> bool;
 
-    /// What was kept last with [`Node::keep_users`]; none if nothing was. Called once.
+    /// The users that [`Node::keep_users`] saved last, if any. Called once.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     fn users(&self) -> io::Result<Option<Vec<u8>>>;
 
-    /// Keeps the people with an app password, durably, in place of those before. Nothing in it is a
-    /// secret in clear. Blocks.
+    /// Durably replaces the serialized users, which contain no plaintext secrets. Blocks.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     fn keep_users(&self, users: &[u8]) -> io::Result<()>;
 
-    /// What was kept last with [`Node::keep_feeds`]; none if nothing was. Called once.
+    /// The feeds that [`Node::keep_feeds`] saved last, if any. Called once.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     fn feeds(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
 
-    /// Keeps the feeds, as [`Node::keep_users`] does people.
+    /// Like [`Node::keep_users`], for feeds.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     fn keep_feeds(&self, _: &[u8]) -> io::Result<()> {
         Ok(())
     }
@@ -110,68 +109,68 @@ pub trait Node: Send + Sync + 'static {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Keeps a record of the audit log. Blocks.
+    /// Appends a record to the audit log. Blocks.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     fn audit(&self, _: &Record) -> io::Result<()> {
         Ok(())
     }
 
-    /// Begins a backup of all that the node has stored, without the office's key: its bytes, piece by piece, as
-    /// fast as they are taken. A piece that is an error is the last one.
+    /// Starts a backup of all stored data except the office key. Chunks are produced as fast as they are received, and
+    /// an error ends the stream.
     ///
     /// # Errors
-    /// Why not now, for people.
+    /// A message for the operator, if the work cannot start now.
     fn back_up(&self) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String>;
 
-    /// Makes a report of entries in the store, judged anew. Blocks.
+    /// Builds a compliance report by validating the stored entries again. Blocks.
     ///
     /// # Errors
-    /// Whatever the disk says, or what is wrong with the entries.
+    /// If the entries cannot be read or are invalid.
     fn report(&self, evidence: &Evidence) -> io::Result<ReportView>;
 
-    /// Why a target can't be delivered to, if so: a field, and what is wrong with it.
+    /// Validates a target. Returns the invalid field and its problem, if any.
     fn target_fault(&self, _: &Target) -> Option<(String, String)> {
         None
     }
 
-    /// Whether a target is only read, and wants no changes.
+    /// Whether the target is only read and receives no deliveries.
     fn target_is_read_only(&self, _: &Target) -> bool {
         false
     }
 
-    /// How a target is reached, without what is secret in that.
+    /// The target's options, without secrets.
     fn target_shown(&self, _: &Target) -> Value {
         Value::Null
     }
 
-    /// A delivery as the system would get it: the type of its content, and that.
+    /// The content type and body that the target would receive for a delivery.
     fn delivery_shown(&self, _: &Target, _: &Delivery) -> (&'static str, String) {
         ("text/plain", String::new())
     }
 
-    /// Why a system can't be read, of those that are read as well.
+    /// The reason that the last read of a system failed, if it did.
     fn target_problem(&self, _: SubscriptionId) -> Option<String> {
         None
     }
 
-    /// Asks a system whether it could be delivered to; gives what it answered, or why it could not.
+    /// Sends a test message, and describes the response or the error.
     fn target_tested(&self, _: Arc<Subscription>) -> Tested {
         Box::pin(async { Err("this node does not support deliveries".into()) })
     }
 
-    /// Tries all that is asked of a system, and leaves nothing there.
+    /// Tries every operation that Fasti needs from a system, and cleans up afterward.
     fn target_checked(&self, _: Arc<Subscription>) -> Checked {
         Box::pin(async {
             vec![("connect".into(), Err("this node does not support deliveries".into()))]
         })
     }
 
-    /// Begins a bundle: the same, and all that proves it, piece by piece as for [`Node::back_up`].
+    /// Starts a bundle: a report and the entries that prove it. It is streamed like [`Node::back_up`].
     ///
     /// # Errors
-    /// Why not now, for people.
+    /// A message for the operator, if the work cannot start now.
     fn bundle(
         &self,
         evidence: Box<Evidence>,

@@ -50,8 +50,8 @@ impl<T: JsonSchema> Input for Query<T> {
     }
 }
 
-/// A text, such as a uid, as one segment of a path or one value of a query: whatever RFC 3986 gives a
-/// meaning is percent-encoded.
+/// Percent-encodes the reserved characters (RFC 3986) of a text, such as a UID, for use as a path segment or query
+/// value.
 pub fn path_segment(text: &str) -> String {
     const ENCODED: &AsciiSet =
         &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');

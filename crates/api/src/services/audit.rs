@@ -30,33 +30,33 @@ pub struct AuditFailures {
     pub current: Option<String>,
 }
 
-/// What somebody did, or wanted to: a line of the audit log.
+/// One line of the audit log: an action that was performed or attempted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
 pub struct Record {
-    /// When it was answered (RFC 3339, UTC).
+    /// The time of the response (RFC 3339, UTC).
     pub time: String,
     /// The user; none for anonymous requests and the node token. Without a role, the account that failed to authenticate.
     pub person: Option<String>,
     /// Like `user_role`, with staff as readers.
     #[serde(skip)]
     pub role: Option<PersonRole>,
-    /// What they may do; none for strangers.
+    /// The caller's role. `None` if the caller is not authenticated.
     #[serde(rename = "role")]
     pub user_role: Option<UserRole>,
-    /// The address that it came from.
+    /// The client's address.
     pub from: String,
     /// Method and path.
     pub request: String,
-    /// What was done, in words; empty if the request says it all.
+    /// A description of the action. Empty if the method and path are sufficient.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub did: String,
-    /// HTTP's.
+    /// The HTTP status code.
     pub status: u16,
-    /// What was lacking, if it was refused.
+    /// The reason that the request was refused, if it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refused: Option<String>,
-    /// How many refusals before this record have none, as there were too many.
+    /// The number of preceding refusals that rate limiting kept out of the log.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub unrecorded: u64,
 }

@@ -16,15 +16,15 @@ pub trait BackupSource: Send + Sync + 'static {
     fn schedule(&self) -> Option<Backups>;
 }
 
-/// How the backups fare that a node takes by itself.
+/// The status of scheduled backups.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backups {
-    /// When the last good one was taken, in milliseconds since 1970; none if there is none.
+    /// The time of the last successful backup, if any (Unix milliseconds).
     pub last: Option<i64>,
-    /// How often one is taken, in seconds.
+    /// The interval between backups, in seconds.
     pub every_s: u64,
     /// How many attempts failed since the node started.
     pub failures: u64,
-    /// Why the last attempt failed, for people, if it did.
+    /// The error message of the last attempt, if it failed.
     pub problem: Option<String>,
 }

@@ -109,28 +109,28 @@ pub struct BackupRecord {
     pub is_on_data_disk: bool,
 }
 
-/// A number for operators, in Prometheus' terms.
+/// One sample of a Prometheus metric.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Metric {
     /// Such as `fasti_events`; `[a-z_]` only.
     pub name: &'static str,
     /// One sentence.
     pub help: &'static str,
-    /// How it behaves.
+    /// The metric's type.
     pub kind: MetricKind,
-    /// What tells it from others with the same name.
+    /// The labels that distinguish samples with the same name.
     pub labels: Vec<(&'static str, String)>,
     /// The number, in base units (seconds, bytes).
     pub value: f64,
 }
 
 impl Metric {
-    /// A number that rises and falls.
+    /// Creates a gauge, whose value can rise and fall.
     pub fn gauge(name: &'static str, help: &'static str, value: f64) -> Self {
         Self { name, help, kind: MetricKind::Gauge, labels: Vec::new(), value }
     }
 
-    /// A number that only rises, until the node starts again.
+    /// Creates a counter, whose value only rises until the node restarts.
     pub fn counter(name: &'static str, help: &'static str, value: f64) -> Self {
         Self { kind: MetricKind::Counter, ..Self::gauge(name, help, value) }
     }
