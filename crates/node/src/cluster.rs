@@ -1,5 +1,7 @@
-//! Several nodes of one network on this machine, processes with folders of their own, linked over loopback and spoken
-//! to as a program would; and systems that they deliver to. The demo, tests and measurements start them.
+//! Runs a network on this machine for the demo, tests and benchmarks.
+//!
+//! Each node of a [`Cluster`] is a process with its own data directory. The nodes connect over loopback, and are
+//! controlled through their HTTP APIs. The module also has a mock webhook receiver for their deliveries.
 
 mod api;
 mod node;
@@ -16,7 +18,7 @@ pub use api::{Api, Stream, StreamEvent};
 pub use node::{Fasti, Node, Said};
 pub use system::{System, Taken};
 
-/// Waits for a condition; fails after a time that only a broken node takes.
+/// Polls until a condition holds. The timeout is long enough that only a broken node reaches it.
 ///
 /// # Errors
 /// If the condition fails, or doesn't come true within a minute.
@@ -34,10 +36,10 @@ pub fn wait_for(
     Ok(start.elapsed())
 }
 
-/// A network: the founder first.
+/// A network of node processes on this machine.
 #[derive(Debug)]
 pub struct Cluster {
-    /// The nodes.
+    /// The nodes, starting with the founder.
     pub nodes: Vec<Node>,
     fasti: Fasti,
     root: PathBuf,
@@ -46,7 +48,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A network of the first office alone, running, in a folder that goes when the cluster does.
+    /// Founds a network and starts its first node, in a temporary directory that is deleted with the cluster.
     ///
     /// # Errors
     /// If a node can't be started.
@@ -63,8 +65,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// A running network of all these offices, linked with each other, each of which knows that it is
-    /// a member.
+    /// Starts a network of these offices, and waits until all are connected and have received their admission.
     ///
     /// # Errors
     /// If a node can't be started or joined.
@@ -79,12 +80,12 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The folder that an office's node has, made or to be made.
+    /// The path of an office's data directory, which may not exist yet.
     pub fn folder_of(&self, name: &str) -> PathBuf {
         self.root.join(name.to_lowercase().replace(' ', "-"))
     }
 
-    /// The folder that holds all of the nodes' folders.
+    /// The parent of all data directories.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -134,7 +135,7 @@ impl Cluster {
         })
     }
 
-    /// Waits until all running nodes have the same frontier, and show what follows from it; gives the time it took.
+    /// Waits until all running nodes have the same log entries and have applied them. Returns the elapsed time.
     ///
     /// # Errors
     /// If that takes more than a minute.
@@ -153,7 +154,8 @@ impl Cluster {
         })
     }
 
-    /// Cuts the links between these groups, and heals all others. Nodes must run with faults allowed.
+    /// Partitions the network into these groups of node indexes, and restores all other links. The nodes must allow
+    /// fault injection.
     ///
     /// # Errors
     /// If a node refuses.
@@ -173,7 +175,7 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.pid().is_some())
     }
 
-    /// Lets the nodes run on, and their folders stay.
+    /// Leaves the nodes running and keeps their directories.
     pub fn keep(mut self) -> PathBuf {
         for node in std::mem::take(&mut self.nodes) {
             node.leave();

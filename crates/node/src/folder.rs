@@ -1,4 +1,5 @@
-//! A node's folder, whether its node runs or not: what is in it, who may read it, and how the running node is found there.
+//! A node's data directory: its files, their permissions, and the running node's address. Usable while the node is
+//! stopped.
 
 pub(crate) mod audit;
 pub(crate) mod backup;

@@ -1,17 +1,21 @@
-//! The `fasti` program, and a library that runs a node inside another program: see [`embed`].
+//! The `fasti` program, and a library that runs a node inside another program.
 //!
-//! | module | what is there |
+//! Fasti replicates calendars between the *offices* of a network. Each office runs a *node*, which stores its key and
+//! database in a *data directory*, syncs with its peers, and delivers changes to external systems. To run one in your
+//! program, start with [`embed`].
+//!
+//! | Module | Job |
 //! |---|---|
-//! | [`args`] | the command line and the configuration file, parsed into types |
-//! | `folder` | a node's folder, whether it runs or not: its secrets, and where the running node is found |
-//! | `runtime` | the parts of a running node |
-//! | [`embed`] | the API that creates, starts and stops a node |
+//! | [`args`] | Parses the command line and the configuration file |
+//! | `folder` | The data directory: its secrets, and the running node's address |
+//! | `runtime` | The engine, services and background tasks of a running node |
+//! | [`embed`] | The API that creates, starts and stops a node |
 //! | `daemon` | `fasti run`: an embedded node with signals and logging |
-//! | `cli` | all other calls, most of which ask the running node over HTTP |
-//! | [`cluster`] | several real nodes on this machine, for tests and measurements |
-//! | `demo` | `fasti demo`, played with a cluster |
+//! | `cli` | The other commands, most of which call the running node over HTTP |
+//! | [`cluster`] | Several node processes on this machine, for tests and benchmarks |
+//! | `demo` | `fasti demo`, which runs on a cluster |
 //!
-//! `daemon` and `cli` know nothing of each other. What leads from a call to its function is here.
+//! `daemon` and `cli` do not depend on each other. The crate root dispatches each command.
 
 pub mod args;
 mod cli;
@@ -38,12 +42,12 @@ use cli::client::Client;
 use cli::print;
 use cli::{ask, calls, errors};
 
-/// Does what the command line asks: status 0 on success, 1 on failure, 2 on wrong usage.
+/// Runs the `fasti` command line. The exit status is 0 on success, 1 on failure, and 2 on a usage error.
 pub fn main() -> ExitCode {
     run(std::env::args_os().collect())
 }
 
-/// `fasti demo` as a program of its own. The nodes that it starts are that program again.
+/// Runs `fasti demo` as a standalone program, which starts its nodes from its own executable.
 pub fn demo() -> ExitCode {
     if std::env::var_os(demo::AS_FASTI).is_some() {
         return main();

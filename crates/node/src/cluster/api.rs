@@ -1,4 +1,4 @@
-//! A node's HTTP API, as a program sees it.
+//! A blocking client for a node's HTTP API.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader};
@@ -18,19 +18,19 @@ pub struct Api {
     token: String,
 }
 
-/// An answer: status, etag and body.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     /// HTTP status.
     pub status: u16,
-    /// Without quotes; empty if there is none.
+    /// The ETag without quotes. Empty if there is none.
     pub etag: String,
     /// JSON, or null.
     pub body: Value,
 }
 
 impl Api {
-    /// For the node that wrote this.
+    /// Creates a client from a node's `node.json`.
     ///
     /// # Errors
     /// If TLS can't be set up.
@@ -47,12 +47,12 @@ impl Api {
         })
     }
 
-    /// Where the node is, and the token that it wants.
+    /// The node's base URL and API token.
     pub fn address(&self) -> (&str, &str) {
         (&self.http, &self.token)
     }
 
-    /// Any request.
+    /// Sends a request and returns the response, whatever its status.
     ///
     /// # Errors
     /// If there is no answer.
@@ -75,7 +75,7 @@ impl Api {
         Ok(Answer { status, etag, body: serde_json::from_str(&text).unwrap_or(Value::Null) })
     }
 
-    /// A read without the node's token, but perhaps with another `Authorization`.
+    /// Sends a GET without the node's token. `with` is an optional `Authorization` header.
     ///
     /// # Errors
     /// If there is no answer.
@@ -94,16 +94,16 @@ impl Api {
         })
     }
 
-    /// A read that must succeed.
+    /// Sends a GET and returns the JSON body.
     ///
     /// # Errors
-    /// If it doesn't, with what the node said.
+    /// If the request fails or has an error status. The error includes the node's response.
     pub fn get(&self, path: &str) -> anyhow::Result<Value> {
         let answer = self.ask("GET", path, &[], "")?;
         check(path, answer)
     }
 
-    /// A read whose answer is text.
+    /// Sends a GET and returns the body as text.
     ///
     /// # Errors
     /// If there is no answer.
@@ -111,7 +111,7 @@ impl Api {
         Ok(String::from_utf8(self.bytes(path)?)?)
     }
 
-    /// A read whose answer is anything.
+    /// Sends a GET and returns the body as bytes.
     ///
     /// # Errors
     /// If there is no answer, or it breaks off.
@@ -120,10 +120,10 @@ impl Api {
         Ok(self.agent.run(request)?.body_mut().with_config().limit(1 << 30).read_to_vec()?)
     }
 
-    /// A write that must succeed.
+    /// Sends a request with a JSON body, and returns the response's body.
     ///
     /// # Errors
-    /// If it doesn't, with what the node said.
+    /// If the request fails or has an error status. The error includes the node's response.
     pub fn send(&self, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
         let answer =
             self.ask(method, path, &[("content-type", "application/json")], &body.to_string())?;
@@ -139,7 +139,7 @@ impl Api {
         self.send("POST", "/v1/publish", &json!({"type": "policy_start", "payload": payload}))
     }
 
-    /// Publishes CloudEvents together; gives what became of each.
+    /// Publishes a batch of CloudEvents, and returns the result of each.
     ///
     /// # Errors
     /// If the node refuses.
@@ -174,7 +174,7 @@ impl Api {
         Ok(found)
     }
 
-    /// One event as it stands; none if there is no such event.
+    /// The current state of an event, or `None` if it does not exist.
     ///
     /// # Errors
     /// If the node doesn't answer.
@@ -229,7 +229,7 @@ pub struct Stream {
     lines: BufReader<Box<dyn std::io::Read + Send>>,
 }
 
-/// One of them.
+/// A server-sent event.
 #[derive(Debug)]
 pub struct StreamEvent {
     /// `entry` or `event`; empty for the first.

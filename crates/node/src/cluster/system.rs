@@ -1,4 +1,5 @@
-//! An external system: it takes deliveries as a good receiver does, and fails as often as it is told to.
+//! A mock webhook receiver that verifies signatures, detects repeated and stale deliveries, and fails at a configurable
+//! rate.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -19,20 +20,20 @@ use tokio::sync::oneshot;
 
 use super::ports;
 
-/// What a system holds, and what came.
+/// A receiver's stored events and request counts.
 #[derive(Clone, Debug, Default)]
 pub struct Taken {
-    /// The newest state of each event: its version, how final it is, and the event.
+    /// The newest version number, delivery state and content of each event.
     pub events: BTreeMap<String, (u64, String, Value)>,
-    /// Requests that were signed well, those that were then failed among them.
+    /// Requests with a valid signature, including those that got an injected failure.
     pub requests: u64,
     /// Requests that were answered with an error.
     pub failed: u64,
-    /// States that had been applied before.
+    /// Deliveries of a version that was already applied.
     pub repeats: u64,
-    /// States that came after a newer one of their event.
+    /// Deliveries that arrived after a newer version of their event.
     pub stale: u64,
-    /// Requests that were not signed as they should be.
+    /// Requests without a valid signature.
     pub refused: u64,
 }
 
@@ -44,9 +45,9 @@ struct Inner {
     taken: Taken,
 }
 
-/// An external system, in a thread of this process. It stops when it is dropped.
+/// A mock webhook receiver on a thread of this process. Dropping it stops it.
 pub struct System {
-    /// Where it takes deliveries.
+    /// The webhook's URL.
     pub url: String,
     secret: String,
     inner: Arc<Mutex<Inner>>,
@@ -60,10 +61,10 @@ struct Running {
 }
 
 impl System {
-    /// Starts one on a free port, of whose requests so many in a thousand fail.
+    /// Starts a receiver on a free port. It fails `failing` out of 1,000 requests.
     ///
     /// # Errors
-    /// Whatever the system says.
+    /// If the operating system cannot provide a port or another resource.
     pub fn start(failing: u64) -> anyhow::Result<Self> {
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let reservation = ports::reserve(any_port);
@@ -85,7 +86,7 @@ impl System {
         Ok(system)
     }
 
-    /// It doesn't answer any more, and keeps what it has.
+    /// Stops serving, and keeps the received events.
     pub fn stop(&mut self) {
         if let Some(Running { stop, server }) = self.running.take() {
             drop(stop);
@@ -93,10 +94,10 @@ impl System {
         }
     }
 
-    /// It answers again, at the same address.
+    /// Resumes serving at the same address.
     ///
     /// # Errors
-    /// If somebody else has taken that meanwhile.
+    /// If the port is now in use.
     pub fn resume(&mut self) -> anyhow::Result<()> {
         self.stop();
         let address = self.url.trim_start_matches("http://").trim_end_matches("/fasti");
@@ -124,22 +125,22 @@ impl System {
         Ok(())
     }
 
-    /// What deliveries to it are to be signed with.
+    /// The secret for signing deliveries.
     pub fn secret(&self) -> &str {
         &self.secret
     }
 
-    /// So many of a thousand requests fail from now on.
+    /// Fails `failing` out of 1,000 requests from now on.
     pub fn fail(&self, failing: u64) {
         self.inner().failing = failing;
     }
 
-    /// What it has taken so far.
+    /// The events and request counts so far.
     pub fn taken(&self) -> Taken {
         self.inner().taken.clone()
     }
 
-    /// Whether it has some state of an event.
+    /// Whether any version of the event has arrived.
     pub fn has(&self, uid: &str) -> bool {
         self.inner().taken.events.contains_key(uid)
     }

@@ -192,7 +192,8 @@ impl Node {
     /// Follows local and replicated changes. See [`Changes`].
     ///
     /// # Errors
-    /// [`ChangesError::UnknownCursor`] if the cursor is not from this database, or if the node has stopped.
+    /// [`ChangesError::UnknownCursor`] if the cursor is not from this database, or [`ChangesError::Stopped`] if the
+    /// node has stopped.
     pub async fn changes(&self, since: Since) -> Result<Changes, ChangesError> {
         Changes::open(self.0.handle.clone(), since).await
     }

@@ -1,4 +1,4 @@
-//! The audit log on the disk: for each month a file of one JSON object a line, which nothing but a person removes.
+//! Stores the audit log as one JSON Lines file per month. The node never deletes these files.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom, Write as _};

@@ -1,5 +1,7 @@
-//! Backups: what one holds, and how it becomes a file. The running node gives all but the office's key over HTTP, for `fasti
-//! backup`; where none runs, that takes it here. What a node takes by itself has the key as well.
+//! Selects a backup's contents and writes them to a file.
+//!
+//! `fasti backup` fetches everything except the office's key from the running node over HTTP, or uses this module
+//! directly if the node is stopped. Scheduled backups include the key.
 
 use std::io::{self, Write};
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! The office's secret key, and the token that callers show: files beside the store, for their owner's eyes only.
+//! The files with the office's secret key and the API token. Only their owner can read them.
 
 use std::fs;
 use std::io;

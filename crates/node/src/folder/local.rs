@@ -1,5 +1,5 @@
-//! The way from the command line to the running node: a socket in its folder, which only the folder's owner can make or use. So
-//! whoever takes the node's port while it is down is shown no token.
+//! The Unix socket through which the command line reaches the running node. Only the data directory's owner can create
+//! or use it, so a process that binds a stopped node's TCP port never receives the token.
 
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::net::{UnixListener, UnixStream};

@@ -1,5 +1,5 @@
-//! `node.json`: how clients on this machine find the running node. It holds the token, so it is for
-//! its owner's eyes only.
+//! `node.json`, through which local clients find the running node. It contains the token, so only its owner can read
+//! it.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
@@ -7,41 +7,41 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// What the node's folder says about the running node.
+/// The contents of `node.json` in the data directory: the running node's addresses and API token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeFile {
-    /// Where its HTTP API is: `http://127.0.0.1:8377`.
+    /// The HTTP API's URL, such as `http://127.0.0.1:8377`.
     pub http: String,
-    /// The same, for the command line: a socket in this folder, which nobody else can take.
+    /// The API's Unix socket, for the command line. It is in the data directory, so other users cannot bind it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub socket: Option<PathBuf>,
-    /// Where people on other machines find it, by the name that the node was told: `https://calendar.example.org`.
+    /// The URL for users on other machines, with the configured host name, such as `https://calendar.example.org`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// If that is HTTPS: SHA-256 of the only certificate to be trusted there, in hex.
+    /// For HTTPS, the SHA-256 fingerprint of the only certificate to trust, in hex.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
-    /// What callers have to show there.
+    /// The operator's bearer token.
     pub token: String,
-    /// Multiaddresses at which other offices reach it.
+    /// The multiaddresses at which other offices reach the node.
     pub listen: Vec<String>,
-    /// Its process.
+    /// The node's process ID.
     pub pid: u32,
 }
 
 impl NodeFile {
-    /// Reads it.
+    /// Reads `node.json` from a data directory.
     ///
     /// # Errors
-    /// [`io::ErrorKind::NotFound`] if no node runs in this folder.
+    /// If the file is unreadable or invalid. [`io::ErrorKind::NotFound`] means that no node is running there.
     pub fn read(dir: &Path) -> io::Result<Self> {
         Ok(serde_json::from_slice(&fs::read(path(dir))?)?)
     }
 
-    /// Writes it, readable for its owner only. A reader sees either the old one or the new one.
+    /// Replaces `node.json` atomically. Only its owner can read the new file.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
         let temporary = dir.join("node.json.new");
         // What a crash left there may be readable for others: permissions are set for new files only.
@@ -55,10 +55,10 @@ impl NodeFile {
         fs::rename(temporary, path(dir))
     }
 
-    /// Removes it, when the node stops.
+    /// Removes `node.json`. The node calls this when it stops.
     ///
     /// # Errors
-    /// Whatever the disk says.
+    /// If disk I/O fails.
     pub fn remove(dir: &Path) -> io::Result<()> {
         fs::remove_file(path(dir))
     }

@@ -1,5 +1,5 @@
-//! HTTPS to one's own node: exactly the certificate whose fingerprint `node.json` has is trusted, whoever
-//! signed it and whatever names are in it, and no other.
+//! Certificate pinning for HTTPS to the local node. Only the certificate whose fingerprint is in `node.json` is
+//! trusted, regardless of its issuer and host names.
 
 use std::io::{Read as _, Write as _};
 use std::sync::Arc;

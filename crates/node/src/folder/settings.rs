@@ -1,4 +1,4 @@
-//! What a node's store keeps besides the log and the calendar, by its name.
+//! The keys of the settings that the database stores besides the log and the calendar.
 
 /// The members that a newcomer starts with, and their addresses.
 pub(crate) const BOOTSTRAP: &str = "bootstrap";

@@ -1,4 +1,4 @@
-//! Whether a backup is good, seen by restoring it: into a file without a name, which is gone afterwards, whatever happens.
+//! Verifies a backup by restoring it into an unnamed file, which disappears even after a crash.
 
 use std::fs::File;
 use std::io::{BufReader, Seek as _};

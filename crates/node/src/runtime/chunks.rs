@@ -1,5 +1,5 @@
-//! Serving what others lack: reads entries from the disk and sends them as chunks, as fast as the peer
-//! takes them. One fetch for each peer; a new one replaces the old.
+//! Serves the log entries that a peer lacks: reads them from disk and sends them in chunks, with backpressure. Each
+//! peer has at most one fetch, and a new one replaces it.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! Carries out the effects of a durable step: answers, pushes, chunks, whom to admit.
+//! Runs the effects of a committed step, such as replies, pushes, chunks and changes to the admitted peers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,6 +1,7 @@
-//! The engine: the one thread that owns the core and writes the disk. It gathers whatever has come
-//! (requests, network events, deadlines), lets the core handle it, makes the step durable and runs its
-//! effects. What comes while the disk is busy shares the next step.
+//! The engine: the thread that owns the core and writes to the database.
+//!
+//! Each *step* passes the pending requests, network events and deadlines to the core, commits the result, and then runs
+//! its effects. Inputs that arrive during a commit share the next step.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,4 +1,4 @@
-//! Joining, both ends: what a newcomer sends with its ticket, and what a member answers.
+//! Both sides of the join protocol: a new office's request with its ticket, and a member's response.
 
 use fasti_api::Client;
 use fasti_core::command::{DescribeMembers, DescribeNode, MemberStatus};

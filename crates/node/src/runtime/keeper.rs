@@ -1,7 +1,7 @@
-//! The backups that a node takes by itself: one when it is due, restored to check it, and kept for its time.
+//! Scheduled backups: takes each one, verifies it with a test restore, and deletes it after its retention period.
 //!
-//! All of it is done beside the engine, on a thread that gives way. A backup has no name until it was restored, so what has a
-//! name is good, and a restart goes on where the folder says.
+//! The work runs on a low-priority thread, outside the engine. A backup gets its file name only after verification, so
+//! every named backup is valid, and the schedule resumes from the directory listing after a restart.
 
 mod schedule;
 

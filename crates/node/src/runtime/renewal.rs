@@ -1,6 +1,8 @@
-//! Looks after the store's file. It is read once a day, so that damage is known while there are good backups. And the node goes on
-//! in a new one when it has grown to twice what it was after the last time, so that all copying costs about as much as
-//! writing did; and when something was erased, so that the file doesn't hold it any more.
+//! Checks and compacts the database file.
+//!
+//! A daily integrity check finds damage while good backups still exist. Compaction copies the data to a new file. It
+//! runs when the file has doubled in size, so that all copying costs about as much as the original writes. It also runs
+//! after an erasure, to remove the erased data from the file.
 
 use std::io;
 use std::path::Path;

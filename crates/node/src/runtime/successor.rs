@@ -1,4 +1,4 @@
-//! The second half of a change of the office's key, whose first half is the call `fasti key rotate` or `fasti key replace`.
+//! Completes the key change that `fasti key rotate` or `fasti key replace` began.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

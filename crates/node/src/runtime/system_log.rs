@@ -1,5 +1,5 @@
-//! What the log says of external systems: a line when one begins to fail, one now and then while it does, and one when it
-//! works again. What is owed to each, and every attempt, is in `fasti system deliveries`.
+//! Logs when an external system starts to fail, periodically while it fails, and when it recovers. `fasti system
+//! deliveries` has the details of pending deliveries.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
-//! When a backup is due, how it is called, and how long it is kept. All times are seconds since 1970.
+//! The schedule, file names and retention of backups. All times are Unix seconds.
 //!
-//! What there is, the names in the folder say: a file gets its name only once it was restored to check it.
+//! The file names are the record of existing backups, because a file is named only after a test restore.
 
 use std::time::Duration;
 

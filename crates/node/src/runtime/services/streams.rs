@@ -1,5 +1,4 @@
-//! What a node writes on a thread of its own, handed on piece by piece, as fast as somebody takes them: backups and
-//! bundles.
+//! Streams backups and proof bundles from a dedicated thread, in chunks and with backpressure.
 
 use std::io::{self, Write};
 use std::time::Duration;
