@@ -1,4 +1,4 @@
-//! What people ask about resources and bookings, and what they are answered.
+//! Requests about resources and bookings, and their responses.
 
 use fasti_base::error::Object;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
@@ -17,10 +17,10 @@ requests! {
     EditResource {
         /// Its name or id.
         resource: String,
-        /// What is to be different.
+        /// The changes.
         edit: ResourceEdit,
     } for Office;
-    /// All that can be booked.
+    /// List the bookable resources.
     Resources {} for Anyone, query = true;
     /// Book times of a resource for an event.
     Book(BookRequest) for Office;
@@ -28,7 +28,7 @@ requests! {
     CancelBooking {
         /// The event.
         uid: String,
-        /// The resource, by name or id, if it is about one.
+        /// The name or ID of a single resource to release.
         resource: Option<String>,
     } for Office;
     /// Bookings, by resource and time.
@@ -42,50 +42,51 @@ requests! {
     Free {
         /// Its name or id.
         resource: String,
-        /// From this moment on (seconds since 1970).
+        /// The start of the range (Unix seconds).
         from: i64,
-        /// Until this moment.
+        /// The end of the range.
         to: i64,
     } for Anyone, query = true;
 }
 
-/// A resource that is to be.
+/// Adds a bookable resource, such as a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewResource {
-    /// What it is.
+    /// The resource's properties.
     pub description: Description,
-    /// Whose it is; none: this office's.
+    /// The owning office. The default is this office.
     pub owner: Option<OfficeId>,
 }
 
-/// What is to be different about a resource; the rest stays.
+/// Changes to a resource. Fields that are `None` stay unchanged.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ResourceEdit {
     /// Its name.
     pub name: Option<String>,
-    /// What it is.
+    /// Its kind.
     pub kind: Option<ResourceKind>,
-    /// How many bookings it takes at a time; of later ones.
+    /// The number of simultaneous bookings. It applies only to later bookings.
     pub capacity: Option<u32>,
-    /// Seconds before each later booking.
+    /// The buffer time before a booking, in seconds. It applies only to later bookings.
     pub before: Option<u32>,
-    /// Seconds after it.
+    /// Likewise, the buffer time after a booking.
     pub after: Option<u32>,
-    /// Whose it is from now on. Its present owner hands it on; an admin takes it over, and what the owner has booked or
-    /// granted since the admin heard of it last doesn't count.
+    /// The new owner. The current owner can transfer the resource. An admin can also take it over, which voids the
+    /// owner's bookings and grants that the admin had not yet received.
     pub owner: Option<OfficeId>,
 }
 
-/// What is to be booked. What the event has booked of the resource, and isn't in `slots`, is given up.
+/// Books a resource for an event. The event's existing bookings of that resource are released unless they are in
+/// `slots`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct BookRequest {
     /// The resource's name or id.
     pub resource: String,
     /// The event.
     pub uid: String,
-    /// The event, to be put first; none: it is there.
+    /// The event to write first. `None` if it already exists.
     pub event: Option<Object>,
-    /// When. None: whenever the event takes place, and from then on the booking follows it.
+    /// The times to book. If empty, the booking uses the event's times and follows later changes to them.
     pub slots: Vec<Slot>,
     /// The IANA time zone in which an event without one is booked; UTC if there is none.
     pub zone: Option<String>,
@@ -104,7 +105,7 @@ pub struct BookingsQuery {
     pub to: Option<i64>,
     /// Only those in this state.
     pub state: Option<BookingState>,
-    /// How many at most.
+    /// The maximum number of bookings.
     pub limit: usize,
     /// Continue after the booking with this [`BookingView::cursor`].
     pub after: Option<String>,
@@ -223,20 +224,20 @@ pub struct FreeView {
     pub end: String,
 }
 
-/// What a resource answers to an event that invites it. It follows from the bookings, and nobody writes it.
+/// A resource's response to an invitation. It is derived from the bookings, and cannot be edited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rsvp {
-    /// By which it is invited.
+    /// The invited address.
     pub address: String,
     /// The recurrence id of an override; empty for the whole event.
     pub occurrence: String,
-    /// Its name and kind; none if the address is no resource's.
+    /// The resource's name and kind. `None` if no resource has the address.
     pub resource: Option<(String, ResourceKind)>,
-    /// Whether it comes.
+    /// Whether the event gets the resource.
     pub attendance: Attendance,
-    /// Why not, in a few words.
+    /// A short explanation if it does not.
     pub reason: String,
-    /// Where what is displaced fitted next when this was answered, on the event's clock.
+    /// For a displaced booking, the next free time when this response was computed, in the event's time zone.
     pub next_free: Option<String>,
 }
 
@@ -245,10 +246,10 @@ pub struct Rsvp {
 pub enum Attendance {
     /// Its bookings are settled.
     Accepted,
-    /// That is not known yet.
+    /// The outcome is not yet known.
     Waiting,
     /// Some occurrences have it, and others don't.
     Partly,
-    /// It doesn't.
+    /// The event does not get the resource.
     Declined,
 }

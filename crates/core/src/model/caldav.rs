@@ -48,16 +48,16 @@ requests! {
     } for Office;
 }
 
-/// An event as a calendar app has it.
+/// Saves an event that a calendar app uploaded.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Save {
     /// The event's UID.
     pub uid: String,
-    /// As [`fasti_calendar::ical::read`] gives it: with the uid that the app knows it by.
+    /// The result of [`fasti_calendar::ical::read`], with the UID that the app uses.
     pub event: Object,
-    /// Where it is to be.
+    /// The destination calendar and resource name.
     pub place: Place,
-    /// When to write at all. What was taken out of its calendar is absent.
+    /// The precondition. An event that was removed from its calendar counts as absent.
     pub condition: Condition,
 }
 

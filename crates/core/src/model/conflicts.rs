@@ -1,4 +1,4 @@
-//! What needs a person, and what can be done about it.
+//! Conflicts that need a user's decision, and the choices that resolve them.
 
 use fasti_base::ids::{EntryHash, LogId, OfficeId, ResourceId};
 use fasti_events::merge;
@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha256};
 use super::bookings::Key;
 
 requests! {
-    /// What needs a person.
+    /// List the open conflicts.
     Conflicts(ConflictsQuery) for Anyone, query = true;
     /// Count the open conflicts in one slice.
     CountConflicts {
@@ -22,12 +22,12 @@ requests! {
     Resolve {
         /// The conflict's id.
         conflict: String,
-        /// One of the conflict's choices; of a field's also any other value.
+        /// One of the conflict's choices. A field conflict also accepts any other value.
         keep: Value,
     } for Office;
 }
 
-/// Conflicts that are told of at a time: a liar can make any number.
+/// The maximum number of conflicts in one response. A malicious office could create any number of them.
 pub const CONFLICTS_AT_ONCE: usize = 200;
 
 /// The cause of a conflict.
@@ -59,9 +59,9 @@ pub enum ConflictKind {
 /// Which conflicts to list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConflictsQuery {
-    /// Only those that whoever asks may decide, or only those that are for others.
+    /// If true, only conflicts that the caller may resolve. If false, only the others.
     pub to_decide: Option<bool>,
-    /// Only those whose id sorts after this one: the greatest of those that were answered before.
+    /// The greatest ID of the previous page.
     pub after: String,
 }
 

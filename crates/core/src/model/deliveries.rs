@@ -1,4 +1,4 @@
-//! External systems and what is owed to them, as people see it.
+//! Requests that manage subscriptions and their deliveries, and their responses.
 
 use std::collections::BTreeMap;
 
@@ -12,16 +12,16 @@ use crate::model::systems::{
 };
 
 requests! {
-    /// Owe an external system what it wants from now on.
+    /// Create a subscription, which delivers matching changes to an external system.
     Subscribe(NewSubscription) for Anyone;
     /// Change a subscription.
     EditSubscription {
         /// Its name or id.
         system: String,
-        /// What is to be different.
+        /// The changes.
         edit: SubscriptionEdit,
     } for Anyone;
-    /// Owe a system nothing any more.
+    /// Delete a subscription and its pending deliveries.
     Unsubscribe {
         /// The subscription's name or id.
         system: String,
@@ -30,7 +30,7 @@ requests! {
     SyncLoops {} for Anyone, query = true;
     /// All subscriptions of this node.
     Subscriptions {} for Anyone, query = true;
-    /// A subscription with its secrets, for whoever delivers.
+    /// A subscription with its secrets, for its connector.
     Target {
         /// Its name or id.
         system: String,
@@ -62,7 +62,7 @@ requests! {
     } for Anyone;
     /// Apply an edit from an external system.
     ImportEdit(ImportEdit) for Office;
-    /// How far a policy has come.
+    /// A policy's progress to each office and its systems.
     Reach {
         /// The policy's number, or an event's uid.
         policy: String,
@@ -90,14 +90,14 @@ requests! {
         /// Only events with a greater UID.
         after: String,
     } for Anyone, query = true;
-    /// What is owed to a system of an event, as it would be tried now.
+    /// An event's delivery to a system, as it would be sent now.
     Delivery {
         /// The subscription's name or id.
         system: String,
         /// The event.
         uid: String,
     } for Anyone, query = true;
-    /// What the systems of an office have not confirmed, as far as it says.
+    /// The deliveries that an office reports as unconfirmed by its systems.
     Unconfirmed {
         /// Its name or key.
         office: String,
@@ -189,16 +189,16 @@ pub enum DeliveryStatus {
     Behind,
 }
 
-/// What an external system says of an event.
+/// Imports an external system's version of an event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ImportEdit {
-    /// Which system.
+    /// The system's subscription.
     pub subscription: SubscriptionId,
     /// The event.
     pub uid: String,
-    /// As the system has it; none if it is there no more.
+    /// The system's version. `None` if the system no longer has the event.
     pub event: Option<Object>,
-    /// As both sides had it before, and the heads that were kept with that; none if nobody knows.
+    /// The last version that both sides shared, and its heads. `None` if it is unknown.
     pub before: Option<(Object, Vec<EntryHash>)>,
     /// The calendar that it belongs to, if it is new here.
     pub calendar: Option<String>,
@@ -289,44 +289,44 @@ pub enum PlannedAction {
     Skip,
 }
 
-/// Which deliveries that are not confirmed to list.
+/// Selects a page of unconfirmed deliveries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DeliveriesQuery {
-    /// Of the system with this name or id.
+    /// Only for the subscription with this name or ID.
     pub system: Option<String>,
-    /// Of this event.
+    /// Only for the event with this UID.
     pub uid: Option<String>,
     /// Only pending ones, or only dead ones.
     pub status: Option<DeliveryStatus>,
-    /// Only after this one: where the page before ended.
+    /// The last subscription and UID of the previous page.
     pub after: Option<(SubscriptionId, String)>,
-    /// How many at most.
+    /// The maximum number of deliveries.
     pub limit: usize,
 }
 
-/// What is to be delivered again.
+/// Delivers events to a system again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replay {
-    /// To the system with this name or id.
+    /// The subscription's name or ID.
     pub system: String,
-    /// What.
+    /// The deliveries to repeat.
     pub what: Replayed,
 }
 
-/// What is to be delivered again.
+/// Selects the deliveries of a [`Replay`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Replayed {
     /// An event, confirmed or not.
     Event(String),
-    /// What was given up, of what came about in a range (milliseconds since 1970).
+    /// The dead deliveries (those no longer retried) of changes in a time range.
     Dead {
-        /// From this moment on.
+        /// The inclusive start (Unix milliseconds).
         from: i64,
-        /// Before this one.
+        /// The exclusive end.
         to: i64,
     },
-    /// All events that it wants that were changed since then (milliseconds since 1970, by the clocks of who changed
-    /// them), confirmed or not.
+    /// All matching events that changed since this time (Unix milliseconds, by their authors' clocks), confirmed or
+    /// not.
     Since(i64),
 }
 

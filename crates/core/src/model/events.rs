@@ -13,45 +13,45 @@ use crate::model::AsOf;
 requests! {
     /// Create or replace an event; only differences are written.
     Put {
-        /// Which; the event's own `uid`, if it has one, must be the same.
+        /// The event's UID. If `event` has a `uid`, it must match.
         uid: String,
         /// The whole event.
         event: Object,
-        /// When to write at all.
+        /// The precondition.
         condition: Condition,
     } for Office;
     /// Change an event with a JSON Merge Patch (RFC 7396).
     Patch {
         /// The event's UID.
         uid: String,
-        /// What to set, and with null what to remove.
+        /// The fields to set. Null removes a field.
         patch: Object,
-        /// When to write at all.
+        /// The precondition.
         condition: Condition,
     } for Office;
     /// Restore an earlier version of an event or of some fields; only differences are written.
     Restore {
         /// The event's UID.
         uid: String,
-        /// As of when, by the clocks of those who edited it.
+        /// The point in history to restore. Times refer to the authors' clocks.
         as_of: AsOf,
-        /// JSON Pointers without the leading slash, each with all that lies in it; none for the whole event.
+        /// The subtrees to restore, as JSON Pointers without the leading slash. Empty for the whole event.
         fields: Vec<String>,
-        /// When to write at all.
+        /// The precondition.
         condition: Condition,
     } for Office;
     /// Set an event's status to cancelled.
     Cancel {
         /// The event's UID.
         uid: String,
-        /// When to write at all.
+        /// The precondition.
         condition: Condition,
     } for Office;
     /// Cancel an event and remove it from its calendar.
     Discard {
         /// The event's UID.
         uid: String,
-        /// When to write at all.
+        /// The precondition.
         condition: Condition,
     } for Office;
     /// Record an attendee's response to a meeting or to one occurrence.
@@ -86,7 +86,7 @@ requests! {
     EditCalendar {
         /// Its id.
         calendar: String,
-        /// A JSON Merge Patch of a Group (RFC 8984, 5.3); none if the calendar is to be no more.
+        /// A JSON Merge Patch of a Group (RFC 8984, 5.3). `None` deletes the calendar.
         patch: Option<Object>,
     } for Office;
     /// One event.
@@ -108,13 +108,13 @@ requests! {
 /// Which events to list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EventsQuery {
-    /// Only events whose uid sorts after this one: where the page before ended.
+    /// The last UID of the previous page.
     pub after: Option<String>,
     /// Only events that end after this local date-time (`2024-04-01T00:00:00`; not before it starts).
     pub from: Option<String>,
     /// Only events that start before this local date-time.
     pub to: Option<String>,
-    /// How many at most.
+    /// The maximum number of results.
     pub limit: usize,
 }
 
@@ -127,7 +127,7 @@ pub struct AgendaQuery {
     pub to: String,
     /// The reader's time zone, such as `America/Denver`: of the range, and of events without one.
     pub zone: String,
-    /// How many at most.
+    /// The maximum number of results.
     pub limit: usize,
 }
 
@@ -153,19 +153,19 @@ pub struct EventView<E = Object> {
 }
 
 impl EventView<EventText> {
-    /// The same, to be looked into.
+    /// Parses the event's JSON.
     pub fn read(self) -> EventView {
         let Self { uid, etag, office, approval, event } = self;
         EventView { uid, etag, office, approval, event: event.object() }
     }
 }
 
-/// An event as the disk has it: who passes on many of them needs a tenth of the memory that [`Object`]s take.
+/// An event as stored JSON text. It takes about a tenth of the memory of an [`Object`], which matters in long lists.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EventText(pub(crate) String);
 
 impl EventText {
-    /// What it says.
+    /// Parses the JSON.
     pub fn object(&self) -> Object {
         serde_json::from_str(&self.0).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! What a report is to be made of: who asked what, and the entries and notices that answer it.
+//! The inputs of a report: its signed scope, and the entries and notices that it is built from.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +24,8 @@ const GRACE_TAG: &str = "+grace";
 /// Precedes [`GRACE_TAG`] if the report has offices' current names.
 const NAMES_TAG: &str = "+names";
 
-/// What a report is about, and who says that this is all that it held of it. The office signs that, so that whoever
-/// leaves something out has signed it.
+/// A report's scope, and the exporting office's claim that it includes everything that the office had. The office signs
+/// this, so that it is accountable for any omission.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Question {
     /// The network.
@@ -36,13 +36,13 @@ pub struct Question {
     pub name: String,
     /// The version of the program.
     pub version: String,
-    /// When, by its clock (milliseconds since 1970).
+    /// The time of the export, by that office's clock (Unix milliseconds).
     pub made: i64,
-    /// One policy, by its number or its event's uid; or all of them.
+    /// A policy ID or an event's UID. `None` for all policies.
     pub policy: Option<String>,
-    /// As of when.
+    /// The point in history.
     pub as_of: AsOf,
-    /// The entries that lie under no other one; sorted.
+    /// The included entries that are not an ancestor of another included entry, sorted.
     pub heads: Vec<EntryHash>,
     /// SHA-256 over the notices, encoded, by office.
     pub notices: [u8; 32],
@@ -108,14 +108,14 @@ impl Question {
     }
 }
 
-/// All that a report is made of, but the entries, which are on the disk of who answers with it.
+/// The inputs of a report, except for the entries, which are in the exporting node's database.
 #[derive(Clone, Debug)]
 pub struct Evidence {
-    /// What is asked.
+    /// The report's scope.
     pub question: Question,
-    /// By that office.
+    /// The exporting office's signature of `question`.
     pub signature: Signature,
-    /// By offices.
+    /// The signed notices, by office.
     pub notices: Vec<SignedNotice>,
     pub(crate) selection: Selection,
 }

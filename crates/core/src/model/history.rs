@@ -9,20 +9,20 @@ requests! {
     History {
         /// The event's UID.
         uid: String,
-        /// How many edits at most: the latest.
+        /// The maximum number of edits. The latest ones are returned.
         limit: usize,
     } for Anyone, query = true;
     /// Undo a local user's changes with new edits; for that user and operators.
     Undo {
-        /// Who; empty for whoever had the node's token, and for the office's own systems.
+        /// The user's name. Empty for changes made with the node's token or by the office's systems.
         person: String,
-        /// From this moment on, by this office's clock (milliseconds since 1970).
+        /// The start of the period, by this office's clock (Unix milliseconds).
         since: i64,
-        /// Until this one.
+        /// The end of the period.
         until: i64,
-        /// Only of events whose uid sorts after this one: where the answer before ended.
+        /// The last UID of the previous page. Only events with a greater UID are affected.
         after: String,
-        /// Whether to say what would be done, and to write nothing.
+        /// Whether to return the result without writing it.
         preview: bool,
     } for Office;
     /// Like `Undo`, and describe the effect on each policy.
@@ -53,10 +53,10 @@ pub enum AsOf {
     Entries(Vec<EntryHash>),
 }
 
-/// A change, as followers see it: an entry that came, or events that are different because of one.
+/// An item of the change feed: a newly stored entry, or an entry's later effect on events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Appended {
-    /// Rises by one with each, from 1; the node's own.
+    /// The sequence number, which starts at 1 and is local to this node.
     pub number: u64,
     /// The entry's hash.
     pub hash: EntryHash,
@@ -64,9 +64,9 @@ pub struct Appended {
     pub author: OfficeId,
     /// When, by the author's clock (milliseconds since 1970).
     pub time: i64,
-    /// Who of its author's people asked for it; empty for none of them.
+    /// The user who requested the entry at its office. Empty if there was none.
     pub person: String,
-    /// The uids of the events that are different, or of which something else is said.
+    /// The UIDs of the events whose content or status changed.
     pub uids: Vec<String>,
 }
 

@@ -42,11 +42,11 @@ requests! {
         /// Proceed even if some members have not advertised support.
         force: bool,
     } for Admin;
-    /// Who belongs to the network.
+    /// List the member offices.
     Members {} for Anyone, query = true;
     /// Like `Members`, with the state of each office's key and clock.
     DescribeMembers {} for Anyone, query = true;
-    /// Who belonged to the network and doesn't any more.
+    /// List the former member offices.
     FormerMembers {} for Anyone, query = true;
     /// Where removed offices were, while this node could miss their return with a new key.
     FormerAddresses {} for Anyone, query = true;

@@ -13,23 +13,23 @@ requests! {
     Publish(PolicyEvent) for Office;
     /// Request approval of a policy's current version.
     Propose {
-        /// The policy's number, or an event's uid.
+        /// The policy ID, or an event's UID.
         policy: String,
-        /// Only if the event is as the caller saw it.
+        /// The precondition on the policy's event.
         condition: Condition,
     } for Office;
     /// Approve a policy's current version.
     Approve {
-        /// The policy's number, or an event's uid.
+        /// The policy ID, or an event's UID.
         policy: String,
-        /// Policies that it takes the place of.
+        /// The policies that it supersedes.
         supersedes: Vec<String>,
-        /// Only if the event is as the caller saw it.
+        /// The precondition on the policy's event.
         condition: Condition,
     } for Approver;
     /// Withdraw a proposal or an approval; for approvers and the proposer.
     Withdraw {
-        /// The policy's number, or an event's uid.
+        /// The policy ID, or an event's UID.
         policy: String,
     } for Office;
     /// Refuse a proposal, or revert a pending change to the approved version.
@@ -54,21 +54,21 @@ requests! {
     FourEyes(FourEyes) for Admin;
     /// A policy and its approval.
     Policy {
-        /// The policy's number, or an event's uid.
+        /// The policy ID, or an event's UID.
         policy: String,
     } for Anyone, query = true;
-    /// Policies by uid, after this one.
+    /// A page of policies, sorted by UID.
     Policies {
-        /// Empty for the first.
+        /// The last UID of the previous page. Empty for the first page.
         after: String,
-        /// Only those that somebody wants to be approved.
+        /// Only policies that await approval.
         proposed: bool,
-        /// Only those of which a version is approved.
+        /// Only policies with an approved version.
         approved: bool,
     } for Anyone, query = true;
 }
 
-/// Policies that are told of at a time: each takes the core some 50 µs, for which others wait.
+/// The maximum number of policies in one response. Each takes the core about 50 µs, during which other requests wait.
 pub const POLICIES_AT_ONCE: usize = 100;
 
 /// A policy and its approval.

@@ -10,7 +10,7 @@ use crate::model::evidence::Evidence;
 requests! {
     /// Which versions were approved, and who held them.
     Report(ReportQuery) for Anyone, query = true;
-    /// All that a report follows from.
+    /// The evidence from which a report is built.
     Evidence(EvidenceQuery) for Anyone, query = true;
     /// A short proof that offices received a policy's current version.
     ReceiptProofQuery {
@@ -21,33 +21,34 @@ requests! {
     } for Anyone, query = true;
 }
 
-/// What to report on.
+/// Requests a compliance report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReportQuery {
-    /// One policy, by its number or its event's uid; or all of them.
+    /// A policy ID or an event's UID. `None` for all policies.
     pub policy: Option<String>,
-    /// As of when.
+    /// The point in history.
     pub as_of: AsOf,
-    /// Where a long report goes on: its heads, and the last policy that it has.
+    /// The cursor of a long report: its heads, and the last policy of the previous page.
     pub after: Option<(Vec<EntryHash>, String)>,
 }
 
-/// What all of a report follows from.
+/// Requests the evidence for a whole report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceQuery {
-    /// One policy, by its number or its event's uid; or all of them.
+    /// A policy ID or an event's UID. `None` for all policies.
     pub policy: Option<String>,
-    /// As of when.
+    /// The point in history.
     pub as_of: AsOf,
 }
 
-/// What comes of asking for a report.
+/// The response to a [`ReportQuery`].
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "boxing a variant would break the public API")]
 pub enum Reported {
-    /// Some policies of it: [`POLICIES_AT_ONCE`](crate::model::POLICIES_AT_ONCE), unless there are no more.
+    /// A page of up to [`POLICIES_AT_ONCE`](crate::model::POLICIES_AT_ONCE) policies. A shorter page is the last.
     Report(ReportView),
-    /// What it is to be made of: what is held besides those entries may have changed what they count for here.
+    /// The caller must build the report from this evidence, because entries outside the report may have changed how
+    /// this node evaluates those in it.
     Evidence(Box<Evidence>),
 }
 

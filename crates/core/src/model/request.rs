@@ -4,13 +4,12 @@ use fasti_base::person::PersonRole;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Which role an office needs for a request, at least. Some requests take more, depending on what they are about: their
-/// descriptions say so.
+/// The minimum role that an office needs for a request. A request's description states any further requirements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Right {
-    /// None: it writes nothing to the log.
+    /// No role, because the request writes nothing to the log.
     Anyone,
-    /// Any but auditor.
+    /// Any role except auditor.
     Office,
     /// Approver.
     Approver,
@@ -19,7 +18,7 @@ pub enum Right {
 }
 
 impl Right {
-    /// Which role it takes of the person who asks, at least.
+    /// The corresponding minimum role of the requesting user.
     pub fn of_people(self) -> PersonRole {
         match self {
             Self::Anyone => PersonRole::Reader,

@@ -58,7 +58,7 @@ requests! {
     Erase {
         /// The events' UIDs.
         uids: BTreeSet<String>,
-        /// Whether what stands now is to stay, without its past.
+        /// Whether to keep the current content and erase only the history.
         keep: bool,
     } for Admin;
     /// Compute the effect of erasing events.
@@ -96,7 +96,7 @@ requests! {
     } for Anyone, query = true;
     /// The progress of all person erasures.
     PersonErasures {} for Anyone, query = true;
-    /// What was erased, and who has yet to hear of it.
+    /// List the erasures, and the offices that have not acknowledged them.
     Erasures {} for Anyone, query = true;
 }
 
@@ -130,12 +130,12 @@ pub struct KeptView {
     pub next: Option<i64>,
 }
 
-/// What is to be different of that.
+/// Changes a retention period or a legal hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepEdit {
-    /// What it is about.
+    /// The calendar or event.
     pub what: Kept,
-    /// For how many months (none for ever), if that is said.
+    /// The retention period in months. `Some(None)` means forever, and `None` leaves it unchanged.
     pub months: Option<Option<u16>>,
     /// The reason of a legal hold to add. `Some(None)` releases all holds.
     pub hold: Option<Option<String>>,

@@ -13,7 +13,7 @@ requests! {
     StatusWithoutConflicts {} for Anyone, query = true;
     /// Like `StatusWithoutConflicts`, with the state of contact with other offices.
     DescribeNode {} for Anyone, query = true;
-    /// How the node and the network fare.
+    /// The status of the node and the network.
     Status {} for Anyone, query = true;
     /// Fail as a write would if this node has not received its admission, and so may not know the feature level.
     CheckAdmission {} for Anyone, query = true;

@@ -1,5 +1,4 @@
-//! External systems: what each wants, how it is reached, and what is owed to it. The shapes alone; what becomes due, and when,
-//! is `outbox`'s.
+//! The data types of subscriptions and deliveries. `outbox` decides which deliveries are due, and when.
 
 pub(crate) mod attempt;
 pub(crate) mod delivery;

@@ -8,21 +8,21 @@ use std::fmt;
 
 use super::*;
 
-/// What can be asked, and the type of the answer: one of the requests in the table, or any [`Command`].
+/// A request to the core, with its response type. Each request type implements it, and so does [`Command`].
 pub trait Request: Into<Command> {
-    /// What it is answered with.
+    /// The response type.
     type Answer;
 
-    /// The answer among those to all requests.
+    /// Wraps a typed response in the general response enum.
     fn answer(answer: Self::Answer) -> Answer;
 
-    /// The answer as it came back from the core.
+    /// Extracts the typed response from the core's reply.
     ///
     /// # Errors
-    /// The core's.
+    /// If the reply is an error, or a response of another type.
     fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError>;
 
-    /// Answers it with what is made of it.
+    /// Handles the request with `make`, and wraps the result as a reply.
     fn reply(self, make: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> Reply {
         make(self).map(Self::answer)
     }
@@ -185,25 +185,24 @@ released_commands! {
 }
 
 released_answers! {
-    /// The event was written, or already was as wanted.
+    /// The event was written, or already had the requested content.
     Written(Written),
-    /// False if it was not, as a state of the event is on its way to the system: what that has may be another thing by
-    /// now.
+    /// Whether the edit was imported. False while a delivery of the event is in flight, which may change the system's
+    /// copy.
     TakenOver(bool),
     /// The effect, or after a dry run the predicted one.
     FileImported(FileImported),
-    /// The event as it stands.
+    /// The event's current state.
     Event(EventView),
     /// Events by uid, and whether there are more after the last.
     Events((Vec<EventView<EventText>>, bool)),
-    /// The edits that count, with the fields that each wrote; those that it took away are not named. And whether there are
-    /// earlier ones.
+    /// The valid edits with the fields that each set (not those it removed), and whether there are earlier edits.
     History((Vec<WrittenView>, bool)),
-    /// What takes place.
+    /// The occurrences in the range.
     Agenda(AgendaView),
-    /// By uid, and whether there are more: ask again, after the last.
+    /// Sorted by UID, and whether more follow. Continue after the last UID.
     Undone((Vec<UndoneView>, bool)),
-    /// How far it is.
+    /// The erasure's progress.
     Erased(ErasureView),
     /// The affected events.
     ErasurePlan(ErasurePlan),
@@ -213,7 +212,7 @@ released_answers! {
     PersonErasure(PersonErasureView),
     /// In the order of arrival.
     PersonErasures(Vec<PersonErasureView>),
-    /// By when that was said.
+    /// Oldest first.
     Erasures(Vec<ErasureView>),
     /// In order of arrival.
     ErasureSlice(Vec<ErasureView>),
@@ -227,31 +226,31 @@ released_answers! {
     ConflictCounts(ConflictCounts),
     /// Those that are still open.
     DescribedConflicts(Vec<ConflictView>),
-    /// [`CONFLICTS_AT_ONCE`], those of one kind together; else there are no more.
+    /// Up to [`CONFLICTS_AT_ONCE`] conflicts, grouped by kind. A shorter page is the last.
     Conflicts(Vec<ConflictView>),
-    /// The policy as it stands now.
+    /// The policy's current state.
     Policy(PolicyView),
-    /// By uid: [`POLICIES_AT_ONCE`], unless there are no more.
+    /// Up to [`POLICIES_AT_ONCE`] policies, sorted by UID. A shorter page is the last.
     Policies(Vec<PolicyView>),
-    /// The report, or what it is to be made of.
+    /// The report, or the evidence from which to build it.
     Report(Reported),
-    /// What a report is to be made of, see [`crate::query::report::proof`].
+    /// The evidence from which to build a report. See [`crate::query::report::proof`].
     Evidence(Box<Evidence>),
-    /// The resource as it stands now.
+    /// The resource's current state.
     Resource(ResourceView),
     /// By name.
     Resources(Vec<ResourceView>),
-    /// The event's bookings as they stand now.
+    /// The event's current bookings.
     Booked(Vec<BookingView>),
     /// By resource and time, and whether there are more.
     Bookings((Vec<BookingView>, bool)),
     /// One slice.
     BookingSlice(BookingSlice),
-    /// The resource; and in order when a booking with what it needs before and after it fits.
+    /// The resource, and the periods in which a booking fits with its buffer times, in order.
     Free((ResourceId, Vec<FreeView>)),
-    /// The ticket is good, and leads to this network.
+    /// The ticket is now valid for this network.
     Invited(NetworkId),
-    /// It is as wanted.
+    /// The request succeeded.
     Done(()),
     /// By their keys.
     Members(Vec<MemberView>),
@@ -259,23 +258,23 @@ released_answers! {
     FormerMembers(Vec<FormerMemberView>),
     /// The node at a glance.
     Status(StatusView),
-    /// The subscription as it stands now.
+    /// The subscription's current state.
     Subscription(SubscriptionView),
     /// By name.
     Subscriptions(Vec<SubscriptionView>),
-    /// With its secrets.
+    /// The subscription, including its secrets.
     Target(Arc<Subscription>),
-    /// As far as this node has heard.
+    /// The policy's progress, as far as this node knows.
     Reach(ReachView),
-    /// How many deliveries are owed by that at once; of a backlog none.
+    /// The number of deliveries that were queued immediately, which excludes a backlog.
     Replayed(u64),
     /// By subscription and event, and whether there are more.
     Deliveries((Vec<DeliveryView>, bool)),
     /// One page, and the UID after which the next one starts.
     FirstDeliveries((Vec<systems::Delivery>, Option<String>)),
-    /// To which subscription, and what.
+    /// The subscription and the delivery.
     Delivery((Arc<Subscription>, systems::Delivery)),
-    /// By system, the oldest first; and how many there are besides, which the office doesn't name.
+    /// The deliveries by system, oldest first, and the number of others that the office did not list.
     Unconfirmed((Vec<UnconfirmedView>, u64)),
     /// The shortened series and its continuation. After a dry run, their ETags are empty.
     Parts([EventView; 2]),

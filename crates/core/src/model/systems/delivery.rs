@@ -1,4 +1,4 @@
-//! A delivery, and what comes of it.
+//! Deliveries, attempts and their results.
 
 use std::sync::Arc;
 
@@ -18,31 +18,31 @@ pub struct Delivery {
     pub source_keys: Vec<OfficeId>,
     /// The event.
     pub uid: String,
-    /// Rises with every state of the event, as this office tells it; below 2^53.
+    /// This office's version number for the event. It rises with each state, and stays below 2^53.
     pub version: u64,
-    /// What kind of change it was: of policies as it was published, else `event_update` or `event_cancel`.
+    /// The change type: the published one for a policy, otherwise `event_update` or `event_cancel`.
     pub kind: String,
     /// How final the state is.
     pub state: DeliveryState,
-    /// Whether the owner of a resource that it books has yet to answer: who is told only once waits for that.
+    /// Whether a booking awaits its resource's owner. Connectors that notify only once wait for that decision.
     pub awaits_booking: bool,
     /// For a synced calendar: whether an office mails the event's attendees, so that its server must not.
     pub is_mailed: bool,
-    /// For the calendar of a room: that the event doesn't have it.
+    /// For a room's calendar: set if the event did not get the room.
     pub room_taken: Option<RoomTaken>,
     /// The booked room, if it stands in for the event's location.
     pub booked_room: Option<String>,
-    /// When it came about here (milliseconds since 1970).
+    /// When this state arose at this node (Unix milliseconds).
     pub made: i64,
     /// The author's time of the change, as a Unix time in microseconds. `None` if the system gets none of its content.
     pub changed: Option<i64>,
     /// Which attempt this is, from 1.
     pub attempt: u32,
-    /// JSCalendar. What somebody took out of its calendar is cancelled, and has `fasti:removed` besides.
+    /// The event as JSCalendar. An event that was removed from its calendar is canceled and has `fasti:removed`.
     pub event: Object,
-    /// Of a policy: what its publisher said, as `policy_id`, `start_date`, `end_date` and whatever else.
+    /// For a policy: the publisher's fields, such as `policy_id`, `start_date` and `end_date`.
     pub policy: Option<Object>,
-    /// Of a policy: where its approval stands.
+    /// For a policy: its approval status.
     pub approval: Option<Value>,
     /// For a policy: the publisher's fields exactly as published, including nulls.
     pub payload: Option<Object>,
@@ -56,41 +56,41 @@ pub struct Delivery {
     pub is_erased: bool,
 }
 
-/// Others hold a room when an event wants it. Moments are in seconds since 1970.
+/// A room is booked by others at an event's time. Times are Unix seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RoomTaken {
-    /// How many of the event's occurrences don't have it.
+    /// The number of occurrences that did not get the room.
     pub count: usize,
     /// When the first of them begins.
     pub start: i64,
-    /// When the room is free next for as long as that one takes.
+    /// The start of the room's next free period that fits that occurrence.
     pub next_free: Option<i64>,
 }
 
-/// A delivery that is to be tried.
+/// One attempt to send a delivery.
 #[derive(Clone, Debug)]
 pub struct Attempt {
-    /// Tells it from all others, those of a core that was opened before among them.
+    /// Identifies the attempt, also across reopenings of the core.
     pub number: u64,
-    /// To whom, and how.
+    /// The destination.
     pub subscription: Arc<Subscription>,
-    /// What.
+    /// The content to send.
     pub delivery: Delivery,
-    /// The latest entries that changed the event, when this was made of it.
+    /// The event's latest entries when the attempt was created.
     pub heads: Vec<EntryHash>,
 }
 
-/// What came of it.
+/// The result of an [`Attempt`].
 #[derive(Clone, Debug)]
 pub struct Tried {
     /// See [`Attempt::number`].
     pub number: u64,
-    /// To whom.
+    /// The attempt's subscription.
     pub subscription: SubscriptionId,
     /// The event.
     pub uid: String,
     /// See [`Attempt::heads`].
     pub heads: Vec<EntryHash>,
-    /// What came of it.
+    /// The outcome.
     pub outcome: Outcome,
 }

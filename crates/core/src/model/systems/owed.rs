@@ -1,4 +1,5 @@
-//! What is owed to a system: of each event its newest state, until that is confirmed or given up. When to try again.
+//! Pending deliveries and their retry schedule. An event's newest state stays pending until it is confirmed or
+//! abandoned.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::time::{Rng, SECOND};
@@ -39,7 +40,7 @@ pub enum DeliveryState {
 }
 
 impl DeliveryState {
-    /// As systems are told.
+    /// The name used in payloads.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Tentative => "tentative",
@@ -50,16 +51,16 @@ impl DeliveryState {
     }
 }
 
-/// An event's newest state, owed to a system.
+/// A pending delivery of an event's newest state to one system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owed {
     /// Rises with every state of the event.
     pub version: u64,
     /// What kind of change made it due.
     pub kind: String,
-    /// When this state came about (milliseconds since 1970, our clock).
+    /// When this state arose, by this node's clock (Unix milliseconds).
     pub made: i64,
-    /// Since when the system has not confirmed what it was owed; an older state, it may be.
+    /// Since when the event has been unconfirmed, possibly in an earlier state.
     pub since: i64,
     /// How often this state was tried.
     pub attempts: u32,
@@ -67,7 +68,7 @@ pub struct Owed {
     pub next: i64,
     /// Why the last attempt failed.
     pub problem: String,
-    /// When it was given up.
+    /// When retries were abandoned, if they were.
     pub dead: Option<i64>,
 }
 
@@ -109,45 +110,45 @@ pub struct Confirmed {
     pub applied: Option<String>,
 }
 
-/// An event as this node and a system had it both, of systems that are read as well: what is different there from then on
-/// was changed there.
+/// The last version of an event that this node and a two-way system shared. Any later difference in the system's copy
+/// is an edit that was made there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agreed {
     /// The latest entries that had changed it.
     pub heads: Vec<EntryHash>,
-    /// For whoever delivers: where it is there, and how it was.
-    /// If it is a [`SplitReceipt`](super::receipt::SplitReceipt), the core removes its content once the event is erased.
+    /// The connector's record of the copy's location and content. If it is a
+    /// [`SplitReceipt`](super::receipt::SplitReceipt), the core removes its content once the event is erased.
     #[serde(with = "serde_bytes")]
     pub receipt: Vec<u8>,
 }
 
 impl Agreed {
-    /// As the store keeps it.
+    /// The bytes to store.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 }
 
-/// What became of an attempt.
+/// The result of a delivery attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The system has it.
+    /// The system accepted the delivery.
     Confirmed {
         /// The version that it says it applied.
         applied: Option<String>,
         /// See [`Agreed::receipt`]; empty where nothing has to be known later.
         receipt: Vec<u8>,
     },
-    /// It doesn't, or nobody knows.
+    /// The delivery failed, or its result is unknown.
     Failed {
-        /// Why, for people.
+        /// The error message for operators.
         reason: String,
-        /// The target as a whole wants to be left alone for so long (microseconds).
+        /// The delay that the target requested for all its deliveries, in microseconds.
         retry_after: Option<u64>,
     },
-    /// The target will never take anything again.
+    /// The target permanently refuses all deliveries.
     Gone {
-        /// Why, for people.
+        /// The error message for operators.
         reason: String,
     },
     /// The target does not take this event, so nothing was sent. It is neither retried nor confirmed.

@@ -1,5 +1,5 @@
-//! Subscriptions: which external system wants which changes, and how it is reached. Local to the node: what others
-//! hear of it is in its status, and never the secret.
+//! Subscriptions: an external system's target and filter. They are local to the node. Peers see only a summary in its
+//! status, which never includes secrets.
 
 use std::fmt;
 
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::kind::{Direction, TargetKind};
 
-/// Most subscriptions of a node: as many as its status has room to tell of.
+/// The maximum number of subscriptions per node, which is as many as fit in its status.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
 /// Longest name in bytes.
 const NAME_BYTES_MAX: usize = 64;
@@ -37,7 +37,7 @@ impl fmt::Debug for SubscriptionId {
     }
 }
 
-/// Bytes that both sides know: deliveries are signed with them.
+/// A shared secret for signing deliveries.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secret(#[serde(with = "serde_bytes")] pub Vec<u8>);
 
@@ -81,7 +81,7 @@ pub struct CommonOptions {
 pub struct Target {
     /// A URL, whose scheme says what kind of system it is. It may hold a password.
     pub url: String,
-    /// What else whoever delivers needs to know: JSON text.
+    /// The options, as JSON text.
     pub options: String,
 }
 
@@ -175,7 +175,7 @@ impl Target {
         self.url.split_once(':').map_or("", |it| it.0)
     }
 
-    /// The URL for people, without the password, and without a query, which may hold a key.
+    /// The URL for display, without the password or the query, which may contain a key.
     pub fn shown(&self) -> String {
         let url = self.url.split(['?', '#']).next().unwrap_or_default();
         let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
@@ -251,56 +251,56 @@ fn check_filter(filter: &Filter) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// From where on a system wants changes.
+/// The existing events that a new subscription receives.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Start {
-    /// What comes from now on.
+    /// None: it receives only later changes.
     #[default]
     Now,
-    /// All events that there are, as they stand.
+    /// All events, in their current state.
     Beginning,
-    /// Those among them that were changed since then (milliseconds since 1970, by the clocks of who changed them).
+    /// The events that changed since this time (Unix milliseconds, by their authors' clocks).
     Time(i64),
 }
 
-/// A part of the calendar that a system is still to be told of: events that were there before.
+/// The existing events that have not yet been queued for a subscription.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backlog {
-    /// All events until this uid are owed already.
+    /// Events up to this UID are already queued.
     pub after: String,
     /// Only those that were changed since then.
     pub since: i64,
 }
 
-/// Why nothing is delivered.
+/// The reason that a subscription is paused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Pause {
-    /// Somebody asked for it.
+    /// It was paused on request.
     Asked,
-    /// The system says that it is gone for good.
+    /// The system reported that it is permanently gone.
     Gone(String),
 }
 
-/// An external system and what it wants.
+/// The settings for delivering to one external system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subscription {
-    /// Its name here.
+    /// The ID at this node.
     pub id: SubscriptionId,
-    /// Its name for people; one of a kind at this node.
+    /// The display name, which is unique at this node.
     pub name: String,
-    /// Where to.
+    /// The system's URL and options.
     pub target: Target,
-    /// What it wants.
+    /// Selects the changes to deliver.
     pub filter: Filter,
-    /// Deliveries are signed with these: a new one, and while receivers get to know it also the one before.
+    /// The signing secrets: the current one and, during a rotation, the previous one.
     pub secrets: Vec<Secret>,
-    /// Until when the one before is good (milliseconds since 1970).
+    /// When the previous secret expires (Unix milliseconds).
     pub rotation_ends: i64,
     /// When it was made.
     pub created: i64,
-    /// From which time on it concerns itself with changes, by the clocks of who made them.
+    /// The time from which it covers changes, by their authors' clocks.
     pub since: i64,
-    /// What was there before and is not owed yet.
+    /// The existing events that are not yet queued.
     pub backlog: Option<Backlog>,
     /// Set while nothing is delivered.
     pub pause: Option<Pause>,
@@ -316,18 +316,18 @@ impl Subscription {
         }
     }
 
-    /// The secrets that are good now, the newest first.
+    /// The secrets that are valid at `wall`, newest first.
     pub fn secrets(&self, wall: i64) -> &[Secret] {
         let good = if wall < self.rotation_ends { 2 } else { 1 };
         &self.secrets[..self.secrets.len().min(good)]
     }
 
-    /// As the store keeps it.
+    /// The bytes to store.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// From the store.
+    /// Decodes a stored subscription.
     ///
     /// # Errors
     /// Bytes that [`Subscription::encode`] didn't make.
@@ -336,16 +336,16 @@ impl Subscription {
     }
 }
 
-/// What is asked for.
+/// Creates a subscription.
 #[derive(Clone, Debug)]
 pub struct NewSubscription {
     /// See [`Subscription::name`].
     pub name: String,
-    /// See [`Subscription::target`]; whoever asks has seen to it that it can be delivered to.
+    /// See [`Subscription::target`]. The caller must validate it.
     pub target: Target,
     /// See [`Filter`].
     pub filter: Filter,
-    /// From where on.
+    /// The existing events to deliver.
     pub start: Start,
     /// The first secret.
     pub secret: Secret,
@@ -373,18 +373,18 @@ impl NewSubscription {
     }
 }
 
-/// What is to be different.
+/// Changes to a subscription. Fields that are `None` stay unchanged.
 #[derive(Clone, Debug, Default)]
 pub struct SubscriptionEdit {
-    /// Another name.
+    /// The new name.
     pub name: Option<String>,
-    /// Another place or way.
+    /// The new URL and options.
     pub target: Option<Target>,
-    /// Another filter.
+    /// The new filter.
     pub filter: Option<Filter>,
-    /// Whether nothing is to be delivered.
+    /// Whether to pause deliveries.
     pub paused: Option<bool>,
-    /// A new secret; the one before stays good until this moment (milliseconds since 1970).
+    /// A new secret, and the time at which the previous one expires (Unix milliseconds).
     pub secret: Option<(Secret, i64)>,
 }
 
