@@ -4,7 +4,7 @@
 //!
 //! | Step | Modules |
 //! |---|---|
-//! | Split each version into [`units`] | [`blocks`], [`marks`], [`sentences`] |
+//! | Split each version into [`units`] | [`blocks`], [`marks`], [`sentences`], [`spans`] |
 //! | Compare each side with the base | [`hunks`], [`similarity`], [`moves`] |
 //! | Decide which hunks exclude each other | [`clashes`] |
 //! | Apply the hunks, once for each side as the winner | [`variants`] |
@@ -21,6 +21,7 @@ mod marks;
 mod moves;
 mod sentences;
 mod similarity;
+mod spans;
 #[cfg(test)]
 mod tests;
 mod units;
@@ -29,8 +30,8 @@ mod whitespace;
 
 use std::borrow::Cow;
 
+use self::spans::{collapse, is_space};
 use self::units::{Dictionary, Scale, Unit};
-use self::whitespace::{collapse, is_space};
 
 /// The limit on the sentences of each version.
 const SENTENCES_MAX: usize = 8192;

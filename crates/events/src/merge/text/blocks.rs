@@ -4,8 +4,7 @@ use std::ops::Range;
 
 use super::marks::{Mark, Symbol};
 use super::sentences::{self, FULL_WIDTH_STOPS, STOPS};
-use super::units::Span;
-use super::whitespace::{Gap, is_space};
+use super::spans::{Gap, Span, is_space};
 
 /// A line below this length was probably ended on purpose.
 const SHORT_BYTES: usize = 24;

@@ -6,8 +6,7 @@ use std::iter;
 use std::ops::Range;
 
 use super::marks::Mark;
-use super::units::Span;
-use super::whitespace::is_space;
+use super::spans::{Span, is_space};
 
 pub(super) const STOPS: [char; 3] = ['.', '?', '!'];
 pub(super) const FULL_WIDTH_STOPS: [char; 3] = ['。', '？', '！'];

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::marks::{Mark, Symbol};
 use super::similarity::is_word_character;
-use super::whitespace::{Gap, collapse};
+use super::spans::{Gap, Span, collapse};
 use super::{blocks, sentences};
 
 /// The kind of unit. A text merges by block, and a block that several sides edit merges by sentence.
@@ -14,14 +14,6 @@ use super::{blocks, sentences};
 pub(super) enum Scale {
     Blocks,
     Sentences,
-}
-
-/// Three consecutive slices of a text.
-#[derive(Clone, Copy)]
-pub(super) struct Span<'a> {
-    pub(super) gap: &'a str,
-    pub(super) mark: Mark<'a>,
-    pub(super) text: &'a str,
 }
 
 /// A block or a sentence.

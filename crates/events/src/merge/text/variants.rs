@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::check::Structure;
 use super::clashes::Clashes;
 use super::hunks::{self, Hunk};
+use super::spans::Gap;
 use super::units::{Dictionary, Id, Scale, Unit};
-use super::whitespace::{self, Gap, Gaps};
+use super::whitespace::{self, Gaps};
 
 /// Each side's variant, without trailing whitespace.
 pub(super) fn merge<'a>(

@@ -1,18 +1,10 @@
 //! Merges the whitespace between and within units. It never clashes: the widest change wins.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use super::spans::Gap;
 use super::units::{Id, Unit};
 use crate::merge::BYTES_MAX;
-
-/// The whitespace between two units, ordered by width.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Gap<'a> {
-    pub(super) line_breaks: usize,
-    length: usize,
-    text: &'a str,
-}
 
 /// The gaps of the base, and then of each side.
 pub(super) struct Gaps<'a> {
@@ -29,19 +21,6 @@ struct Version<'a> {
 
 /// A unit, and whether its mark is plain. An item that becomes a paragraph needs other gaps.
 type Key = (Id, bool);
-
-pub(super) fn is_space(letter: char) -> bool {
-    matches!(letter, ' ' | '\t' | '\r' | '\n')
-}
-
-/// A text with one space between its words.
-pub(super) fn collapse(text: &str) -> Cow<'_, str> {
-    let text = text.trim_matches(is_space);
-    if !text.contains("  ") && !b"\t\r\n".iter().any(|byte| text.as_bytes().contains(byte)) {
-        return text.into();
-    }
-    Vec::from_iter(text.split(is_space).filter(|word| !word.is_empty())).join(" ").into()
-}
 
 /// Like [`Gap::choose`], for texts that differ only in whitespace.
 pub(super) fn choose<'a>(old: &'a str, new: impl Iterator<Item = &'a str>) -> &'a str {
@@ -62,21 +41,6 @@ pub(super) fn reformat<'a>(base: &'a [Unit<'a>], sides: &'a [Vec<Unit<'a>>]) -> 
         Unit { gap, text: choose(&old.text, texts).into(), ..*old }
     };
     base.iter().zip(versions).map(reformat).collect()
-}
-
-impl<'a> Gap<'a> {
-    pub(super) fn new(text: &'a str) -> Self {
-        Self { line_breaks: text.matches('\n').count(), length: text.len(), text }
-    }
-
-    /// The widest gap that differs from the old one, or else the old one.
-    pub(super) fn choose(old: Self, new: impl Iterator<Item = Self>) -> Self {
-        new.filter(|gap| *gap != old).max().unwrap_or(old)
-    }
-
-    pub(super) fn has_blank_line(self) -> bool {
-        self.line_breaks > 1
-    }
 }
 
 impl<'a> Gaps<'a> {
