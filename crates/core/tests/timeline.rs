@@ -509,7 +509,7 @@ fn a_lifted_stay_gives_30_days_except_in_a_bundle_of_an_earlier_release() {
     let query = EvidenceQuery { policy: Some("A".into()), as_of: AsOf::Now };
     let evidence = network.world.ask(network.core, query).unwrap();
     let mut question = evidence.question.clone();
-    question.version = "0.4.0+selections+rules.3+report.2+level.4".into();
+    question.version = fasti_core::level::Level::NEWEST.tag("0.4.0+selections+rules.3+report.2");
     let signed = [b"fasti/report/1\0", &postcard::to_stdvec(&question).unwrap()[..]].concat();
     let signature = signer(1).sign(&Sha256::digest(signed).into());
     let mut check = Check::default();

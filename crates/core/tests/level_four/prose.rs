@@ -94,24 +94,15 @@ fn an_unknown_base_is_a_conflict_and_loses_no_edit() {
     let gate =
         |state: &str, fee: usize| format!("The gate is {state}.\n\nThe fee is {fee} dollars.");
     let state = |round: usize| ["shut", "open"][round % 2];
-    for level in [4, 5] {
-        let mut network = Network::at_level(level, text(&gate(state(0), 0)));
-        for round in 1..=5 {
-            network.diverge(
-                text(&gate(state(round), round - 1)),
-                text(&gate(state(round - 1), round)),
-            );
-            assert_eq!(network.terms()["description"], gate(state(round), round));
-            assert_eq!(network.disputed(), json!([]));
-        }
-        let (older, newer) = (gate("shut", 5), gate("open", 6));
-        network.diverge(text(&older), text(&newer));
-        assert_eq!(network.terms()["description"], newer);
-        assert_eq!(
-            network.disputed(),
-            if level == 4 { json!([]) } else { json!([[newer, older]]) }
-        );
+    let mut network = Network::at_level(5, text(&gate(state(0), 0)));
+    for round in 1..=5 {
+        network.diverge(text(&gate(state(round - 1), round)), text(&gate(state(round), round - 1)));
+        assert_eq!(network.terms()["description"], gate(state(round), round));
+        assert_eq!(network.disputed(), json!([]));
     }
+    let (older, newer) = (gate("open", 6), gate("shut", 5));
+    network.diverge(text(&older), text(&newer));
+    assert_eq!(network.disputed(), json!([[newer, older]]));
 }
 
 #[test]
