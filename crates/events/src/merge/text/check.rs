@@ -39,7 +39,7 @@ struct Place<'a> {
     /// The parent of the outermost item that contains it, and that item.
     outer_item: Option<(Option<Id>, Id)>,
     label: Option<&'a str>,
-    /// The previous label of its pattern, and the previous one of its rank too. Titles can share a pattern with their lists.
+    /// The previous label of its pattern, in the whole text and among its siblings of the same rank.
     previous_labels: Option<[Option<&'a str>; 2]>,
     /// For a new unit, its parent's last sentence if that ends with a colon.
     lead_in: Option<Wording>,
@@ -117,8 +117,9 @@ fn places<'a>(dictionary: &Dictionary, units: &[Unit<'a>]) -> Vec<Place<'a>> {
         let (id, mark, depth) = (unit.id, unit.mark, unit.depth());
         while ancestors.pop_if(|last| last.depth >= depth).is_some() {}
         let parent = ancestors.last().copied();
+        let parent_id = parent.map(|parent| parent.id);
         let outer_item = parent.and_then(|parent| parent.outer_item);
-        let own_item = (depth.rank > Rank::Prose).then(|| (parent.map(|parent| parent.id), id));
+        let own_item = (depth.rank > Rank::Prose).then_some((parent_id, id));
         ancestors.push(Parent {
             id,
             depth,
@@ -127,14 +128,15 @@ fn places<'a>(dictionary: &Dictionary, units: &[Unit<'a>]) -> Vec<Place<'a>> {
             lead_in: lead_in(dictionary, unit),
         });
         let previous_labels = mark.label.map(|label| {
-            [None, Some(depth.rank)].map(|rank| last_labels.insert((mark.pattern(), rank), label))
+            let scopes = [None, Some((depth.rank, parent_id))];
+            scopes.map(|scope| last_labels.insert((mark.pattern(), scope), label))
         });
         let continued = header.filter(|_| !unit.gap.has_blank_line());
         header = (mark.symbol == Some(Symbol::TableRow)).then(|| continued.unwrap_or(unit.wording));
         Place {
             id,
             indent: mark.indent,
-            parent: parent.map(|parent| parent.id),
+            parent: parent_id,
             margin: parent
                 .map(|parent| parent.margin)
                 .filter(|_| mark.is_plain() && mark.indent > 0),
