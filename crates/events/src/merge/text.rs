@@ -8,7 +8,7 @@
 //! | Compare each side with the base | [`hunks`], [`similarity`], [`moves`] |
 //! | Decide which hunks exclude each other | [`clashes`] |
 //! | Apply the hunks, once for each side as the winner | [`variants`] |
-//! | Refuse a structure that no side wrote | [`check`] |
+//! | Refuse a structure that no side wrote | [`check`], [`sections`] |
 //! | Join the units | [`whitespace`] |
 //!
 //! A step returns `None` if the sides clash whole, which includes exceeding a limit on its work.
@@ -19,6 +19,7 @@ mod clashes;
 mod hunks;
 mod marks;
 mod moves;
+mod sections;
 mod sentences;
 mod similarity;
 mod spans;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::marks::Symbol;
+use super::sections::Sections;
 use super::sentences::has_stop;
 use super::similarity::{LONG_WORDS, Words};
 use super::units::{Depth, Dictionary, Id, Rank, Scale, Unit, Wording, count};
@@ -16,6 +17,7 @@ pub(super) struct Structure<'a> {
     siblings: Vec<Siblings<'a>>,
     /// The neighbors between which a side starts a new paragraph.
     new_breaks: BTreeSet<(Id, Id)>,
+    sections: Sections,
     may_be_empty: bool,
 }
 
@@ -76,6 +78,7 @@ impl<'a> Structure<'a> {
             places: places.into_iter().flatten().collect(),
             siblings,
             new_breaks: breaks.filter(|pair| joined.contains(pair)).collect(),
+            sections: Sections::new(base, sides),
             may_be_empty: sides.iter().any(Vec::is_empty),
         }
     }
@@ -88,6 +91,7 @@ impl<'a> Structure<'a> {
         }
         let places = places(self.dictionary, variant);
         places.iter().all(|place| self.places.contains(place))
+            && self.sections.allows(variant)
             && doubled(siblings(variant, &places), &self.siblings).is_empty()
             && self.new_breaks.is_subset(&variant.windows(2).map(ids).collect())
     }
