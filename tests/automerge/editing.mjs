@@ -6,9 +6,11 @@ import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { becomes, control, eventually, main, repository } from './harness.mjs';
 
 copyFileSync(`${repository}/tests/automerge/client.mjs`, 'client.mjs');
+copyFileSync(`${repository}/tests/automerge/typist.mjs`, 'typist.mjs');
 copyFileSync(`${repository}/examples/automerge/carry-over.mjs`, 'carry-over.mjs');
 
 class Client {
@@ -218,6 +220,70 @@ async function readOnly(ohio) {
   await rejects(ohio.terms('B'), /404/);
 }
 
+async function typing(ohio) {
+  const { connect } = await import(`${process.cwd()}/typist.mjs`);
+  await ohio.create('A', { description: 'Meals cost . Ask HR. Taxis cost .', steps: ['Ask'] });
+  const users = [
+    { name: 'ann', keys: '1250 dollars a day', caret: (shown) => shown.indexOf('.') },
+    { name: 'bob', keys: 'too much, so walk', caret: (shown) => shown.lastIndexOf('.') },
+  ];
+  for (const user of users) user.client = await connect(await ohio.editor(user.name));
+  const pushed = ({ name, keys }) => [...keys].map((_, number) => `${name} ${number}`);
+
+  await Promise.all(users.map(async (user) => {
+    const { name, keys, caret, client } = user;
+    for (const [number, key] of [...keys].entries()) {
+      client.change(({ A: { terms } }) => {
+        const shown = String(terms.description);
+        terms.description = shown.slice(0, caret(shown)) + key + shown.slice(caret(shown));
+        terms[name] = String(terms[name] ?? '') + key;
+        terms[`${name}_count`] = number;
+        terms.steps.push(pushed(user)[number]);
+      });
+      // The answers to earlier keys cross this one.
+      if (Math.random() < 0.7) client.deliver();
+      deepStrictEqual(client.shown(), client.loaded());
+      strictEqual(client.shown().A.terms[name], keys.slice(0, number + 1));
+      await sleep(Math.random() * 700);
+      if (Math.random() < 0.3) client.deliver();
+    }
+  }));
+
+  await eventually(async () => {
+    users.forEach(({ client }) => client.deliver());
+    deepStrictEqual(users.map(({ client }) => client.unanswered()), [0, 0]);
+    for (const { client } of users) deepStrictEqual(client.shown().A.terms, await ohio.terms('A'));
+  });
+  const terms = await ohio.terms('A');
+  strictEqual(terms.description, 'Meals cost 1250 dollars a day. Ask HR. Taxis cost too much, so walk.');
+  for (const user of users) {
+    strictEqual(terms[user.name], user.keys);
+    deepStrictEqual(terms.steps.filter((step) => step.startsWith(user.name)), pushed(user));
+  }
+}
+
+/** An offline device's values have lower counters than the ones that they replace on the user's other screen. */
+async function devices(ohio) {
+  await ohio.create('A', { title: 'Old', limit: 0, steps: ['Ask'] });
+  const url = await ohio.editor('ann');
+  await (await Client.start('laptop', url)).kill();
+  const phone = await Client.start('phone', url);
+  await phone.submit(({ A }) => (A.terms.description = 'Keep receipts. '.repeat(20)));
+  await ohio.update('A', { title: 'Theirs', limit: 1, steps: ['Plan'], note: 'Theirs', tags: 'Theirs' });
+  await phone.becomesEqualTo(ohio);
+  await phone.kill();
+
+  const offline = await Client.start('laptop');
+  await offline.change(({ A }) => {
+    Object.assign(A.terms, { title: 'Mine', limit: 2, description: 'Mine.', note: 'Mine', tags: ['Mine'] });
+    A.terms.steps[0] = 'Mine';
+  }, { time: 0 });
+  await offline.kill();
+  for (const name of ['laptop', 'phone']) await (await Client.start(name, url)).becomesEqualTo(ohio);
+  const { title, limit, description, note, tags, steps } = await ohio.terms('A');
+  deepStrictEqual([title, limit, description, note, tags, steps], ['Mine', 2, 'Mine.', 'Mine', ['Mine'], ['Mine']]);
+}
+
 async function readme(ohio) {
   await ohio.create('YSP-2024', {});
   const [, code] = readFileSync(`${repository}/README.md`, 'utf8').match(/```js\n(.*?)```/s);
@@ -227,4 +293,4 @@ async function readme(ohio) {
   await becomes(async () => (await ohio.terms('YSP-2024')).start_date, '2024-05-01');
 }
 
-await main({ replication, recovery, isolation, readOnly, readme });
+await main({ replication, recovery, isolation, readOnly, typing, devices, readme });

@@ -47,11 +47,13 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "document",
         &[
-            "error json outcomes paths",
-            "shared wire versions",
+            "actors diff error outcomes paths",
+            "json",
+            "keystrokes shared wire versions",
+            "typing",
             "branch",
             "operations views",
-            "check edits",
+            "check edits repair",
             "answers",
             "document",
             "sync",

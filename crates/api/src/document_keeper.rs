@@ -103,7 +103,7 @@ impl DocumentKeeper {
             self.update();
             return Err(unavailable("internal error"));
         }
-        if content.document.has_unstored() || content.stale.is_some() {
+        if content.document.has_unstored() {
             // The update must know of new changes, or it would replace a document that they have filled.
             content.schedule_answers();
             self.update();
@@ -189,7 +189,7 @@ impl DocumentKeeper {
         );
         let disk = self.snapshot()?;
         let is_complete = content.checkpoint.read_for == read_for;
-        let mut ids = match is_complete {
+        let ids = match is_complete {
             true => Reader::office(&*disk).policy_ids_changed(content.checkpoint.position)?,
             false => {
                 &Reader::office(&*disk).policy_ids()?
@@ -201,9 +201,7 @@ impl DocumentKeeper {
         }
         drop(disk);
         content.policy_ids.get_or_insert_default().extend(ids.iter().cloned());
-        let stale = content.stale.take();
-        ids.extend(stale.iter().flatten().cloned());
-        if ids.is_empty() && (stale.is_some() || !is_complete) {
+        if ids.is_empty() && !is_complete {
             content.apply(&plan, &[])?;
         }
         for batch in Vec::from_iter(ids).chunks(PLANNED_POLICIES_MAX) {

@@ -15,7 +15,7 @@ use fasti_document::{
 use serde_json::Value;
 
 use crate::document::content::Content;
-use crate::document::{self, Job, unavailable};
+use crate::document::{self, Job, SavedDocument, unavailable};
 use crate::http::problem::Problem;
 use crate::named_documents;
 use crate::{Client, Handle};
@@ -33,6 +33,18 @@ pub struct AppliedChanges {
     pub answers: Vec<Answer>,
     /// The node's changes that the caller's copy lacks, for `load_incremental`. Then its policies equal the node's.
     pub changes: Bytes,
+}
+
+/// The document with the operator's answered changes. It can be merged into a copy that [`apply_automerge`] has updated.
+///
+/// # Errors
+/// [`CommandError::Unavailable`] if it cannot be updated, or the node has stopped.
+pub async fn save_automerge(node: &Handle) -> Result<SavedDocument, CommandError> {
+    let save = |content: &mut Content| {
+        let bytes = Bytes::from_owner(content.document.save_for(OPERATOR).map_err(unavailable)?);
+        Ok(SavedDocument { url: document::url(&content.checkpoint.id), bytes })
+    };
+    node.document()?.run(Job::Current, save).await?
 }
 
 /// Writes changes to the document with this `automerge:` URL as the operator. `changes` is the result of `save_after`.
@@ -94,12 +106,10 @@ pub async fn apply_automerge(
         ));
     }
     answers.sort_by_key(|answer| answer.number);
+    let missing = move |content: &mut Content| content.document.changes_after(OPERATOR, &hashes);
     let missing =
-        move |content: &mut Content| content.document.changes_after(OPERATOR, &hashes).concat();
-    Ok(AppliedChanges {
-        answers,
-        changes: document.run_on(&id, missing).await?.ok_or_else(replaced)?.into(),
-    })
+        document.run_on(&id, missing).await?.ok_or_else(replaced)?.map_err(unavailable)?;
+    Ok(AppliedChanges { answers, changes: missing.concat().into() })
 }
 
 /// Writes and answers a user's next changes, and returns whether there were any. Without a `client`, they are refused.
@@ -127,9 +137,10 @@ pub(crate) async fn answer_next(
         results.push(writer.write_or_divide(edit).await?);
     }
     let user = user.to_owned();
-    let answered =
-        document.run_on(&id, move |content| content.answer(&user, batch, results)).await?;
-    answered.transpose().map_err(unavailable)?;
+    let answer = move |content: &mut Content| {
+        (content.checkpoint.id == id).then(|| content.answer(&user, batch, results))
+    };
+    document.run(Job::Current, answer).await?.transpose().map_err(unavailable)?;
     Ok(true)
 }
 

@@ -73,7 +73,7 @@ pub use compat::{Checked, Node, Tested};
 pub use document::{DocumentStore, PolicyDocument, SavedDocument};
 pub use document_keeper::DocumentKeeper;
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
-pub use editing::{AppliedChanges, apply_automerge};
+pub use editing::{AppliedChanges, apply_automerge, save_automerge};
 pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::{CoreEnd, Handle, Request};

@@ -326,7 +326,7 @@ fn an_edit_gets_the_warnings_of_any_write() {
 }
 
 #[test]
-fn an_edit_of_a_value_that_an_answer_has_hidden_is_no_conflict() {
+fn an_edit_that_crosses_an_answer_is_no_conflict() {
     let node = TestNode::start();
     let office = office(&node);
     let mut editor = Editor::new(&office);
@@ -335,7 +335,7 @@ fn an_edit_of_a_value_that_an_answer_has_hidden_is_no_conflict() {
     while terms(&office, "")["title"] != "T" {}
     // The user types on while the answer is on its way.
     editor.set(json!({ "title": "Tr" }));
-    while editor.policy()["terms"]["title"] != "T" {
+    while json!(automerge::AutoSerde::from(&editor.copy))["edits"].is_null() {
         editor.receive();
     }
     assert_eq!(editor.edit(json!({ "title": "Trips" })), json!({ "title": "applied" }));

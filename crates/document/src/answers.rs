@@ -73,14 +73,14 @@ fn record_write(batch: &mut Batch, authors: &Authors, edit: &Edit, result: Write
     }
 }
 
-/// Removes every value that a batch's changes touched, and adds their answers.
+/// Adds a batch's answers, and removes the entries that its changes touched.
 pub(crate) fn write(
     tx: &mut Transaction<'_>,
     batch: &Batch,
     branch: &Branch,
 ) -> Result<(), AutomergeError> {
     let size = &mut Size::default();
-    for path in &batch.touched {
+    for path in batch.touched.iter().filter(|path| &*path[0] == EDITS) {
         json::remove(tx, size, path)?;
     }
     let edits = root_map(tx, EDITS)?;

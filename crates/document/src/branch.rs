@@ -2,9 +2,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use automerge::legacy::OpId;
 use automerge::{ActorId, Change, ChangeHash};
 
-use crate::shared::{CHANGE_BYTES, Shared, is_node};
+use crate::actors::{is_low, is_node};
+use crate::paths::{EDITS, Path};
+use crate::shared::{CHANGE_BYTES, Shared};
+use crate::typing::Typing;
 
 /// Each operation counter that a change uses or skips counts as this much history. That keeps counters within 32 bits.
 const COUNTER_BYTES: usize = 2;
@@ -39,6 +43,15 @@ pub(crate) struct Branch {
     /// Its share of the document's history.
     pub(crate) bytes: usize,
     pub(crate) max_op: u64,
+    pub(crate) typing: Typing,
+    /// The paths that answered changes have touched. Their values can be the branch's own, which no shared change replaces.
+    touched: BTreeSet<Path>,
+    /// Those that need a repair even if the shared document is unchanged.
+    unrepaired: BTreeSet<Path>,
+    /// The length of the shared chain at the last repair.
+    repaired: usize,
+    /// The most shared changes that a client has got elsewhere, such as in a download.
+    pub(crate) downloaded: usize,
     positions: HashMap<ChangeHash, usize>,
     by_actor: HashMap<ActorId, Vec<usize>>,
     heads: BTreeSet<ChangeHash>,
@@ -53,6 +66,8 @@ pub(crate) struct Link {
     pub(crate) shared: usize,
     /// The number of the node's changes in the branch that it is or descends from.
     pub(crate) replies: usize,
+    /// The number of the clients' changes that those answer.
+    answered: usize,
     parents: Vec<usize>,
 }
 
@@ -77,7 +92,11 @@ impl Branch {
     pub(crate) fn push(&mut self, shared: &Shared, change: Change) {
         let history = History { shared, branch: self };
         let (at, (length, parents, max_op)) = (self.changes.len(), history.locate(change.deps()));
-        let counters = change.max_op().saturating_sub(max_op) as usize;
+        // The node skips only counters that other changes have used.
+        let counters = match is_node(change.actor_id()) {
+            true => change.len(),
+            false => change.max_op().saturating_sub(max_op) as usize,
+        };
         self.bytes += CHANGE_BYTES + change.raw_bytes().len() + counters * COUNTER_BYTES;
         self.max_op = self.max_op.max(change.max_op());
         self.shared = self.shared.max(length);
@@ -85,7 +104,8 @@ impl Branch {
         self.heads.insert(change.hash());
         self.positions.insert(change.hash(), at);
         self.by_actor.entry(change.actor_id().clone()).or_default().push(at);
-        if is_node(change.actor_id()) {
+        let is_reply = is_node(change.actor_id()) && !is_low(change.actor_id());
+        if is_reply {
             // An answer depends on the last changes that it answers, and they are answered in order.
             let covered = parents.iter().filter_map(|parent| self.edits.binary_search(parent).ok());
             self.answered = covered.map(|last| last + 1).fold(self.answered, usize::max);
@@ -93,12 +113,43 @@ impl Branch {
             if let Some(message) = change.message() {
                 self.stopped = message.starts_with(STOPPED).then(|| message.to_owned());
             }
-        } else {
+        } else if !is_node(change.actor_id()) {
             self.edits.push(at);
         }
-        let replies = parents.iter().map(|parent| self.changes[*parent].replies).max().unwrap_or(0);
-        let replies = replies + usize::from(is_node(change.actor_id()));
-        self.changes.push(Link { change, shared: length, replies, parents });
+        let links = parents.iter().map(|parent| &self.changes[*parent]);
+        let (replies, answered) =
+            links.map(|link| (link.replies, link.answered)).max().unwrap_or_default();
+        let (replies, answered) =
+            if is_reply { (replies + 1, self.answered) } else { (replies, answered) };
+        self.changes.push(Link { change, shared: length, replies, answered, parents });
+    }
+
+    /// Notes the paths of answered changes.
+    pub(crate) fn touch(&mut self, paths: BTreeSet<Path>) {
+        self.unrepaired.extend(paths.into_iter().filter(|path| &*path[0] != EDITS));
+    }
+
+    /// The paths at which its user's copy may differ from the shared document, sorted.
+    pub(crate) fn paths_to_repair(&self, shared: &Shared) -> Vec<Path> {
+        let mut paths = self.unrepaired.clone();
+        if self.repaired < shared.len() {
+            paths.extend(
+                self.touched.iter().filter(|path| shared.has_changed(path, self.repaired)).cloned(),
+            );
+        }
+        Vec::from_iter(paths)
+    }
+
+    /// Lets its clients have all of the shared document.
+    pub(crate) fn finish_repair(&mut self, shared: &Shared) {
+        self.touched.extend(std::mem::take(&mut self.unrepaired));
+        self.repaired = shared.len();
+    }
+
+    /// The position of the only change that can have an operation.
+    pub(crate) fn position_of_operation(&self, id: &OpId) -> Option<usize> {
+        let own = self.changes_of(&id.1);
+        own.get(own.partition_point(|at| self.changes[*at].change.max_op() < id.0)).copied()
     }
 
     pub(crate) fn change(&self, hash: &ChangeHash) -> Option<&Change> {
@@ -129,13 +180,38 @@ impl History<'_> {
         self.shared.position(hash).is_some() || self.branch.positions.contains_key(hash)
     }
 
-    /// Sorted.
+    /// The number of shared changes that the user's clients get. The others wait for the next repair.
+    pub(crate) fn offered(self) -> usize {
+        let Branch { shared, repaired, downloaded, .. } = *self.branch;
+        // A client takes empty heads for a peer that has lost the document.
+        shared.max(repaired).max(downloaded).max(self.shared.len().min(1))
+    }
+
+    /// The heads of the branch and the offered changes, sorted.
     pub(crate) fn heads(self) -> Vec<ChangeHash> {
         let mut heads = self.branch.heads.clone();
-        if self.branch.shared < self.shared.len() {
-            heads.extend(self.shared.heads_at(self.shared.len()));
+        if self.branch.shared < self.offered() {
+            heads.extend(self.shared.heads_at(self.offered()));
         }
         Vec::from_iter(heads)
+    }
+
+    /// The heads of the node's replies and the first `length` shared changes, sorted.
+    pub(crate) fn answered_heads(self, length: usize) -> Vec<ChangeHash> {
+        let reply = self.branch.last_reply.map(|at| &self.branch.changes[at]);
+        let mut heads = BTreeSet::from_iter(reply.map(|link| link.change.hash()));
+        if reply.is_none_or(|link| link.shared < length) {
+            heads.extend(self.shared.heads_at(length));
+        }
+        Vec::from_iter(heads)
+    }
+
+    /// Whether the author of a change had an earlier change of a client, but not its answer.
+    pub(crate) fn is_awaited(self, link: &Link, earlier: &ChangeHash) -> bool {
+        self.branch.positions.get(earlier).is_some_and(|at| {
+            self.branch.edits[link.answered..].binary_search(at).is_ok()
+                && self.ancestors(link.change.deps()).branch[*at]
+        })
     }
 
     pub(crate) fn max_op(self) -> u64 {
@@ -162,7 +238,7 @@ impl History<'_> {
     }
 
     /// The length of the shared chain among these changes' ancestors, their positions in the branch, and their highest counter.
-    fn locate(self, hashes: &[ChangeHash]) -> (usize, Vec<usize>, u64) {
+    pub(crate) fn locate(self, hashes: &[ChangeHash]) -> (usize, Vec<usize>, u64) {
         let positions = Vec::from_iter(
             hashes.iter().filter_map(|hash| self.branch.positions.get(hash).copied()),
         );

@@ -6,11 +6,11 @@ use std::rc::Rc;
 use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
 use automerge::{Change, ExpandedChange, ObjType, ScalarValue};
 
+use crate::actors::is_node;
 use crate::branch::{Ancestors, History};
 use crate::error::Refusal::{self, Invalid, Malformed, TooManyOperations, Unsupported};
 use crate::error::{ROWS_MAX, require};
 use crate::operations::{Found, Operations, Position};
-use crate::shared::is_node;
 use crate::wire::Scanned;
 
 /// Reading a value is recursive.

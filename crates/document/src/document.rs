@@ -12,19 +12,20 @@ use automerge::sync::{ChunkList, Message, State, SyncDoc as _};
 use automerge::transaction::{CommitOptions, Transaction};
 use automerge::{Automerge, AutomergeError, Change, ChangeHash, PatchLog, ReadDoc as _};
 use serde_json::Value;
-use sha2::{Digest as _, Sha256};
 
+use crate::actors::{branch_actor, node_actor};
 use crate::answers;
 use crate::branch::{Branch, History};
 use crate::edits::Batch;
 use crate::error::{Error, Refusal};
 use crate::json::Size;
+use crate::operations::Operations;
 use crate::outcomes::{Answer, WriteResult};
-use crate::paths::EDITS;
-use crate::shared::{Shared, node_actor};
+use crate::repair::repair;
+use crate::shared::Shared;
 use crate::views::Views;
 
-/// A document may have this much history, plus half the size of its current values.
+/// The shared document may have this much history, plus half the size of its current values. So may the branches together.
 const HISTORY_BYTES: usize = 2 << 20;
 /// Stored changes are loaded in batches of about this size. Loading all at once would double the memory.
 const LOAD_BYTES: usize = 64 << 10;
@@ -67,6 +68,20 @@ impl Document {
         self.shared.save()
     }
 
+    /// The shared document with a user's answered changes, in Automerge's binary format.
+    ///
+    /// # Errors
+    /// [`Error::View`].
+    pub fn save_for(&mut self, user: &str) -> Result<Arc<[u8]>, Error> {
+        self.repair(user)?;
+        let (saved, history) = (self.save(), self.history(user));
+        let answered = history.ancestors(&history.answered_heads(0)).branch;
+        let links =
+            history.branch.changes.iter().zip(answered).filter(|(_, is_answered)| *is_answered);
+        let own = Vec::from_iter(links.map(|(link, _)| link.change.raw_bytes())).concat();
+        Ok(if own.is_empty() { saved } else { [&saved[..], &own].concat().into() })
+    }
+
     /// The IDs of the policies in the shared document.
     pub fn policy_ids(&self) -> Vec<String> {
         self.shared.policy_ids()
@@ -81,7 +96,7 @@ impl Document {
     /// replaced.
     pub fn is_full(&self) -> bool {
         let branches: usize = self.branches.values().map(|branch| branch.bytes).sum();
-        self.size().history + branches > HISTORY_BYTES + self.size().current() / 2
+        self.size().history.max(branches) > HISTORY_BYTES + self.size().current() / 2
             || self.branches.values().any(Branch::is_full)
     }
 
@@ -138,8 +153,7 @@ impl Document {
 
     /// Answers a batch, given a result for each of its edits. Does nothing if it is answered already.
     ///
-    /// Returns the IDs of the policies that the caller must [`update`](Self::update) before it stores the chunks. It must
-    /// make that call even if there are none.
+    /// First [`update`](Self::update) the policies that the edits have changed.
     ///
     /// # Errors
     /// [`Error::View`] or [`Error::Automerge`].
@@ -148,22 +162,22 @@ impl Document {
         user: &str,
         mut batch: Batch,
         results: Vec<WriteResult>,
-    ) -> Result<BTreeSet<String>, Error> {
+    ) -> Result<(), Error> {
         let next =
             |branch: &Branch| Some(branch.changes[*branch.unanswered().first()?].change.hash());
         if self.branches.get(user).and_then(next) != batch.hashes.first().copied() {
-            return Ok(BTreeSet::new());
+            return Ok(());
         }
         answers::record(&mut batch, results);
         let branch =
             self.reply(user, &batch.hashes, None, |tx, branch| answers::write(tx, &batch, branch))?;
         branch.is_sealed = false;
-        let counter = branch.max_op;
-        batch.touched.retain(|path| &*path[0] != EDITS);
-        if !batch.touched.is_empty() {
-            self.unstored.extend(self.shared.skip_counters(counter)?);
-        }
-        Ok(self.shared.mark_stale(batch.touched))
+        branch.typing = batch.typing;
+        branch.touch(batch.touched);
+        self.repair(user)?;
+        let counter = self.history(user).branch.max_op;
+        self.unstored.extend(self.shared.skip_counters(counter)?);
+        Ok(())
     }
 
     /// The answers that a user's branch still has for these changes.
@@ -195,8 +209,51 @@ impl Document {
     }
 
     /// The encoded changes that a copy with these heads lacks.
-    pub fn changes_after(&mut self, user: &str, heads: &[ChangeHash]) -> Vec<Vec<u8>> {
-        self.missing(user, heads, false)
+    ///
+    /// # Errors
+    /// [`Error::View`].
+    pub fn changes_after(
+        &mut self,
+        user: &str,
+        heads: &[ChangeHash],
+    ) -> Result<Vec<Vec<u8>>, Error> {
+        self.offer_updates(user)?;
+        Ok(self.missing(user, heads, false))
+    }
+
+    /// Lets a user's clients have the latest shared changes. If the user has unanswered changes, the answer does that:
+    /// the shared document may already have their values, which would hide or double the client's.
+    pub(crate) fn offer_updates(&mut self, user: &str) -> Result<(), Error> {
+        match self.history(user).branch.unanswered() {
+            [] => self.repair(user),
+            _ => Ok(()),
+        }
+    }
+
+    /// Notes that a user's client has these changes.
+    pub(crate) fn note_known(&mut self, user: &str, hashes: &[ChangeHash]) {
+        let (length, ..) = self.history(user).locate(hashes);
+        let branch = self.branches.entry(user.to_owned()).or_default();
+        branch.downloaded = branch.downloaded.max(length);
+    }
+
+    /// Makes a user's copy equal to the shared document, apart from `edits` and unanswered changes.
+    fn repair(&mut self, user: &str) -> Result<(), Error> {
+        let (shared, branch) = (&self.shared, self.branches.entry(user.to_owned()).or_default());
+        let (paths, history) = (branch.paths_to_repair(shared), History { shared, branch });
+        if !paths.is_empty() {
+            let changes = self.views.with(user, history, |view| {
+                let changes = repair(view, history, branch_actor(user), &paths)?;
+                view.apply_changes(changes.clone())?;
+                Ok(changes)
+            })?;
+            for change in changes {
+                self.unstored.push(branch_chunk(user, &change));
+                branch.push(shared, change);
+            }
+        }
+        branch.finish_repair(shared);
+        Ok(())
     }
 
     /// With `takes_documents`, a copy that has nothing gets the saved shared document instead of its changes.
@@ -207,13 +264,17 @@ impl Document {
         takes_documents: bool,
     ) -> Vec<Vec<u8>> {
         let history = self.history(user);
-        let known = history.ancestors(heads);
+        let (known, offered) = (history.ancestors(heads), history.offered());
         let own =
             Vec::from_iter(history.branch_after(&known).map(|change| change.raw_bytes().to_vec()));
-        let mut changes = match takes_documents && known.shared == 0 {
-            true => vec![self.shared.save().to_vec()],
-            false => self.shared.changes_from(known.shared),
+        let mut changes = match known.shared {
+            0 if takes_documents && offered == self.shared.len() => {
+                vec![self.shared.save().to_vec()]
+            }
+            length if length < offered => self.shared.changes_from(length),
+            _ => Vec::new(),
         };
+        changes.truncate(offered.saturating_sub(known.shared));
         changes.extend(own);
         changes
     }
@@ -234,6 +295,7 @@ impl Document {
             for link in std::mem::take(branch).changes.into_iter().take(first) {
                 branch.push(&self.shared, link.change);
             }
+            find_touched(&self.shared, branch);
             return Err(Refusal::Inapplicable);
         }
         self.unstored
@@ -241,7 +303,7 @@ impl Document {
         Ok(())
     }
 
-    /// Adds a change of the node to a branch. It descends from the shared document, the earlier replies and `answered`,
+    /// Adds a change of the node to a branch. It descends from the offered changes, the earlier replies and `answered`,
     /// but from no other change of a client.
     pub(crate) fn reply(
         &mut self,
@@ -254,10 +316,10 @@ impl Document {
         let mut heads = BTreeSet::from_iter(answered.iter().copied());
         let links = branch.unanswered().iter().take(answered.len()).map(|at| &branch.changes[*at]);
         links.flat_map(|link| link.change.deps()).for_each(|dep| _ = heads.remove(dep));
-        heads.extend(branch.last_reply.map(|at| branch.changes[at].change.hash()));
-        heads.extend(shared.heads_at(shared.len()));
-        let change = self.views.with(user, History { shared, branch }, |view| {
-            view.set_actor(node_actor(&Sha256::digest(user)));
+        let history = History { shared, branch };
+        heads.extend(history.answered_heads(history.offered()));
+        let change = self.views.with(user, history, |view| {
+            view.set_actor(branch_actor(user));
             let mut tx = view.transaction_at(PatchLog::inactive(), &Vec::from_iter(heads))?;
             write(&mut tx, branch)?;
             let options =
@@ -305,7 +367,18 @@ impl Loader {
             branch.push(shared, change);
             branch.is_sealed = !branch.unanswered().is_empty();
         }
+        document.branches.values_mut().for_each(|branch| find_touched(&document.shared, branch));
         Ok(document)
+    }
+}
+
+/// Restores the paths that a rebuilt branch's answered changes have touched.
+fn find_touched(shared: &Shared, branch: &mut Branch) {
+    let mut operations = Operations::default();
+    for number in 0..branch.answered {
+        let paths = operations.touched(History { shared, branch }, branch.edits[number]);
+        branch.touch(paths);
+        operations.trim();
     }
 }
 

@@ -9,10 +9,10 @@ use automerge::{Automerge, Change, ChangeHash};
 
 use crate::branch::{History, Link};
 use crate::json;
-use crate::operations::{Operations, Position};
+use crate::operations::Operations;
 use crate::outcomes::{Answer, EditOutcome};
 use crate::paths::{DIRECTIVES, EDITS, POLICIES, Path, TERMS};
-use crate::shared::is_node;
+use crate::typing::Typing;
 use crate::versions::{Edit, PendingValues, Versions};
 
 /// The longest time between a run's first and last change. The write gets the last one's time.
@@ -37,6 +37,8 @@ pub struct Batch {
     pub(crate) touched: BTreeSet<Path>,
     /// The positions of the changes that touch only `edits`.
     pub(crate) tidying: BTreeSet<usize>,
+    /// The branch's state after these changes.
+    pub(crate) typing: Typing,
 }
 
 /// The changes that touched one policy's terms in a run, as positions in the batch.
@@ -56,13 +58,13 @@ impl Batch {
 
     /// `None` if every change is answered.
     pub(crate) fn read(view: &Automerge, history: History<'_>) -> Option<Self> {
-        let (mut batch, mut operations) = (Self::default(), Operations::default());
+        let mut batch = Self { typing: history.branch.typing.clone(), ..Self::default() };
+        let mut operations = Operations::default();
         let (mut reader, mut touches) =
             (Reader { view, history, pending: BTreeMap::new(), bytes: 0 }, 0);
         let mut run: Option<Run<'_>> = None;
         for (number, at) in (history.branch.answered + 1..).zip(history.branch.unanswered()) {
-            let (link, paths) =
-                (&history.branch.changes[*at], touched(history, &mut operations, *at));
+            let (link, paths) = (&history.branch.changes[*at], operations.touched(history, *at));
             if let Some(ended) = run.take_if(|run| !run.continues_with(&link.change, &paths)) {
                 reader.interpret(&ended, &mut batch);
             }
@@ -146,21 +148,6 @@ impl Authors {
     }
 }
 
-fn touched(history: History<'_>, operations: &mut Operations, at: usize) -> BTreeSet<Path> {
-    let Some(change) = operations.change(history, Position::Branch(at)) else {
-        return BTreeSet::new();
-    };
-    let paths = change
-        .operations
-        .iter()
-        .filter_map(|op| Some(operations.object(history, &change, &op.obj)?.path_of(&op.key)));
-    // Collecting would first keep a path for each operation.
-    paths.fold(BTreeSet::new(), |mut all, path| {
-        all.insert(path);
-        all
-    })
-}
-
 struct Run<'a> {
     first: &'a Link,
     last: &'a Change,
@@ -194,15 +181,11 @@ impl Reader<'_> {
     /// Adds a run's writes and refusals to the batch.
     fn interpret(&mut self, run: &Run<'_>, batch: &mut Batch) {
         let (view, history, before) = (self.view, self.history, run.first.change.deps());
-        let is_own = |hash: &ChangeHash| {
-            history.branch.change(hash).is_some_and(|change| !is_node(change.actor_id()))
-        };
         let versions = Versions {
             view,
             before,
             after: &[run.last.hash()],
             node: &history.shared.heads_at(run.first.shared),
-            own: &Vec::from_iter(before.iter().copied().filter(is_own)),
         };
         let mut policies = BTreeMap::<&str, Authors>::new();
         for (path, changes) in &run.paths {
@@ -254,6 +237,7 @@ impl Reader<'_> {
                 .refuse(&[authors.last], EditOutcome::refused(Some(id), &path, None, NO_TERMS));
         }
         let mut edit = versions.edit(id, authors.by_field.keys(), authors.of_all.is_some());
+        self.follow_typing(run, versions, &authors, &mut edit, batch);
         if edit.is_new || versions.has_pending(id) {
             let pending = self.pending.entry(run.first.replies).or_insert_with(|| {
                 let (values, bytes) = versions.pending_values();
@@ -271,5 +255,26 @@ impl Reader<'_> {
         edit.time = Some(run.last.timestamp()).filter(|time| *time > 0);
         batch.edits.push(edit);
         batch.authors.push(authors);
+    }
+
+    fn follow_typing(
+        &self,
+        run: &Run<'_>,
+        versions: &Versions<'_>,
+        authors: &Authors,
+        edit: &mut Edit,
+        batch: &mut Batch,
+    ) {
+        if authors.of_all.is_some() {
+            return batch.typing.forget(&edit.policy);
+        }
+        let is_awaited = |earlier: &ChangeHash| self.history.is_awaited(run.first, earlier);
+        for (name, changes) in
+            authors.by_field.iter().filter(|(name, _)| !DIRECTIVES.contains(&name.as_str()))
+        {
+            let changes =
+                changes.iter().filter_map(|at| self.history.branch.change(&batch.hashes[*at]));
+            batch.typing.follow(versions, edit, name, &Vec::from_iter(changes), is_awaited);
+        }
     }
 }

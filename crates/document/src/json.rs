@@ -3,12 +3,15 @@
 use std::collections::{BTreeSet, HashMap};
 
 use automerge::hydrate::{MapValue, Value};
+use automerge::legacy::OpType;
 use automerge::transaction::{Transactable as _, Transaction};
 use automerge::{
     Automerge, AutomergeError, ChangeHash, ObjId, ObjType, Prop, ROOT, ReadDoc, ScalarValue,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value as Json};
+
+use crate::diff::{self, Step};
 
 /// The approximate memory for one value, apart from its key and text.
 const VALUE_BYTES: usize = 16;
@@ -50,12 +53,6 @@ pub(crate) fn map_at(
     })
 }
 
-pub(crate) fn has(document: &Automerge, path: &[impl AsRef<str>]) -> bool {
-    let Some((key, parents)) = path.split_last() else { return true };
-    map_at(document, parents, None)
-        .is_some_and(|map| matches!(document.get(map, key.as_ref()), Ok(Some(_))))
-}
-
 /// The value at a path of maps, at some heads.
 pub(crate) fn read(
     document: &Automerge,
@@ -76,18 +73,7 @@ pub(crate) fn member(
     Some(value_at(document, document.get_at(map, key, heads).ok()??, heads))
 }
 
-/// Like [`member`], with the concurrent values that lose. The winner comes first.
-pub(crate) fn members(
-    document: &Automerge,
-    map: &ObjId,
-    key: &str,
-    heads: &[ChangeHash],
-) -> impl Iterator<Item = Result<Json, NotJson>> {
-    let all = document.get_all_at(map, key, heads).unwrap_or_default();
-    all.into_iter().rev().map(|value| value_at(document, value, heads))
-}
-
-fn value_at(
+pub(crate) fn value_at(
     document: &Automerge,
     value: (automerge::Value<'_>, ObjId),
     heads: &[ChangeHash],
@@ -174,13 +160,13 @@ fn update(
                 update(tx, size, &map, key.as_str().into(), old.get(key), new.get(key))?;
             }
         }
-        (Some(list), Some(Value::List(old)), Some(Value::List(new))) if old.len() == new.len() => {
-            for (index, (old, new)) in old.iter().zip(new.iter()).enumerate() {
-                update(tx, size, &list, index.into(), Some(&old.value), Some(&new.value))?;
-            }
+        (Some(list), Some(Value::List(old)), Some(Value::List(new))) => {
+            let [old, new] =
+                [old, new].map(|list| Vec::from_iter(list.iter().map(|item| &item.value)));
+            splice(tx, size, &list, &old, &new)?;
         }
         _ => {
-            let key_bytes = prop.to_string().len();
+            let key_bytes = prop.as_str().map_or(0, str::len);
             size.history += old.map_or(0, |old| key_bytes + bytes(old));
             size.total += new.map_or(0, |new| key_bytes + bytes(new));
             match new {
@@ -189,6 +175,34 @@ fn update(
                 Some(object) => drop(tx.batch_create_object(parent, prop, object, false)?),
             }
         }
+    }
+    Ok(())
+}
+
+/// Changes a list in place, because clients' next edits refer to it and to its items.
+fn splice(
+    tx: &mut Transaction<'_>,
+    size: &mut Size,
+    list: &ObjId,
+    old: &[&Value],
+    new: &[&Value],
+) -> Result<(), AutomergeError> {
+    let mut done: usize = 0;
+    for step in diff::steps(old, new) {
+        match step {
+            Step::Pair(from, to) => {
+                update(tx, size, list, to.into(), Some(old[from]), Some(new[to]))?;
+            }
+            Step::Delete(from) => update(tx, size, list, done.into(), Some(old[from]), None)?,
+            Step::Insert(to) => {
+                size.total += bytes(new[to]);
+                match new[to] {
+                    Value::Scalar(scalar) => tx.insert(list, to, scalar.clone())?,
+                    object => drop(tx.batch_create_object(list, to, object, true)?),
+                }
+            }
+        }
+        done += usize::from(!matches!(step, Step::Delete(_)));
     }
     Ok(())
 }
@@ -203,7 +217,15 @@ fn bytes(value: &Value) -> usize {
     VALUE_BYTES + content
 }
 
-/// Strings become scalars, because collaborative text takes an operation for each character.
+/// The operation that writes a scalar, or an empty map or list.
+pub(crate) fn action(json: &Json) -> OpType {
+    match json {
+        Json::Object(_) => OpType::Make(ObjType::Map),
+        Json::Array(_) => OpType::Make(ObjType::List),
+        _ => OpType::Put(scalar(json)),
+    }
+}
+
 fn from_json(json: &Json) -> Value {
     match json {
         Json::Object(object) => {
@@ -211,14 +233,21 @@ fn from_json(json: &Json) -> Value {
             members.filter(|(key, _)| *key != PROTOTYPE).collect::<HashMap<_, _>>().into()
         }
         Json::Array(items) => items.iter().map(from_json).collect::<Vec<_>>().into(),
-        Json::String(text) => ScalarValue::Str(text.as_str().into()).into(),
+        _ => scalar(json).into(),
+    }
+}
+
+/// Strings become scalars, because collaborative text takes an operation for each character.
+fn scalar(json: &Json) -> ScalarValue {
+    match json {
+        Json::String(text) => ScalarValue::Str(text.as_str().into()),
         Json::Number(number) => {
             let integer =
                 number.as_i64().map(ScalarValue::Int).or(number.as_u64().map(ScalarValue::Uint));
-            integer.unwrap_or(ScalarValue::F64(number.as_f64().unwrap_or_default())).into()
+            integer.unwrap_or(ScalarValue::F64(number.as_f64().unwrap_or_default()))
         }
-        Json::Bool(value) => ScalarValue::Boolean(*value).into(),
-        Json::Null => ScalarValue::Null.into(),
+        Json::Bool(value) => ScalarValue::Boolean(*value),
+        _ => ScalarValue::Null,
     }
 }
 

@@ -1,6 +1,6 @@
 //! Finds operations by their IDs, and the keys of the document that they touch.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -9,6 +9,9 @@ use automerge::{ExpandedChange, ObjType};
 
 use crate::branch::History;
 use crate::paths::{EDITS, POLICIES, Path, TERMS};
+
+/// [`Operations::trim`] empties a cache with more operations.
+const CACHED_MAX: usize = 200_000;
 
 /// Where a change is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -73,6 +76,25 @@ impl Object {
 }
 
 impl Operations {
+    /// Bounds the memory of work that has no limit of its own. A single large change stays.
+    pub(crate) fn trim(&mut self) {
+        if self.decoded > CACHED_MAX && self.changes.len() > 1 {
+            *self = Self::default();
+        }
+    }
+
+    /// The paths that a change of the branch touches.
+    pub(crate) fn touched(&mut self, history: History<'_>, at: usize) -> BTreeSet<Path> {
+        let mut paths = BTreeSet::new();
+        let Some(change) = self.change(history, Position::Branch(at)) else { return paths };
+        for op in &change.operations {
+            paths.extend(
+                self.object(history, &change, &op.obj).map(|object| object.path_of(&op.key)),
+            );
+        }
+        paths
+    }
+
     pub(crate) fn change(
         &mut self,
         history: History<'_>,
@@ -93,10 +115,7 @@ impl Operations {
         let at = if history.shared.has_actor(&id.1) {
             Position::Shared(history.shared.position_of_counter(id.0)?)
         } else {
-            let own = history.branch.changes_of(&id.1);
-            Position::Branch(*own.get(
-                own.partition_point(|at| history.branch.changes[*at].change.max_op() < id.0),
-            )?)
+            Position::Branch(history.branch.position_of_operation(id)?)
         };
         Some((at, Found::in_change(&self.change(history, at)?, id)?))
     }

@@ -1,22 +1,19 @@
 //! The shared document. Only the node writes it, so its changes form a chain, and a length names a version.
 
-use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
-use std::num::NonZeroU64;
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use automerge::transaction::{Transactable as _, Transaction};
 use automerge::{
-    ActorId, Automerge, AutomergeError, Change, ChangeHash, ExpandedChange, ObjId, ObjType, ROOT,
-    ReadDoc as _, legacy,
+    ActorId, Automerge, AutomergeError, Change, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _,
+    legacy,
 };
 use serde_json::{Value, json};
 
+use crate::actors;
 use crate::error::Error;
 use crate::json::{self, Size};
 use crate::paths::{POLICIES, Path, TODAY};
-
-/// Every actor ID of a node starts with these bytes.
-pub const NODE_ACTOR_PREFIX: [u8; 4] = [0xfa, 0x57, 0x10, 0x0d];
 
 /// Each change counts as this much history.
 pub(crate) const CHANGE_BYTES: usize = 256;
@@ -26,13 +23,15 @@ const RECENT_BYTES_MAX: usize = 256 << 10;
 pub(crate) struct Shared {
     pub(crate) document: Automerge,
     pub(crate) size: Size,
+    /// The length at which it was loaded.
+    pub(crate) loaded: usize,
     /// Each change's hash and last operation counter, in order.
     chain: Vec<(ChangeHash, u64)>,
     positions: HashMap<ChangeHash, usize>,
     actors: HashSet<ActorId>,
     recent: VecDeque<Vec<u8>>,
-    /// The keys that the next update writes again, even if their values are unchanged.
-    stale: BTreeSet<Path>,
+    /// The length after each policy's last change, since the document was loaded.
+    changed: HashMap<String, usize>,
     /// The result of [`Self::save`], until the next change.
     saved: Option<Arc<[u8]>>,
 }
@@ -47,8 +46,18 @@ impl Shared {
         }
         let positions = chain.iter().enumerate().map(|(at, (hash, _))| (*hash, at)).collect();
         document.set_actor(actor);
-        let (recent, stale) = Default::default();
-        Self { document, size, chain, positions, actors, recent, stale, saved: None }
+        let (recent, changed) = Default::default();
+        Self {
+            document,
+            size,
+            loaded: chain.len(),
+            chain,
+            positions,
+            actors,
+            recent,
+            changed,
+            saved: None,
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -108,50 +117,41 @@ impl Shared {
         policies.map(|policies| self.document.keys(policies).collect()).unwrap_or_default()
     }
 
-    /// Writes the day and some policies as one change, if any differ or are stale.
+    /// Writes the day and some policies as one change, if any differ.
     pub(crate) fn update(
         &mut self,
         [today, time_zone]: [&str; 2],
         policies: &[(String, Option<Value>)],
     ) -> Result<Option<Vec<u8>>, Error> {
-        let ids = HashSet::<&str>::from_iter(policies.iter().map(|(id, _)| id.as_str()));
-        let is_due = |path: &Path| path.get(1).is_none_or(|id| ids.contains(&**id));
+        let length = self.len() + 1;
         let (mut tx, size) = (self.document.transaction(), &mut self.size);
-        for path in self.stale.extract_if(.., is_due) {
-            json::remove(&mut tx, size, &path)?;
-        }
         for (key, text) in [(TODAY, today), ("time_zone", time_zone)] {
             json::set(&mut tx, size, &ROOT, key, Some(&json!(text)))?;
         }
         let map = root_map(&mut tx, POLICIES)?;
         for (id, policy) in policies {
+            let before = tx.pending_ops();
             json::set(&mut tx, size, &map, id, policy.as_ref())?;
+            if tx.pending_ops() > before {
+                self.changed.insert(id.clone(), length);
+            }
         }
         let change = tx.commit().0.and_then(|hash| self.document.get_change_by_hash(&hash));
         Ok(change.map(|change| self.record(&change)))
     }
 
-    /// Has the next update write these keys again. Returns the IDs of the policies that it must include.
-    pub(crate) fn mark_stale(&mut self, paths: BTreeSet<Path>) -> BTreeSet<String> {
-        let mut ids = BTreeSet::new();
-        for path in paths {
-            let exists = |length| json::has(&self.document, &path[..length]);
-            match &path[..] {
-                [root] if &**root == POLICIES => ids.extend(self.policy_ids()),
-                [_, id, ..] if exists(2) => ids.extend([id.to_string()]),
-                _ => {}
-            }
-            if exists(path.len()) {
-                self.stale.insert(path);
-            }
+    /// Whether a path may have changed after the first `length` changes, which must include all loaded ones.
+    pub(crate) fn has_changed(&self, path: &Path, length: usize) -> bool {
+        match path.get(1) {
+            Some(id) => self.changed.get(&**id).is_some_and(|changed| *changed > length),
+            None => self.len() > length,
         }
-        ids
     }
 
     /// Makes later operations' counters higher than `counter`, by writing `today` again.
     ///
-    /// If one batch removes a value and adds a lower-numbered one, Automerge's patches keep the removed value. An empty
-    /// change cannot skip counters, because a saved document with one does not load.
+    /// A later update then wins over a branch's value, so a repair need not copy it. An empty change cannot skip counters,
+    /// because a saved document with one does not load.
     pub(crate) fn skip_counters(&mut self, counter: u64) -> Result<Option<Vec<u8>>, Error> {
         let (Some((automerge::Value::Scalar(today), ObjId::Id(old, writer, _))), true) =
             (self.document.get(ROOT, TODAY)?, counter > self.max_op_at(self.len()))
@@ -168,20 +168,8 @@ impl Shared {
         let actor = self.document.get_actor().clone();
         let last = self.heads_at(self.len());
         let previous = last.first().and_then(|hash| self.document.get_change_meta_by_hash(hash));
-        let change = Change::from(ExpandedChange {
-            operations: vec![operation],
-            seq: previous
-                .filter(|previous| *previous.actor == actor)
-                .map_or(1, |previous| previous.seq + 1),
-            actor_id: actor,
-            hash: None,
-            start_op: NonZeroU64::MIN.saturating_add(counter),
-            time: 0,
-            message: None,
-            deps: last,
-            extra_bytes: Vec::new(),
-            author: None,
-        });
+        let seq = previous.filter(|last| *last.actor == actor).map_or(1, |last| last.seq + 1);
+        let change = actors::change(actor, seq, last, counter + 1, vec![operation]);
         self.document.apply_changes([change.clone()])?;
         Ok(Some(self.record(&change)))
     }
@@ -200,15 +188,6 @@ impl Shared {
         }
         change.raw_bytes().to_vec()
     }
-}
-
-/// An actor ID of the node, from any 12 bytes.
-pub(crate) fn node_actor(seed: &[u8]) -> ActorId {
-    ActorId::from([&NODE_ACTOR_PREFIX, &seed[..12]].concat())
-}
-
-pub(crate) fn is_node(actor: &ActorId) -> bool {
-    actor.to_bytes().starts_with(&NODE_ACTOR_PREFIX)
 }
 
 /// The map under a key of the root, which is created if necessary.

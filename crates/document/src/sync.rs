@@ -104,6 +104,11 @@ impl Connection {
         if self.held.iter().map(|change| change.bytes.len()).sum::<usize>() > MESSAGE_BYTES_MAX {
             return Err(Error::Backlog);
         }
+        document.note_known(&self.user, &Vec::from_iter(self.named().copied()));
+        // An update could hide the edits that the client is about to send.
+        if self.need(document.history(&self.user)).is_empty() {
+            document.offer_updates(&self.user)?;
+        }
         Ok(self.respond(document))
     }
 

@@ -9,8 +9,6 @@ use crate::json::{self, NotJson};
 use crate::outcomes::Answer;
 use crate::paths::{DIRECTIVES, EDITS, POLICIES, TERMS, TODAY};
 
-/// The limit on the author's own versions and concurrent values that count as seen in one field.
-const OWN_VALUES_MAX: usize = 4;
 /// The limit on the latest pending values that count as seen in one policy.
 const PENDING_VALUES_MAX: usize = 256;
 
@@ -136,8 +134,6 @@ pub(crate) struct Versions<'a> {
     pub(crate) after: &'a [ChangeHash],
     /// The node's document, as far as the author had it.
     pub(crate) node: &'a [ChangeHash],
-    /// The clients' changes among `before`. The node's answer to an earlier change can hide their values.
-    pub(crate) own: &'a [ChangeHash],
 }
 
 impl Versions<'_> {
@@ -148,7 +144,7 @@ impl Versions<'_> {
         touched: impl Iterator<Item = &'n String>,
         is_replaced: bool,
     ) -> Edit {
-        let Self { view, before, after, node, .. } = *self;
+        let Self { view, before, after, node } = *self;
         let terms = |heads| json::map_at(view, &[POLICIES, id, TERMS], Some(heads));
         let (old, new, adopted) = (terms(before), terms(after), terms(node));
         let mut edit = Edit { policy: id.to_owned(), is_new: adopted.is_none(), ..Edit::default() };
@@ -161,19 +157,8 @@ impl Versions<'_> {
             let read = |map: &Option<_>, heads| json::member(view, map.as_ref()?, &name, heads);
             if !DIRECTIVES.contains(&name.as_str()) {
                 let base = read(&old, before).and_then(Result::ok);
-                let mut seen = vec![read(&adopted, node).and_then(Result::ok).unwrap_or_default()];
-                let hidden = old.iter().flat_map(|map| json::members(view, map, &name, before));
-                let own = self
-                    .own
-                    .iter()
-                    .filter_map(|hash| json::read(view, &[POLICIES, id, TERMS, &name], &[*hash]));
-                for value in hidden.take(OWN_VALUES_MAX).chain(own.take(OWN_VALUES_MAX)).flatten() {
-                    seen.extend(
-                        Some(value)
-                            .filter(|value| !seen.contains(value) && base.as_ref() != Some(value)),
-                    );
-                }
-                edit.seen.extend(seen.into_iter().map(|value| (json::escape(&name), value)));
+                let seen = read(&adopted, node).and_then(Result::ok).unwrap_or_default();
+                edit.seen.push((json::escape(&name), seen));
                 edit.base.extend(base.map(|value| (name.clone(), value)));
             }
             match read(&new, after) {
@@ -189,6 +174,11 @@ impl Versions<'_> {
         }
         edit.today = read(&[TODAY]).as_str().map(String::from);
         edit
+    }
+
+    /// A field at some heads, or null if it is absent. `None` if it is not JSON.
+    pub(crate) fn field(&self, id: &str, name: &str, heads: &[ChangeHash]) -> Option<Value> {
+        json::read(self.view, &[POLICIES, id, TERMS, name], heads).unwrap_or(Ok(Value::Null)).ok()
     }
 
     pub(crate) fn has_pending(&self, id: &str) -> bool {

@@ -1,6 +1,6 @@
 //! Views: Automerge documents that have the shared document and one branch.
 //!
-//! A view is as large as the shared document. Syncing needs none, so a few serve any number of editors.
+//! A view is as large as the shared document. Only edits and repairs need one, so a few serve any number of editors.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -10,7 +10,11 @@ use automerge::{Automerge, AutomergeError, Change, ReadDoc as _};
 use crate::branch::History;
 use crate::error::Error;
 
-const VIEWS_MAX: usize = 2;
+/// The number of views that are kept, depending on their size. Each connected editor of a policy needs one when it changes.
+const VIEWS_MIN: usize = 2;
+const VIEWS_MAX: usize = 32;
+/// Beyond the least number, the views' copies of the shared document stay within this size.
+const COPIES_BYTES_MAX: usize = 32 << 20;
 
 /// The views that were used last.
 #[derive(Default)]
@@ -35,7 +39,8 @@ impl Views {
     ) -> Result<T, Error> {
         let cached =
             self.0.iter().position(|view| view.user == user).and_then(|at| self.0.remove(at));
-        self.0.truncate(VIEWS_MAX - 1);
+        let fitting = COPIES_BYTES_MAX / history.shared.size.total.max(1);
+        self.0.truncate(fitting.clamp(VIEWS_MIN, VIEWS_MAX) - 1);
         let run = || {
             let mut view = cached.unwrap_or_else(|| View {
                 user: user.to_owned(),

@@ -5,3 +5,4 @@ mod histories;
 mod interpretation;
 mod refusals;
 mod support;
+mod typing;

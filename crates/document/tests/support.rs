@@ -66,6 +66,7 @@ impl Node {
         if crashes {
             self.restart();
         } else {
+            self.update();
             self.document.answer(user, batch, results).unwrap();
             self.update();
         }

@@ -123,7 +123,8 @@ impl Run {
     }
 
     fn pull(&mut self, client: usize) {
-        let changes = self.node.changes_after(USER, &self.clients[client].get_heads());
+        let changes = self.node.changes_after(USER, &self.clients[client].get_heads()).unwrap();
+        self.stored.extend(self.node.take_unstored());
         self.clients[client]
             .apply_changes(changes.into_iter().map(|bytes| Change::from_bytes(bytes).unwrap()))
             .unwrap();
@@ -158,7 +159,7 @@ impl Run {
         self.stored.iter().for_each(|chunk| loader.push(chunk));
         let mut node = loader.finish(self.stored.len(), self.node.size(), [1; 12]).unwrap();
         assert_eq!(node.waiting().count(), 0);
-        assert_eq!(node.changes_after(USER, &self.clients[0].get_heads()).len(), 0);
+        assert_eq!(node.changes_after(USER, &self.clients[0].get_heads()).unwrap().len(), 0);
         node.answers(USER, &[]).unwrap();
     }
 }

@@ -7,13 +7,17 @@ use serde_json::Value;
 use super::fields::{AMENDMENTS, ID, MEETING, REQUEST, Scope, Term};
 use super::outcomes::FieldOutcome;
 use super::outcomes::OutcomeKind::NotApplied;
-use super::write_back::{ENVELOPE, PAYLOAD};
+use super::write_back::{ENVELOPE, MergedValue, PAYLOAD};
 use super::{BASE, STATUS, amendments, display, paths, published_amendments};
 
 /// The names in a payload that only Fasti sets.
 const MARKS: [&str; 6] = [ID.name, STATUS, BASE, REQUEST.name, PAYLOAD, ENVELOPE];
 
 const READ_ONLY: &str = "this field is read-only";
+
+/// A quotation starts this many bytes before the first difference.
+const QUOTE_CONTEXT_BYTES: usize = 200;
+const QUOTE_BYTES_MAX: usize = 1000;
 
 /// The changes of an edit.
 pub struct Edited {
@@ -80,6 +84,27 @@ pub fn shown_amendments(version: &Object, timeline: &Value) -> Vec<(String, Valu
         shown.extend(values.map(|(path, leaf)| (paths::in_amendment(&day, &path), leaf.to_json())));
     }
     shown
+}
+
+/// The warning for a pending text that differs from the one that its author sent. The author's terms do not show it, so
+/// a corrected sentence would otherwise double unnoticed. Other users' pending passages are not quoted.
+pub fn pending_merge_warning(merge: &MergedValue) -> Option<String> {
+    let (own, result) = (merge.own.as_str()?, merge.result.as_str()?);
+    let advice = match merge.is_seen {
+        _ if own == result => return None,
+        true => format!("it now reads {:?}", quote_difference(result, own)),
+        false => "review it before it is approved".to_owned(),
+    };
+    Some(format!("the pending text of {} also keeps earlier changes; {advice}", merge.name))
+}
+
+/// The part of a text where it begins to differ from another.
+fn quote_difference(text: &str, other: &str) -> String {
+    let same = text.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+    let start = text.floor_char_boundary(same.saturating_sub(QUOTE_CONTEXT_BYTES));
+    let end = text.floor_char_boundary(start + QUOTE_BYTES_MAX);
+    let mark = |is_cut| if is_cut { "…" } else { "" };
+    format!("{}{}{}", mark(start > 0), &text[start..end], mark(end < text.len()))
 }
 
 /// `new` with a null for each key that only `old` has, at any depth. A meeting is replaced whole.

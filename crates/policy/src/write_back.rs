@@ -60,6 +60,8 @@ pub struct MergedValue {
     pub own: Leaf,
     /// The result in which Fasti's passages win, if any clash and the system's change is newer.
     pub rival: Option<Leaf>,
+    /// Whether its author is known to have seen all other passages of the result.
+    pub is_seen: bool,
 }
 
 /// The result of [`merge`].
@@ -178,7 +180,8 @@ pub fn merge(
                 None => collisions.remove(&path),
             };
             changes.insert(path.clone(), result.clone());
-            merges.push(MergedValue { name: paths::split(&path).1.to_owned(), result, own, rival });
+            let name = paths::split(&path).1.to_owned();
+            merges.push(MergedValue { name, result, own, rival, is_seen });
         }
     }
     collisions.retain(|path, _| !seen.contains(path));
@@ -190,7 +193,13 @@ pub fn merge(
             undoing.extend(clashes.then(|| path.clone()));
             if result != *leaf {
                 let own = std::mem::replace(leaf, result.clone());
-                merges.push(MergedValue { name: path.clone(), result, own, rival: None });
+                merges.push(MergedValue {
+                    name: path.clone(),
+                    result,
+                    own,
+                    rival: None,
+                    is_seen: false,
+                });
             }
         }
     }

@@ -100,3 +100,15 @@ fn an_edit_through_a_read_only_url_changes_nothing_and_is_reported() {
 fn the_readmes_javascript_moves_a_date() {
     run("editing.mjs", "readme", &["Ohio"]);
 }
+
+#[test]
+#[ignore = "needs Node.js and @automerge/automerge-repo"]
+fn two_users_type_into_one_policy_while_their_answers_are_delayed() {
+    run("editing.mjs", "typing", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and @automerge/automerge-repo"]
+fn an_offline_edit_replaces_newer_values_on_both_devices() {
+    run("editing.mjs", "devices", &["Ohio"]);
+}

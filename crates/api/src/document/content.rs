@@ -49,8 +49,6 @@ pub(crate) struct Content {
     pub(crate) document: Document,
     /// The policies that the document may name, in its history too. `None` until the first update.
     pub(crate) policy_ids: Option<BTreeSet<String>>,
-    /// The policies that an answer needs written again.
-    pub(crate) stale: Option<BTreeSet<String>>,
     /// Whether an error has left the document half changed.
     pub(crate) is_broken: bool,
     waiting: BTreeMap<String, Waiting>,
@@ -101,7 +99,6 @@ impl Content {
             checkpoint,
             document,
             policy_ids: None,
-            stale: None,
             is_broken: false,
             waiting: BTreeMap::new(),
             last_edit: None,
@@ -130,7 +127,7 @@ impl Content {
         Ok(())
     }
 
-    /// Adds the answers to a user's branch. The next update completes them.
+    /// Adds the answers to a user's branch. The document must reflect the batch's writes.
     pub(crate) fn answer(
         &mut self,
         user: &str,
@@ -138,9 +135,9 @@ impl Content {
         results: Vec<WriteResult>,
     ) -> Result<(), Error> {
         self.is_broken = true;
-        let stale = self.document.answer(user, batch, results);
-        self.is_broken = matches!(stale, Err(Error::Automerge(_)));
-        self.stale.get_or_insert_default().extend(stale?);
+        let answered = self.document.answer(user, batch, results);
+        self.is_broken = matches!(answered, Err(Error::Automerge(_)));
+        answered?;
         self.last_edit = Some(Instant::now());
         Ok(())
     }

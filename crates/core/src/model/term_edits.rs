@@ -11,7 +11,8 @@ requests! {
 
 /// Edits a policy's terms like a write-back, but its base is a set of values instead of a delivery.
 ///
-/// With [`WithEffects`](super::command::WithEffects), every changed field has an outcome.
+/// With [`WithEffects`](super::command::WithEffects), every changed field has an outcome. Items that it adds at the end
+/// of a list go to the end of the current one.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct EditTerms {

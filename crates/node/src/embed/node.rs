@@ -84,10 +84,12 @@ impl Node {
 
     /// The policy calendar as an Automerge document, with every change that was durable before the call.
     ///
+    /// It includes the operator's own edits and their answers, also pending and refused ones.
+    ///
     /// # Errors
     /// If [`Config::automerge`] is off, the document cannot be stored, or the node has stopped.
     pub async fn automerge(&self) -> Result<SavedDocument, CommandError> {
-        self.0.handle.document()?.save().await
+        fasti_api::save_automerge(&self.0.handle).await
     }
 
     /// Writes edits that were made in a copy of [the document](Self::automerge), with the operator's permissions.

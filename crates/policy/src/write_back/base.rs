@@ -41,6 +41,9 @@ pub struct Base {
     /// without a conflict. Null stands for an absent field.
     #[serde(skip)]
     pub seen: Vec<(String, Value)>,
+    /// Whether the items that an edit adds at the end of a list go to the end of the current list.
+    #[serde(skip)]
+    pub appends: bool,
 }
 
 /// The facts about a delivery that a [`Base`] records.

@@ -1,5 +1,7 @@
 //! Merges a value that a system changed with the value that changed in Fasti, from the delivered one.
 
+use std::collections::BTreeSet;
+
 use fasti_base::error::Object;
 use fasti_base::level::Level;
 use fasti_events::event::Leaf;
@@ -118,8 +120,27 @@ impl Sides<'_> {
         // An amendment without the field was removed, and then its values must not return in a merge.
         let current = current.or(paths::split(&target).0.is_none().then_some(&Value::Null))?;
         let own = history.stored_form(name, own)?;
+        if held.appends
+            && let Some(list) = appended(shape, &base, &own, current)
+        {
+            return Leaf::of(&list).map(|list| [list.clone(), list]);
+        }
         let sides = if is_newer { [&own, current] } else { [current, &own] };
         let variants = merge_at(history.level(), shape, &base, &sides)?;
         Some([Leaf::of(&variants[0])?, Leaf::of(&variants[1])?])
     }
+}
+
+/// The current list with the items that `own` adds at the end of `base`. `None` for any other edit, and if the current
+/// list has gained one of those items too.
+fn appended(shape: Shape, base: &Value, own: &Value, current: &Value) -> Option<Value> {
+    if shape != Shape::Custom || !shape.accepts(own) || !shape.accepts(current) {
+        return None;
+    }
+    let (base, current) = (base.as_array()?, current.as_array()?);
+    let added = own.as_array()?.strip_prefix(&base[..])?;
+    let set =
+        |items: &[Value]| BTreeSet::from_iter(items.iter().map(fasti_events::event::canonical));
+    let gained = &set(current) - &set(base);
+    gained.is_disjoint(&set(added)).then(|| current.iter().chain(added).cloned().collect())
 }

@@ -8,7 +8,7 @@ use fasti_events::event::{Leaf, unflatten};
 use fasti_policy::fields::{FROM, ID, REVIEW};
 use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use fasti_policy::sender_time::{Sender, Sent};
-use fasti_policy::term_edits::{Edited, shown_amendments, value_within};
+use fasti_policy::term_edits::{Edited, pending_merge_warning, shown_amendments, value_within};
 use fasti_policy::write_back::{Base, History as _, Salt, record_of};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, amendments, paths};
 use fasti_replication::log::graph::Index;
@@ -96,11 +96,15 @@ fn change(
         Base::of_values(salt, &edited.base, record.content(), request.day.unwrap_or(record.today));
     base.seen = shown_amendments(record.content(), &request.timeline);
     drop(record);
+    base.appends = true;
     base.seen.extend(seen_values(tx, &publication, request, edited));
     base.seen.extend(merges_of_seen(tx, &publication.uid(), &base.seen));
     let origin = write_back::Origin { salt, bases: [&base; 2], values: &edited.base, sender };
-    let write_back::Applied { written, outcomes, .. } =
+    let write_back::Applied { mut written, outcomes, merges, .. } =
         write_back::apply(tx, &publication, origin)?;
+    if written.pending {
+        written.warnings.extend(merges.iter().filter_map(pending_merge_warning));
+    }
     Ok((written, outcomes))
 }
 

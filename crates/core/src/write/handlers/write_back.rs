@@ -7,7 +7,7 @@ use fasti_base::ids::EntryHash;
 use fasti_events::event::{FieldEdits, Flat};
 use fasti_events::overwrite;
 use fasti_policy::sender_time::{OUTDATED, Sender};
-use fasti_policy::write_back::{Base, Merged, Salt, merge};
+use fasti_policy::write_back::{Base, Merged, MergedValue, Salt, merge};
 use fasti_policy::{FieldOutcome, OutcomeKind, PolicyEvent, paths};
 use serde_json::Value;
 
@@ -37,6 +37,7 @@ pub(super) struct Applied {
     pub(super) written: Written,
     /// The caller reports them.
     pub(super) outcomes: Vec<FieldOutcome>,
+    pub(super) merges: Vec<MergedValue>,
     /// The holder's new record, unless the request is an echo.
     held: Option<Base>,
 }
@@ -62,7 +63,7 @@ pub(crate) fn write_back(
         base.seen = own.values();
     }
     let origin = Origin { salt, bases: bases.each_ref(), values: &Flat::new(), sender };
-    let Applied { mut written, outcomes, held } = apply(tx, request, origin)?;
+    let Applied { mut written, outcomes, held, .. } = apply(tx, request, origin)?;
     if own.is_changed(tx, &request.uid()) {
         written.warnings.push(CORRECTED.into());
     }
@@ -120,5 +121,6 @@ pub(super) fn apply(
     sender::store(tx, &uid, sender, first_new);
     written.warnings.extend_from_slice(&request.warnings);
     written.warnings.extend(sender::warning(tx, request));
-    Ok(Applied { written, outcomes, held: (!is_echo).then_some(after) })
+    let merges = write.map(|write| write.merges).unwrap_or_default();
+    Ok(Applied { written, outcomes, merges, held: (!is_echo).then_some(after) })
 }

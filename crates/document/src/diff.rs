@@ -1,0 +1,137 @@
+//! Compares two sequences in bounded time, with Myers's algorithm.
+
+use std::ops::Range;
+
+/// The limit on the comparisons of one search, which also bounds its memory.
+const STEPS_MAX: usize = 1 << 20;
+
+/// One step in turning an old list into a new one, with the positions of the items.
+#[derive(Clone, Copy)]
+pub(crate) enum Step {
+    /// An old item stays, or is changed into the new one.
+    Pair(usize, usize),
+    Delete(usize),
+    Insert(usize),
+}
+
+/// A range of the old sequence, and the range of the new one that replaces it.
+type Hunk = (Range<usize>, Range<usize>);
+
+/// The steps for all items, in order. Lists that differ too much are paired by position.
+pub(crate) fn steps<T: PartialEq>(old: &[T], new: &[T]) -> Vec<Step> {
+    let hunks = hunks(old, new).unwrap_or_else(|| vec![(0..old.len(), 0..new.len())]);
+    let end = (old.len()..old.len(), new.len()..new.len());
+    let (mut steps, mut done) = (Vec::new(), (0, 0));
+    for (removed, added) in hunks.into_iter().chain([end]) {
+        let (old, new) = (done.0..removed.end, done.1..added.end);
+        let paired = old.len().min(new.len());
+        steps.extend((0..paired).map(|at| Step::Pair(old.start + at, new.start + at)));
+        steps.extend(old.skip(paired).map(Step::Delete));
+        steps.extend(new.skip(paired).map(Step::Insert));
+        done = (removed.end, added.end);
+    }
+    steps
+}
+
+/// The fewest deletions and insertions that turn `old` into `new`. `None` if they differ too much.
+pub(crate) fn distance<T: PartialEq>(old: &[T], new: &[T]) -> Option<usize> {
+    Some(hunks(old, new)?.iter().map(|(removed, added)| removed.len() + added.len()).sum())
+}
+
+pub(crate) fn common_prefix<T: PartialEq>(a: &[T], b: &[T]) -> usize {
+    a.iter().zip(b).take_while(|(a, b)| a == b).count()
+}
+
+pub(crate) fn common_suffix<T: PartialEq>(a: &[T], b: &[T]) -> usize {
+    a.iter().rev().zip(b.iter().rev()).take_while(|(a, b)| a == b).count()
+}
+
+fn hunks<T: PartialEq>(old: &[T], new: &[T]) -> Option<Vec<Hunk>> {
+    let start = common_prefix(old, new);
+    let suffix = common_suffix(&old[start..], &new[start..]);
+    let (old, new) = (&old[..old.len() - suffix], &new[..new.len() - suffix]);
+    if start == old.len().min(new.len()) {
+        return Some(vec![(start..old.len(), start..new.len())]);
+    }
+    // `rows[edits][deletions]` is the furthest position in `old` that so many edits reach.
+    let (mut rows, mut budget) = (vec![vec![start]], STEPS_MAX);
+    loop {
+        let (edits, mut row) = (rows.len(), Vec::new());
+        for deletions in 0..=edits {
+            let (_, x) = last_edit(&rows[edits - 1], deletions);
+            let y = x + edits - 2 * deletions;
+            let same = old.get(x..).zip(new.get(y..)).map_or(0, |(a, b)| common_prefix(a, b));
+            if (x + same, y + same) == (old.len(), new.len()) {
+                return Some(trace_back(&rows, deletions));
+            }
+            budget = budget.checked_sub(1 + same)?;
+            row.push(x + same);
+        }
+        rows.push(row);
+    }
+}
+
+/// Whether the best path with so many deletions ends with one, and the position in `old` after its last edit.
+fn last_edit(previous: &[usize], deletions: usize) -> (bool, usize) {
+    let deleting = deletions.checked_sub(1).map(|column| previous[column] + 1);
+    let inserting = previous.get(deletions).copied();
+    (deleting > inserting, deleting.max(inserting).unwrap_or(0))
+}
+
+fn trace_back(rows: &[Vec<usize>], mut deletions: usize) -> Vec<Hunk> {
+    let mut hunks = Vec::<Hunk>::new();
+    for (earlier_edits, row) in rows.iter().enumerate().rev() {
+        let (deletes, x) = last_edit(row, deletions);
+        let y = x + earlier_edits + 1 - 2 * deletions;
+        let start = if deletes { (x - 1, y) } else { (x, y - 1) };
+        match hunks.last_mut().filter(|(removed, added)| (removed.start, added.start) == (x, y)) {
+            Some((removed, added)) => (removed.start, added.start) = start,
+            None => hunks.push((start.0..x, start.1..y)),
+        }
+        deletions -= usize::from(deletes);
+    }
+    hunks.reverse();
+    hunks
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn longest_common(old: &[u32], new: &[u32]) -> usize {
+        match (old, new) {
+            ([a, old @ ..], [b, new @ ..]) if a == b => 1 + longest_common(old, new),
+            ([_, a @ ..], [_, b @ ..]) => longest_common(a, new).max(longest_common(old, b)),
+            _ => 0,
+        }
+    }
+
+    #[test]
+    fn the_steps_cover_both_lists_and_keep_a_longest_common_subsequence() {
+        let digits = |n: u32, length| Vec::from_iter((0..length).map(|at| n / 3_u32.pow(at) % 3));
+        let of_length = |length| (0..3_u32.pow(length)).map(move |n| digits(n, length));
+        let all = Vec::from_iter((0..=4).flat_map(of_length));
+        for (old, new) in all.iter().flat_map(|old| all.iter().map(move |new| (old, new))) {
+            let (mut read, mut written, mut kept) = (Vec::new(), Vec::new(), 0);
+            for step in steps(old, new) {
+                match step {
+                    Step::Pair(from, to) => {
+                        read.push(old[from]);
+                        written.push(new[to]);
+                        kept += usize::from(old[from] == new[to]);
+                    }
+                    Step::Delete(from) => read.push(old[from]),
+                    Step::Insert(to) => written.push(new[to]),
+                }
+            }
+            assert_eq!((&read, &written, kept), (old, new, longest_common(old, new)));
+            assert_eq!(distance(old, new), Some(old.len() + new.len() - 2 * kept));
+        }
+    }
+
+    #[test]
+    fn a_search_ends_at_its_limit() {
+        assert_eq!(distance(&[0; 5000], &[1; 5000]), None);
+        assert_eq!(steps(&[0; 5000], &[1; 5001]).len(), 5001);
+    }
+}
