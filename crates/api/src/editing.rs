@@ -78,9 +78,10 @@ pub async fn apply_automerge(
     let mut answers: Vec<Answer> = Vec::new();
     loop {
         let admit = move |content: &mut Content| {
-            (connection.admit(&mut content.document), content.document.is_full(), connection)
+            (connection.admit(&mut content.document), content.document.is_closed(), connection)
         };
-        let (admitted, is_full, rest) = document.run_on(&id, admit).await?.ok_or_else(replaced)?;
+        let (admitted, is_closed, rest) =
+            document.run_on(&id, admit).await?.ok_or_else(replaced)?;
         connection = rest;
         while answer_next(node, OPERATOR, Some(&client), &mut BTreeSet::new()).await? {}
         let is_new = |hash: &&ChangeHash| {
@@ -93,7 +94,7 @@ pub async fn apply_automerge(
         answers.sort_by(|a, b| a.change.cmp(&b.change));
         match admitted.map_err(|refusal| invalid("changes", refusal.to_string()))? {
             0 => break,
-            _ if is_full => {
+            _ if is_closed => {
                 return Err(unavailable("it has too much history, and is being replaced"));
             }
             _ => {}

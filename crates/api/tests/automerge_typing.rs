@@ -162,3 +162,24 @@ fn a_doubled_pending_sentence_is_quoted_only_to_its_author() {
     assert!(add(&mut lee, "Book early.").contains("also keeps earlier changes"));
     assert!(!lee.history_has("Taxis up to"));
 }
+
+#[test]
+fn a_burst_of_saves_is_written_before_the_document_is_replaced() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut editor = Editor::new(&office);
+    let text = |version: usize| format!("Version {version}. {}", "Keep receipts. ".repeat(5000));
+    for version in 1..=40 {
+        let mut tx = editor.copy.transaction();
+        let path = ["policies", "A", "terms"];
+        let terms = path.into_iter().fold(ROOT, |map, key| tx.get(map, key).unwrap().unwrap().1);
+        tx.put(terms, "rules", text(version)).unwrap();
+        tx.commit();
+    }
+    editor.send();
+    assert_eq!(
+        std::iter::repeat_with(|| editor.client.receive()).find_map(Result::err),
+        Some(1012)
+    );
+    assert!(terms(&office, "")["rules"] == text(40));
+}

@@ -173,6 +173,10 @@ impl Branch {
     pub(crate) fn is_full(&self) -> bool {
         self.changes.len() >= CHANGES_MAX || self.by_actor.len() >= ACTORS_MAX
     }
+
+    pub(crate) fn is_overrun(&self) -> bool {
+        self.changes.len() >= 2 * CHANGES_MAX || self.by_actor.len() >= 2 * ACTORS_MAX
+    }
 }
 
 impl History<'_> {

@@ -17,7 +17,7 @@ use crate::actors::{branch_actor, node_actor};
 use crate::answers;
 use crate::branch::{Branch, History};
 use crate::edits::Batch;
-use crate::error::{Error, Refusal};
+use crate::error::{Error, MESSAGE_BYTES_MAX, Refusal};
 use crate::json::Size;
 use crate::operations::Operations;
 use crate::outcomes::{Answer, WriteResult};
@@ -27,6 +27,9 @@ use crate::views::Views;
 
 /// The shared document may have this much history, plus half the size of its current values. So may the branches together.
 const HISTORY_BYTES: usize = 2 << 20;
+/// A full document takes this much more, so that it can finish the changes that have arrived. A message of plain strings
+/// becomes five times as much history.
+const OVERRUN_BYTES: usize = 6 * MESSAGE_BYTES_MAX;
 /// Stored changes are loaded in batches of about this size. Loading all at once would double the memory.
 const LOAD_BYTES: usize = 64 << 10;
 /// No Automerge chunk starts with this byte.
@@ -36,6 +39,8 @@ const BRANCH_TAG: u8 = b'B';
 pub struct Document {
     pub(crate) shared: Shared,
     pub(crate) branches: BTreeMap<String, Branch>,
+    /// Each connection whose changes wait for their turn holds a reference.
+    pub(crate) backlog: Arc<()>,
     views: Views,
     unstored: Vec<Vec<u8>>,
 }
@@ -55,7 +60,13 @@ impl Document {
     }
 
     fn of(shared: Shared) -> Self {
-        Self { shared, branches: BTreeMap::new(), views: Views::default(), unstored: Vec::new() }
+        Self {
+            shared,
+            branches: BTreeMap::new(),
+            backlog: Arc::default(),
+            views: Views::default(),
+            unstored: Vec::new(),
+        }
     }
 
     /// The shared document.
@@ -92,12 +103,24 @@ impl Document {
         self.shared.size
     }
 
-    /// Whether it has too much history, including the branches. It then takes no changes from clients, and should be
-    /// replaced.
+    /// Whether it has too much history. Replace it once no changes are [waiting](Self::waiting) or [held](Self::has_backlog).
     pub fn is_full(&self) -> bool {
+        self.excess_bytes() > 0 || self.branches.values().any(Branch::is_full)
+    }
+
+    /// Whether it is so far beyond [full](Self::is_full) that it takes no changes from clients.
+    pub fn is_closed(&self) -> bool {
+        self.excess_bytes() > OVERRUN_BYTES || self.branches.values().any(Branch::is_overrun)
+    }
+
+    /// Whether a connection holds changes that the document will still take.
+    pub fn has_backlog(&self) -> bool {
+        Arc::strong_count(&self.backlog) > 1 && !self.is_closed()
+    }
+
+    fn excess_bytes(&self) -> usize {
         let branches: usize = self.branches.values().map(|branch| branch.bytes).sum();
-        self.size().history.max(branches) > HISTORY_BYTES + self.size().current() / 2
-            || self.branches.values().any(Branch::is_full)
+        self.size().history.max(branches).saturating_sub(HISTORY_BYTES + self.size().current() / 2)
     }
 
     /// Whether any user has a branch.

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 
 use automerge::sync::{BloomFilter, ChunkList, Have, Message, MessageVersion};
 use automerge::{Change, ChangeHash};
@@ -31,6 +32,8 @@ pub struct Connection {
     peer: String,
     /// Its changes that the branch has not taken yet, in their order of arrival.
     held: Vec<Scanned>,
+    /// Delays the document's replacement while some of them are ready.
+    backlog: Option<Arc<()>>,
     refusal: Option<Refusal>,
     their_heads: Vec<ChangeHash>,
     /// The heads up to which it has been sent every change.
@@ -47,6 +50,7 @@ impl Connection {
             user: user.to_owned(),
             peer: peer[..peer.floor_char_boundary(PEER_BYTES_MAX)].to_owned(),
             held: Vec::new(),
+            backlog: None,
             refusal: None,
             their_heads: Vec::new(),
             sent: Vec::new(),
@@ -125,7 +129,7 @@ impl Connection {
         let (first, mut ready) =
             (history.branch.changes.len(), self.take_ready(history).into_iter());
         let (mut operations, mut refusal) = (Operations::default(), None);
-        while refusal.is_none() && operations.decoded < STEP_OPERATIONS && !document.is_full() {
+        while refusal.is_none() && operations.decoded < STEP_OPERATIONS && !document.is_closed() {
             let (shared, branch) = (&document.shared, document.branches.get_mut(&self.user));
             let Some(branch) = branch.filter(|branch| branch.has_room()) else { break };
             let Some(scanned) = ready.next() else { break };
@@ -137,6 +141,7 @@ impl Connection {
             }
         }
         let waiting = ready.len();
+        self.backlog = (waiting > 0).then(|| Arc::clone(&document.backlog));
         self.held.extend(ready);
         document.keep_applicable(&self.user, first)?;
         refusal.map_or(Ok(waiting), Err)
@@ -151,7 +156,7 @@ impl Connection {
         let message = Some(format!("{}{refusal}", self.stop_prefix()));
         self.their_heads
             .extend(std::mem::take(&mut self.held).into_iter().flat_map(|change| change.deps));
-        self.refusal = Some(refusal);
+        (self.refusal, self.backlog) = (Some(refusal), None);
         document.reply(&self.user, &[], message, |tx, _| set_stopped(tx, Some(&value))).map(drop)
     }
 

@@ -16,6 +16,9 @@ const VIEWS_MAX: usize = 32;
 /// Beyond the least number, the views' copies of the shared document stay within this size.
 const COPIES_BYTES_MAX: usize = 32 << 20;
 
+/// Changes are applied in batches of about this many operations, because Automerge first expands all of them.
+const APPLY_OPERATIONS: usize = 200_000;
+
 /// The views that were used last.
 #[derive(Default)]
 pub(crate) struct Views(VecDeque<View>);
@@ -64,11 +67,15 @@ impl View {
             .changes_from(self.shared)
             .into_iter()
             .filter_map(|bytes| Change::from_bytes(bytes).ok());
-        let changes = Vec::from_iter(
-            changes.chain(branch.changes[self.branch..].iter().map(|link| link.change.clone())),
-        );
-        if !changes.is_empty() {
-            self.document.apply_changes(changes).map_err(|error| Error::View(error.to_string()))?;
+        let own = branch.changes[self.branch..].iter().map(|link| link.change.clone());
+        let mut changes = changes.chain(own).peekable();
+        while changes.peek().is_some() {
+            let (mut batch, mut operations) = (Vec::new(), 0);
+            while let Some(change) = changes.next_if(|_| operations < APPLY_OPERATIONS) {
+                operations += change.len();
+                batch.push(change);
+            }
+            self.document.apply_changes(batch).map_err(|error| Error::View(error.to_string()))?;
         }
         (self.shared, self.branch) = (shared.len(), branch.changes.len());
         match self.document.stats().num_changes == (self.shared + self.branch) as u64 {

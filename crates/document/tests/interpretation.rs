@@ -172,7 +172,9 @@ fn a_long_backlog_is_answered_in_order_and_only_the_last_answers_stay() {
     client.reconnect();
     // A Bloom filter's false positive costs one round.
     assert!(client.sync(&mut node) < 20);
+    assert!(node.document.has_backlog());
     client.settle(&mut node);
+    assert!(!node.document.has_backlog());
     assert_eq!(node.json()["policies"]["A"]["terms"]["title"], "1499");
     assert!(node.log.is_sorted_by_key(|edit| edit.time));
     let edits = client.json()["edits"].take();
@@ -184,16 +186,22 @@ fn a_long_backlog_is_answered_in_order_and_only_the_last_answers_stay() {
 }
 
 #[test]
-fn branches_count_as_history_and_a_full_document_takes_no_changes() {
+fn branches_count_as_history_and_a_full_document_finishes_its_changes_within_a_bound() {
     let (mut node, mut client) = start();
     // These are refused, so the shared document hardly grows.
-    let hashes = Vec::from_iter((0..15).map(|number| {
-        client.set(number * 60, "note", &format!("refused {number}{}", "x".repeat(200_000)))
-    }));
-    client.settle(&mut node);
-    assert!(node.document.is_full() && client.connection.holds_changes());
-    let answered = hashes.iter().filter(|hash| !client.outcomes(**hash).is_null()).count();
-    assert_eq!(answered, 11, "2 MiB are 10.5 changes");
+    let send = |client: &mut Client, node: &mut Node, round: i64| {
+        let hashes = Vec::from_iter((15 * round..15 * (round + 1)).map(|number| {
+            client.set(1, "note", &format!("refused {number}{}", "x".repeat(200_000)))
+        }));
+        client.settle(node);
+        let edits = client.json()["edits"].take();
+        hashes.iter().filter(|hash| !edits[hash.to_string()].is_null()).count()
+    };
+    assert_eq!(send(&mut client, &mut node, 0), 15);
+    assert!(node.document.is_full(), "2 MiB are 10.5 changes");
+    let answered: usize = (1..9).map(|round| send(&mut client, &mut node, round)).sum();
+    assert_eq!(15 + answered, 128, "26 MiB are 136 values, and 8 answers repeat one each");
+    assert!(client.connection.holds_changes() && !node.document.has_backlog());
 }
 
 #[test]

@@ -92,7 +92,7 @@ impl Run {
                 let result = self.send(client, &bytes);
                 // An altered change may have used this client's next sequence number.
                 let is_excused =
-                    bytes != honest || result == Err(Refusal::ForkedActor) || self.node.is_full();
+                    bytes != honest || result == Err(Refusal::ForkedActor) || self.node.is_closed();
                 assert!(result.is_ok() || is_excused, "{result:?} for {:?}", change.decode());
             }
         }

@@ -107,7 +107,8 @@ impl Content {
 
     /// Whether it has too much history, and its editors have had time to get their answers.
     pub(crate) fn has_expired(&self) -> bool {
-        let grace = FINISH_TIMES[usize::from(self.waiting.is_empty())];
+        let is_answered = self.waiting.is_empty() && !self.document.has_backlog();
+        let grace = FINISH_TIMES[usize::from(is_answered)];
         self.document.is_full() && self.last_edit.is_none_or(|time| time.elapsed() > grace)
     }
 
