@@ -168,3 +168,20 @@ fn a_client_whose_backlog_exceeds_a_message_is_told_and_keeps_following() {
     let document = editor.wait(|document| document["policies"]["A"]["terms"]["title"] == "Trips");
     assert_eq!(document["edits"]["stopped"]["reason"], "the unsent changes exceed 4194304 bytes");
 }
+
+#[test]
+fn a_renamed_user_keeps_editing_and_no_edit_is_repeated() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut editor = Editor::new(&office.add("kim", "editor"));
+    editor.edit(json!({ "limit": 1 }));
+    office.publish("A", json!({ "limit": 2 }));
+    for (old, new) in [("kim", "kim.lee"), ("kim.lee", "kim.park")] {
+        let change = editor.set(json!({ "title": new }));
+        office.ok(&format!("PATCH /v1/users/{old}"), json!({ "name": new }));
+        editor.reconnect(&office);
+        assert_eq!(editor.outcomes(change), json!({ "title": "applied" }));
+    }
+    assert_eq!((history(&office).len(), &terms(&office, "")["limit"]), (5, &json!(2)));
+    assert!(history(&office).iter().any(|edit| edit["person"] == "kim.park"));
+}

@@ -128,6 +128,15 @@ impl Document {
         self.branches.values().any(|branch| !branch.changes.is_empty())
     }
 
+    /// The name of a user's branch, given all of their names from the first on. That is the first, which is permanent,
+    /// unless release 0.5 has stored a branch under a later one.
+    pub fn branch_name<'a>(&self, names: &'a [String]) -> &'a str {
+        let is_used = |name: &&String| {
+            self.branches.get(*name).is_some_and(|branch| !branch.changes.is_empty())
+        };
+        names.iter().rfind(is_used).or(names.first()).map_or("", String::as_str)
+    }
+
     /// The users with unanswered changes, and how many changes each has made in all.
     pub fn waiting(&self) -> impl Iterator<Item = (&str, usize)> {
         let waiting = self.branches.iter().filter(|(_, branch)| !branch.unanswered().is_empty());

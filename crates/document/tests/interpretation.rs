@@ -247,3 +247,14 @@ fn a_refused_change_takes_along_only_the_changes_of_its_own_fields() {
     let outcomes = [title, both, date].map(|hash| client.outcomes(hash)[0]["outcome"].take());
     assert_eq!(outcomes, ["applied", "not_applied", "not_applied"]);
 }
+
+#[test]
+fn a_stored_branch_keeps_its_name() {
+    let (mut node, mut client) = start();
+    let names = ["kimberly", "kim", "kim.lee"].map(String::from);
+    assert_eq!(node.document.branch_name(&names), "kimberly");
+    client.set(1, "title", "Trips");
+    client.settle(&mut node);
+    node.restart();
+    assert_eq!(node.document.branch_name(&names), "kim");
+}

@@ -6,7 +6,9 @@ use fasti_document::{Connection, Error, Refusal};
 
 use crate::access::attempts::Source;
 use crate::access::feeds::Feed;
+use crate::document::Job;
 use crate::document::content::Content;
+use crate::editing::OPERATOR;
 use crate::state::ServerState;
 
 /// Why a sync cannot continue.
@@ -33,6 +35,8 @@ pub(crate) struct Peer {
     pub(crate) id: String,
     /// The client's peer ID.
     name: String,
+    /// The name of its user's branch, which a rename does not change.
+    branch: String,
     /// `None` until the client asks for the document.
     state: Option<State>,
 }
@@ -44,8 +48,13 @@ enum State {
 
 impl Peer {
     pub(crate) async fn join(access: Access, name: &str) -> Result<Self, CommandError> {
-        let id = access.app.node.document()?.id().await?;
-        Ok(Self { access, id, name: name.to_owned(), state: None })
+        let names = access.feed.user.as_ref().map(|user| access.app.people.account(user).authors);
+        let find = move |content: &mut Content| {
+            let branch = names.as_ref().map_or(OPERATOR, |all| content.document.branch_name(all));
+            (content.checkpoint.id.clone(), branch.to_owned())
+        };
+        let (id, branch) = access.app.node.document()?.run(Job::Current, find).await?;
+        Ok(Self { access, id, name: name.to_owned(), branch, state: None })
     }
 
     /// One step of the protocol: takes the client's message, if any, and returns the next one for it.
@@ -58,11 +67,11 @@ impl Peer {
         let mut state = match self.state.take() {
             Some(state) => state,
             None if message.is_none() => return Ok(None),
-            None if feed.edit => State::Editor(Connection::new(user, &self.name)),
+            None if feed.edit => State::Editor(Connection::new(&self.branch, &self.name)),
             None => State::Reader(sync::State::new_read_only()),
         };
         if feed.edit && message.as_ref().is_some_and(|message| !message.changes.is_empty()) {
-            app.automerge_clients.note_editor(user, *source);
+            app.automerge_clients.note_editor(&self.branch, *source);
         }
         let was_stopped = state.refusal().is_some();
         let step = move |content: &mut Content| (state.exchange(content, message), state);
