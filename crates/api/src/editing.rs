@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use automerge::ChangeHash;
 use axum::body::Bytes;
 use fasti_core::CommandError;
-use fasti_core::command::{EditTerms, IdempotencyKey, Once, Outcome, WithEffects, Written};
+use fasti_core::command::{
+    EditTerms, IdempotencyKey, Once, Outcome, Reason, WithEffects, WithReason, Written,
+};
 use fasti_core::policy::documents::Document;
 use fasti_core::policy::{self, FieldOutcome};
 use fasti_core::query::Viewer;
@@ -173,20 +175,30 @@ impl Writer<'_> {
             "/automerge",
             &Value::Null,
         ));
+        // An app may use messages for its own purposes, so an unusable one does not refuse the edit.
+        let (reason, warning) = match Reason::new(&edit.message) {
+            Ok(reason) => (reason, None),
+            Err(error) => {
+                (Reason::default(), Some(format!("the change's message was not recorded: {error}")))
+            }
+        };
         let mut result = match (self.client, edit.problem()) {
             (None, _) => Err(NO_ACCESS.into()),
             (_, Some(problem)) => Err(problem),
-            (Some(client), None) => send(client, Once { key, request: self.request(edit) }).await?,
+            (Some(client), None) => {
+                send(client, Once { key, request: reason.attach(self.request(edit)) }).await?
+            }
         };
         if result.is_err() {
             // An earlier attempt may have succeeded before the user lost their role. Without one, this request is refused.
-            let replay = Once { key, request: EditTerms::default() };
+            let replay = Once { key, request: Reason::default().attach(EditTerms::default()) };
             result = send(&Client::new(self.node, Viewer::Office), replay).await?.or(result);
         }
         Ok(result.map_or_else(WriteResult::Refused, |Outcome { answer, outcomes, .. }| {
             self.written.extend((!answer.replayed).then(|| edit.policy.clone()));
             let fields = outcomes.into_iter().map(field_result).collect();
-            WriteResult::Written { fields, is_pending: answer.pending, warnings: answer.warnings }
+            let warnings = answer.warnings.into_iter().chain(warning).collect();
+            WriteResult::Written { fields, is_pending: answer.pending, warnings }
         }))
     }
 
@@ -204,9 +216,9 @@ impl Writer<'_> {
 /// Returns the write's result or the reason for refusing it. Fails only if the node cannot write now.
 async fn send(
     client: &Client,
-    request: Once<EditTerms>,
+    request: Once<WithReason<EditTerms>>,
 ) -> Result<Result<Outcome<Written>, String>, CommandError> {
-    let documents = Document::in_payload(&request.request.terms);
+    let documents = Document::in_payload(&request.request.request.terms);
     let written = async {
         named_documents::check(client, documents.clone()).await?;
         let outcome = client.ask(WithEffects(request)).await?;

@@ -185,3 +185,22 @@ fn a_renamed_user_keeps_editing_and_no_edit_is_repeated() {
     assert_eq!((history(&office).len(), &terms(&office, "")["limit"]), (5, &json!(2)));
     assert!(history(&office).iter().any(|edit| edit["person"] == "kim.park"));
 }
+
+#[test]
+fn a_changes_message_is_the_reason_of_only_that_change() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut editor = Editor::new(&office);
+    let long = "x".repeat(2001);
+    let messages = [(1, Some("Act 12")), (2, None), (3, Some("Act 13")), (4, Some(&*long))];
+    let [.., last] = messages.map(|(limit, message)| {
+        editor.message = message.map(String::from);
+        editor.set(json!({ "limit": limit }))
+    });
+    assert!(editor.answer(last)["warnings"].to_string().contains("at most 2000 bytes"));
+    let history = history(&office);
+    let mut reasons = Vec::from_iter(history.iter().filter_map(|edit| edit["reason"].as_str()));
+    reasons.sort_unstable();
+    assert_eq!(reasons, ["Act 12", "Act 13"]);
+    assert_eq!((history.len(), &terms(&office, "")["limit"]), (5, &json!(4)));
+}

@@ -4,6 +4,7 @@
 //! view after it has the new ones. A run becomes one write for each policy that it touches.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use automerge::{Automerge, Change, ChangeHash};
 
@@ -74,6 +75,7 @@ impl Batch {
             let run = run.get_or_insert_with(|| Run {
                 first: link,
                 last: &link.change,
+                message: message(&link.change).into(),
                 paths: BTreeMap::new(),
             });
             run.last = &link.change;
@@ -148,21 +150,27 @@ impl Authors {
     }
 }
 
+fn message(change: &Change) -> &str {
+    change.message().unwrap_or_default()
+}
+
 struct Run<'a> {
     first: &'a Link,
     last: &'a Change,
+    message: Arc<str>,
     /// The positions in the batch of the changes that touch each path.
     paths: BTreeMap<Path, Vec<usize>>,
 }
 
 impl Run<'_> {
-    /// A new directive must not reach back to earlier changes.
+    /// A new directive or message must not reach back to earlier changes.
     fn continues_with(&self, change: &Change, paths: &BTreeSet<Path>) -> bool {
         let is_plain_field =
             |path: &Path| path.get(3).is_some_and(|name| !DIRECTIVES.contains(&&**name));
         change.actor_id() == self.last.actor_id()
             && change.deps() == [self.last.hash()]
             && change.timestamp().abs_diff(self.first.change.timestamp()) <= RUN_SECONDS_MAX
+            && message(change) == &*self.message
             && paths.iter().all(is_plain_field)
     }
 }
@@ -251,6 +259,7 @@ impl Reader<'_> {
             edit.groups = authors.groups();
         }
         edit.key = format!("{} {id}", run.last.hash());
+        edit.message = Arc::clone(&run.message);
         // Zero is the default of Automerge's Rust library.
         edit.time = Some(run.last.timestamp()).filter(|time| *time > 0);
         batch.edits.push(edit);

@@ -1,6 +1,7 @@
 //! Reads the values of one write from a view: those before it, those after it, and the others that its author had.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use automerge::{Automerge, ChangeHash, ReadDoc as _};
 use serde_json::{Map, Value};
@@ -40,6 +41,8 @@ pub struct Edit {
     pub is_new: bool,
     /// The author's time, as Unix time in seconds.
     pub time: Option<i64>,
+    /// The message of its changes, or an empty string.
+    pub message: Arc<str>,
     /// The fields that separate changes touched.
     pub(crate) groups: Vec<BTreeSet<String>>,
     /// The fields whose new values are not JSON. `terms` lacks them.
@@ -78,6 +81,7 @@ impl Edit {
                     .collect(),
                 timeline: self.timeline.clone(),
                 today: self.today.clone(),
+                message: Arc::clone(&self.message),
                 groups: Vec::new(),
                 not_json: names()
                     .filter(|name| self.not_json.contains(*name))

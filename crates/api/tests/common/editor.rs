@@ -17,6 +17,8 @@ pub(crate) struct Editor {
     pub(crate) url: Value,
     /// The time of its next changes, in seconds from now.
     pub(crate) clock: i64,
+    /// The message of its next change.
+    pub(crate) message: Option<String>,
     state: sync::State,
 }
 
@@ -27,8 +29,14 @@ impl Editor {
 
     pub(crate) fn with(user: &User<'_>, url: Value) -> Self {
         let client = Client::join(user.node, &url).unwrap();
-        let mut editor =
-            Self { copy: Automerge::new(), client, url, clock: 10, state: sync::State::new() };
+        let mut editor = Self {
+            copy: Automerge::new(),
+            client,
+            url,
+            clock: 10,
+            message: None,
+            state: sync::State::new(),
+        };
         editor.wait(|document| !document["today"].is_null());
         editor
     }
@@ -43,7 +51,12 @@ impl Editor {
             put(&mut tx, &map, key, value);
         }
         let time = Timestamp::now().as_second() + self.clock;
-        tx.commit_with(CommitOptions::default().with_time(time)).0.unwrap()
+        let options = self
+            .message
+            .take()
+            .into_iter()
+            .fold(CommitOptions::default(), CommitOptions::with_message);
+        tx.commit_with(options.with_time(time)).0.unwrap()
     }
 
     /// Like [`Self::assign`], for the terms of the policy `A`.
