@@ -150,3 +150,23 @@ fn too_much_history_starts_a_new_document() {
     assert_eq!(client.receive().err(), Some(1012));
     assert_ne!(Client::join(&node, &url).unwrap().document, client.document);
 }
+
+#[test]
+fn a_rejected_handshake_gets_an_error_message() {
+    let node = TestNode::start();
+    let url = add_url(&node);
+    for first in [
+        json!({ "type": "join", "senderId": "app", "supportedProtocolVersions": ["2"] }),
+        json!({ "type": "sync", "senderId": "app" }),
+        json!("no map"),
+    ] {
+        let mut client = Client::open(&node, &url).unwrap();
+        client
+            .socket
+            .send(Message::binary(cbor4ii::serde::to_vec(Vec::new(), &first).unwrap()))
+            .unwrap();
+        let error = client.receive().unwrap();
+        assert!(error.r#type == "error" && error.message.contains("version 1"), "{first}");
+        assert_eq!(client.receive().err(), Some(1002));
+    }
+}

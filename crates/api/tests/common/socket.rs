@@ -15,6 +15,7 @@ pub(crate) struct Frame {
     pub(crate) r#type: String,
     sender_id: String,
     document_id: String,
+    pub(crate) message: String,
     pub(crate) data: ByteBuf,
 }
 
@@ -26,6 +27,14 @@ pub(crate) struct Client {
 impl Client {
     /// Fails with the HTTP status.
     pub(crate) fn join(node: &TestNode, url: &Value) -> Result<Self, u16> {
+        let mut client = Self::open(node, url)?;
+        client.send("join", Vec::new());
+        client.document = client.receive().unwrap().sender_id.replace("automerge:", "");
+        Ok(client)
+    }
+
+    /// Opens the WebSocket, and sends nothing.
+    pub(crate) fn open(node: &TestNode, url: &Value) -> Result<Self, u16> {
         let stream = TcpStream::connect(node.address).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
         let url = format!("ws://{}{}", node.address, url["path"].as_str().unwrap());
@@ -35,15 +44,18 @@ impl Client {
             }
             result => result.unwrap().0,
         };
-        let mut client = Self { socket, document: String::new() };
-        client.send("join", Vec::new());
-        client.document = client.receive().unwrap().sender_id.replace("automerge:", "");
-        Ok(client)
+        Ok(Self { socket, document: String::new() })
     }
 
     pub(crate) fn send(&mut self, kind: &str, data: Vec<u8>) {
         let (sender_id, document_id) = ("test".into(), self.document.clone());
-        let frame = Frame { r#type: kind.into(), sender_id, document_id, data: data.into() };
+        let frame = Frame {
+            r#type: kind.into(),
+            sender_id,
+            document_id,
+            data: data.into(),
+            ..Frame::default()
+        };
         self.socket
             .send(Message::binary(cbor4ii::serde::to_vec(Vec::new(), &frame).unwrap()))
             .unwrap();

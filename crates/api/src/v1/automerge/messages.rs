@@ -63,6 +63,11 @@ pub(super) enum Outgoing<'a> {
         document_id: &'a str,
         data: ByteBuf,
     },
+    Error {
+        sender_id: &'a str,
+        target_id: &'a str,
+        message: &'a str,
+    },
     DocUnavailable {
         sender_id: &'a str,
         target_id: &'a str,

@@ -26,6 +26,8 @@ const PING_INTERVAL: Duration = Duration::from_secs(20);
 /// How long a client may take to join, to answer a ping or to accept a message.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(120);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The node's peer ID in a failed handshake, where it has no document.
+const UNJOINED_ID: &str = "fasti";
 
 /// Why a connection ends.
 struct End(CloseCode, &'static str);
@@ -85,18 +87,22 @@ async fn follow(
     document: &PolicyDocument,
     access: Access,
 ) -> Result<Infallible, End> {
-    let join = timeout(CLIENT_TIMEOUT, socket.receive()).await.map_err(|_| TIMED_OUT)??;
-    let versions = join.supported_protocol_versions;
-    if join.kind != "join"
-        || versions.is_some_and(|all| !all.iter().any(|version| version == VERSION))
-    {
-        return Err(MALFORMED);
-    }
+    let join = timeout(CLIENT_TIMEOUT, socket.receive()).await.unwrap_or(Err(TIMED_OUT));
+    let client = join.as_ref().map(|join| join.sender_id.clone()).unwrap_or_default();
     let mut updates = document.updates.subscribe();
-    let mut peer = Peer::join(access, &join.sender_id).await.map_err(|_| UNAVAILABLE)?;
+    let mut peer = match async { accept(join?, access).await }.await {
+        Ok(peer) => peer,
+        Err(end) => {
+            // The stock client ignores the reason of a close frame.
+            let error =
+                Outgoing::Error { sender_id: UNJOINED_ID, target_id: &client, message: end.1 };
+            let _ = socket.send(error).await;
+            return Err(end);
+        }
+    };
     let id = peer.id.clone();
     let url = document::url(&id);
-    let (sender_id, target_id) = (url.as_str(), join.sender_id.as_str());
+    let (sender_id, target_id) = (url.as_str(), client.as_str());
     let peer_metadata = Metadata { is_ephemeral: true };
     socket
         .send(Outgoing::Peer {
@@ -154,6 +160,17 @@ async fn follow(
                 .await?;
         }
     }
+}
+
+/// Checks a client's first message.
+async fn accept(join: Incoming, access: Access) -> Result<Peer, End> {
+    let versions = join.supported_protocol_versions;
+    if join.kind != "join"
+        || versions.is_some_and(|all| !all.iter().any(|version| version == VERSION))
+    {
+        return Err(MALFORMED);
+    }
+    Peer::join(access, &join.sender_id).await.map_err(|_| UNAVAILABLE)
 }
 
 struct Socket {
