@@ -204,3 +204,35 @@ fn a_changes_message_is_the_reason_of_only_that_change() {
     assert_eq!(reasons, ["Act 12", "Act 13"]);
     assert_eq!((history.len(), &terms(&office, "")["limit"]), (5, &json!(4)));
 }
+
+#[test]
+fn each_device_has_its_own_url_and_a_replacement_is_reported() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let [kim, lee] = ["kim", "lee"].map(|name| office.add(name, "editor"));
+    let add = |user: &User<'_>, query: &str| {
+        user.send(&format!("POST /v1/automerge/urls?edit=true{query}"), Value::Null)
+    };
+    let queries = ["", "&name=laptop", "&name=phone"];
+    let urls = queries.map(|query| add(&kim, query).json());
+    for (query, url) in queries.into_iter().zip(urls) {
+        let others = [&lee, &office].map(|user| add(user, query).json());
+        assert!(others.iter().chain([&url]).all(|url| url["warnings"].is_null()));
+        let mut editor = Editor::with(&kim, url.clone());
+        assert_eq!(editor.edit(json!({ "title": url["id"] })), json!({ "title": "applied" }));
+        let warnings = add(&kim, query).json()["warnings"].to_string();
+        assert!(warnings.contains(url["id"].as_str().unwrap()), "{warnings}");
+        assert!(crate::common::socket::Client::join(&node, &url).is_err());
+    }
+    let feeds = office.get("/v1/feeds")["feeds"].take();
+    assert_eq!(feeds.as_array().unwrap().iter().filter(|feed| feed["name"] == "phone").count(), 3);
+    assert_eq!(
+        queries.map(|query| add(&office, query).json()["warnings"].is_null()),
+        [true, false, false]
+    );
+
+    let status = |name: &str| add(&kim, &format!("&name={name}")).status;
+    assert_eq!(["a%0Ab", &"x".repeat(101)].map(status), [422; 2]);
+    assert!((3..=16).all(|number| status(&number.to_string()) == 201));
+    assert_eq!(["17", "phone"].map(status), [422, 201]);
+}

@@ -16,6 +16,8 @@ use crate::http::problem::Problem;
 
 /// Far above what an office needs; all of them are written at once.
 pub(crate) const FEEDS_MAX: usize = 1000;
+/// The limit on one user's named Automerge URLs.
+pub(crate) const NAMED_URLS_MAX: usize = 16;
 
 /// Stands in for the calendar in a URL for Automerge clients. Calendar IDs have no slash.
 pub(crate) const AUTOMERGE: &str = "/automerge";
@@ -37,9 +39,23 @@ pub(crate) struct Feed {
     /// For an Automerge URL: whether its clients can edit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) edit: bool,
+    /// For an Automerge URL: the device or app that it is for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) name: Option<String>,
 }
 
 impl Feed {
+    /// Whether creating it, as the user with this account, revokes an older one.
+    pub(crate) fn replaces(&self, old: &Self, account: &Account) -> bool {
+        let is_replaceable = match self.user {
+            Some(_) => old.belongs_to(account),
+            None => old.user.is_none() && old.name.is_some(),
+        };
+        is_replaceable
+            && (old.is_automerge(), old.edit, &old.name)
+                == (self.is_automerge(), self.edit, &self.name)
+    }
+
     pub(crate) fn is_automerge(&self) -> bool {
         self.calendar == AUTOMERGE
     }

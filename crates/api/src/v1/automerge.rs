@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use self::peer::Access;
 use self::upgrade::{Switching, Upgrade};
-use super::feeds::{self, FeedQuery};
+use super::feeds::{self, FeedQuery, Stored};
 use super::login::ClientAddress;
 use crate::access::feeds::{AUTOMERGE, Feed};
 use crate::document;
@@ -26,6 +26,8 @@ use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Created, DocumentUrl, NoContent};
 use crate::state::{AppState, ServerState};
+
+const NAME_BYTES_MAX: usize = 100;
 
 pub(crate) const READ: Doc = Doc::new("readAutomerge", "Download the policy calendar as an Automerge document")
     .details("It has the adopted policies that this office's calendars show, and reflects every earlier write.");
@@ -44,6 +46,9 @@ pub(crate) struct AutomergeUrl {
     path: String,
     /// The current document's `automerge:` URL.
     document: String,
+    /// Names the URL that this one has replaced. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -51,29 +56,50 @@ pub(crate) struct UrlQuery {
     /// Whether its clients can edit policies, in the name of its user. Requires the editor role.
     #[serde(default)]
     edit: bool,
+    /// The device or app that it is for, in up to 100 bytes. A user can have 16 named URLs.
+    name: Option<String>,
 }
 
 pub(crate) const ADD_URL: Doc = Doc::new("addAutomergeUrl", "Create a secret URL for Automerge clients")
-    .details("The URL is shown only in this response. A user's URL replaces their previous one of the same kind, and ends with the user.")
+    .details("The URL is shown only in this response. A user's URL replaces their previous one of the same kind and name, and ends with the user.")
     .errors(&[403, 422]);
 
 pub(crate) async fn add_url(
     app: AppState,
     Extension(caller): Extension<Caller>,
-    Query(UrlQuery { edit }): Query<UrlQuery>,
+    Query(UrlQuery { edit, name }): Query<UrlQuery>,
 ) -> Result<(Extension<Did>, Created<Json<AutomergeUrl>>), Problem> {
     if edit && caller.role < UserRole::Editor {
         let what = "create a URL for editing".into();
         return Err(CommandError::Only { who: Who::from(UserRole::Editor), what }.into());
     }
+    let is_valid =
+        |name: &str| (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control);
+    if !name.as_deref().is_none_or(is_valid) {
+        return Err(Problem::unprocessable(format!(
+            "name: expected 1 to {NAME_BYTES_MAX} bytes without control characters"
+        )));
+    }
     let document = document::url(&app.node.document()?.id().await?);
     let user = Some(caller.name.clone()).filter(|name| !name.is_empty());
-    let (id, secret) = feeds::store(&app, AUTOMERGE.into(), user, edit).await?;
+    let Stored { id, secret, replaced } =
+        feeds::store(&app, AUTOMERGE.into(), user, edit, name).await?;
+    let warning = |old| {
+        format!(
+            "this URL replaces {old}, which no longer works; give each device's URL its own name"
+        )
+    };
+    let warnings = replaced.into_iter().map(warning).collect();
     let done =
         audit::did(format!("added Automerge URL {id}{}", if edit { " for editing" } else { "" }));
     Ok((
         done,
-        Created(Json(AutomergeUrl { id, path: format!("/automerge?token={secret}"), document })),
+        Created(Json(AutomergeUrl {
+            id,
+            path: format!("/automerge?token={secret}"),
+            document,
+            warnings,
+        })),
     ))
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::Client;
-use crate::access::feeds::{FEEDS_MAX, Feed, hash};
+use crate::access::feeds::{FEEDS_MAX, Feed, NAMED_URLS_MAX, hash};
 use crate::guard::audit::{self, Did};
 use crate::guard::auth;
 use crate::http::conditions::{IfNoneMatch, typed_etag};
@@ -51,6 +51,9 @@ pub(crate) struct FeedSummary {
     /// For an Automerge URL: whether its clients can edit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     edit: bool,
+    /// For an Automerge URL: the device or app that it is for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -86,6 +89,7 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<FeedList>
         added: feed.added,
         user: feed.user.map(|author| app.people.name_of(&author)),
         edit: feed.edit,
+        name: feed.name,
     };
     let all = app.feeds.list().into_iter().map(summary).collect();
     let (feeds, next) = paging.page(all, |feed| feed.id.clone())?;
@@ -115,18 +119,26 @@ pub(super) async fn create(
     calendar: String,
     user: Option<String>,
 ) -> Result<AddedFeed, Problem> {
-    let (id, secret) = store(app, calendar.clone(), user, false).await?;
+    let Stored { id, secret, .. } = store(app, calendar.clone(), user, false, None).await?;
     let path = format!("/feeds/{}.ics?token={secret}", path_segment(&calendar));
     Ok(AddedFeed { id, calendar, path, warnings: Vec::new() })
 }
 
-/// Returns the new feed's ID and secret.
+/// A new feed or Automerge URL.
+pub(super) struct Stored {
+    pub(super) id: String,
+    pub(super) secret: String,
+    /// The IDs of those that it has revoked.
+    pub(super) replaced: Vec<String>,
+}
+
 pub(super) async fn store(
     app: &AppState,
     calendar: String,
     user: Option<String>,
     edit: bool,
-) -> Result<(String, String), Problem> {
+    name: Option<String>,
+) -> Result<Stored, Problem> {
     let mut random = [0; 24];
     getrandom::fill(&mut random).map_err(|_| Problem::unexpected())?;
     let secret = BASE64URL_NOPAD.encode(&random);
@@ -134,26 +146,29 @@ pub(super) async fn store(
     let added = jiff::Timestamp::now().as_millisecond();
     let creator = app.handle.viewer.name().to_owned();
     let account = app.people.account(&creator);
-    let feed = Feed { calendar, hash: hash(&secret), added, user, creator, edit };
+    let feed = Feed { calendar, hash: hash(&secret), added, user, creator, edit, name };
     let (feeds, handle, key) = (app.feeds.clone(), app.handle.clone(), id.clone());
     let kept = tokio::task::spawn_blocking(move || {
         feeds.change(&handle, |feeds| {
-            if feed.user.is_some() {
-                feeds.retain(|_, old| {
-                    !old.belongs_to(&account)
-                        || (old.is_automerge(), old.edit) != (feed.is_automerge(), feed.edit)
-                });
-            } else if feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
+            let replaced = feeds.extract_if(.., |_, old| feed.replaces(old, &account));
+            let replaced = Vec::from_iter(replaced.map(|(id, _)| id));
+            let named = feeds.values().filter(|old| old.name.is_some() && old.belongs_to(&account));
+            if feed.name.is_some() && named.count() >= NAMED_URLS_MAX {
+                return Err(Problem::unprocessable(format!(
+                    "a user can have at most {NAMED_URLS_MAX} named URLs; revoke one, or use its name again"
+                )));
+            }
+            if feed.user.is_none() && feeds.values().filter(|old| old.user.is_none()).count() >= FEEDS_MAX {
                 return Err(Problem::unprocessable(format!(
                     "a node can have at most {FEEDS_MAX} feeds; remove one first"
                 )));
             }
             feeds.insert(key, feed);
-            Ok(())
+            Ok(replaced)
         })
     });
-    kept.await.map_err(|_| Problem::unexpected())??;
-    Ok((id, secret))
+    let replaced = kept.await.map_err(|_| Problem::unexpected())??;
+    Ok(Stored { id, secret, replaced })
 }
 
 /// The feed that a secret opens. A user's feed works only while the user has access.

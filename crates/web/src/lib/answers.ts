@@ -280,6 +280,8 @@ export interface components {
             path: string;
             /** @description The current document's `automerge:` URL. */
             document: string;
+            /** @description Names the URL that this one has replaced. Absent otherwise. */
+            warnings?: string[];
         };
         /** @description The status of scheduled backups. */
         BackupStatus: {
@@ -1773,6 +1775,8 @@ export interface components {
             user?: string | null;
             /** @description For an Automerge URL: whether its clients can edit. */
             edit?: boolean;
+            /** @description For an Automerge URL: the device or app that it is for. */
+            name?: string | null;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         FeedList: {
