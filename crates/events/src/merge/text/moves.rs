@@ -8,14 +8,17 @@ use super::units::{Dictionary, Unit, Wording};
 #[derive(Default)]
 struct Sentences {
     sources: Vec<Source>,
-    /// Of an edited sentence, only the words that its other version lacks.
     words: Vec<Words>,
+    /// Of an edited sentence, only the words that its other version lacks.
+    changed_words: Vec<Words>,
 }
 
 struct Source {
     hunk: usize,
     wording: Wording,
     is_edited: bool,
+    /// The similarity to its other version, or 0 if it is not edited.
+    edit_similarity: usize,
 }
 
 /// The two ends of each of a side's moves, as indexes into `all`. `None` if it changes too many sentences to compare them.
@@ -40,24 +43,31 @@ pub(super) fn find(
             return None;
         }
     }
-    let overlaps = Overlaps::new(&removed.words, &added.words)?;
+    let whole = Overlaps::new(&removed.words, &added.words)?;
+    let changed = Overlaps::new(&removed.changed_words, &added.changed_words)?;
     let ends = |(i, j): (usize, usize)| {
         let (from, to) = (&removed.sources[i], &added.sources[j]);
         // Two edits often remove and add the same common word.
-        let is_similar = !(from.is_edited && to.is_edited) && overlaps.similarity(i, j) >= SIMILAR;
-        let is_move = from.hunk != to.hunk && (from.wording == to.wording || is_similar);
+        let is_similar = !(from.is_edited && to.is_edited) && changed.similarity(i, j) >= SIMILAR;
+        // A sentence that moves to the place of a similar one looks like an edit of that one.
+        let score = whole.similarity(i, j);
+        let is_closer = score >= SIMILAR && score > from.edit_similarity.max(to.edit_similarity);
+        let is_move =
+            from.hunk != to.hunk && (from.wording == to.wording || is_similar || is_closer);
         is_move.then_some((from.hunk, to.hunk))
     };
-    Some(overlaps.pairs().filter_map(ends).collect())
+    Some(whole.pairs().filter_map(ends).collect())
 }
 
 impl Sentences {
     fn extend(&mut self, hunk: usize, sentences: &[Unit<'_>], other_version: Option<&Unit<'_>>) {
         let kept = Words::of(other_version.map_or("", |other| &other.text));
         for sentence in sentences {
-            let is_edited = other_version.is_some();
-            self.sources.push(Source { hunk, wording: sentence.wording, is_edited });
-            self.words.push(Words::of(&sentence.text).without(&kept));
+            let (words, wording) = (Words::of(&sentence.text), sentence.wording);
+            let (is_edited, edit_similarity) = (other_version.is_some(), words.similarity(&kept));
+            self.sources.push(Source { hunk, wording, is_edited, edit_similarity });
+            self.changed_words.push(words.without(&kept));
+            self.words.push(words);
         }
     }
 }

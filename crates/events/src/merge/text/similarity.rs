@@ -57,6 +57,10 @@ impl Words {
         Self(self.0.iter().filter(remains).copied().collect())
     }
 
+    pub(super) fn similarity(&self, other: &Self) -> usize {
+        dice(self.len() - self.without(other).len(), self, other)
+    }
+
     fn counts(&self) -> impl Iterator<Item = (Word, usize)> {
         self.0.chunk_by(Word::eq).map(|copies| (copies[0], copies.len()))
     }
@@ -96,9 +100,8 @@ impl<'w> Overlaps<'w> {
         self.common[row * self.columns.len() + column]
     }
 
-    /// The Dice coefficient, in percent.
     pub(super) fn similarity(&self, row: usize, column: usize) -> usize {
-        200 * self.common(row, column) / (self.rows[row].len() + self.columns[column].len()).max(1)
+        dice(self.common(row, column), &self.rows[row], &self.columns[column])
     }
 
     /// The percentage of the shorter text's words that the other one has.
@@ -116,6 +119,11 @@ impl Word {
         }
         Self(u128::from_be_bytes(bytes))
     }
+}
+
+/// The Dice coefficient, in percent, of two texts with this many common words.
+fn dice(common: usize, one: &Words, other: &Words) -> usize {
+    200 * common / (one.len() + other.len()).max(1)
 }
 
 fn is_alphabetic(letter: char) -> bool {
