@@ -27,7 +27,7 @@ pub use self::reader::read;
 pub use self::renderer::render;
 
 /// Blocks that have no marker, because real policies repeat them word for word.
-const BOILERPLATE: [&str; 2] = ["Keep the receipt.", "Repealed."];
+pub const BOILERPLATE: [&str; 2] = ["Keep the receipt.", "Repealed."];
 const TABLE_HEAD: [&str; 2] = ["| Item | Limit | Code |", "|---|---|---|"];
 
 /// A text's structure. Labels and table heads follow from it.

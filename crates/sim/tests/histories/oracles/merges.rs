@@ -35,6 +35,10 @@ impl Written {
     pub(crate) fn add(&mut self, fields: &Fields) {
         let values = [TEXT, LIST].into_iter().filter_map(|name| fields.get(name));
         self.0.extend(values.flat_map(|value| passages::split(value).to_vec()));
+        // A document's boilerplate reads as a passage once its generated sentences are rejected or deleted.
+        let sent = fields.get(TEXT).map_or("", text);
+        let boilerplate = prose::BOILERPLATE.into_iter().filter(|block| sent.contains(*block));
+        self.0.extend(boilerplate.map(String::from));
     }
 
     pub(crate) fn check(&self, working: &WorkingCopies, findings: &mut Findings) {
