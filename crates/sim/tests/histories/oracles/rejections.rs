@@ -7,6 +7,7 @@ use jiff::civil::Date;
 use super::merges::without;
 use super::{Fault, Findings, Rule};
 use crate::histories::passages::{self, Field, LIST, TEXT, WorkingCopies};
+use crate::histories::prose;
 use crate::histories::step::Office;
 use crate::histories::views;
 use crate::histories::world::World;
@@ -59,6 +60,8 @@ impl Rejected {
                     }
                     if period.is_some_and(|period| period != day) {
                         findings.add(TAKES_OTHERS, evidence(passage));
+                    } else if is_written_again(passage, day, [before, after]) {
+                        continue;
                     } else if after.all().contains(passage) && after.conflicts.is_empty() {
                         findings.add(STAYS, evidence(passage));
                     }
@@ -93,6 +96,18 @@ impl Rejected {
             }
         }
     }
+}
+
+/// Whether a remaining amendment after `day` had changed another wording of the sentence back to this one. That is its own
+/// edit, because only a passage that equals the previous period's is inherited (amendments.md).
+fn is_written_again(passage: &String, day: Date, [before, after]: [&Field; 2]) -> bool {
+    let Some(identity) = prose::identity(passage) else { return false };
+    let is_rewording =
+        |other: &String| other != passage && prose::identity(other) == Some(identity);
+    before.periods.keys().filter(|later| **later > day).any(|&later| {
+        before.before(later).iter().any(is_rewording)
+            && [before, after].iter().all(|field| field.on(later).contains(passage))
+    })
 }
 
 /// The passages in the terms of the days on which these working copies' periods begin.
