@@ -266,6 +266,8 @@ impl Merge<'_> {
     fn may_clash_by_structure(&self) -> bool {
         let must_merge = || match self.documents() {
             Some((base, sides)) => oracle::must_merge(&base, &sides),
+            // Two texts for a field that had none clash whole, even if one is empty and so reads like the base.
+            None if self.base.is_empty() => false,
             None => self.sides.iter().filter(|side| **side != self.base).count() < 2,
         };
         self.is_by_block() && !must_merge()
