@@ -332,7 +332,15 @@ impl Subject {
             if nearest == *due {
                 return self.periods.standing(nearest) == "in_force";
             }
-            let own = views::terms(world, self.office, self.id, *due)["standing"].take();
+            let mut standing_at =
+                |office| views::terms(world, office, self.id, *due)["standing"].take();
+            let own = standing_at(self.office);
+            // Only the audience of that day shows a cancellation, which holds for every office.
+            if own == "not_applicable"
+                && Office::ALL.into_iter().any(|office| standing_at(office) == "cancelled")
+            {
+                return false;
+            }
             match (text(&own), self.periods.standing(nearest)) {
                 ("cancelled", _) | ("superseded", "cancelled") => false,
                 (_, "suspended" | "cancelled") => {
