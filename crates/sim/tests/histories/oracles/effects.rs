@@ -83,7 +83,12 @@ pub(crate) fn check(
             let subject = format!("{policy} at {office}: the list of effects");
             findings.compare_sets(fault("a standing"), &subject, &(&old ^ &new), &listed);
         }
-        let adopted = [before, after].map(|side| side.was_adopted(policy).then_some(side));
+        let mut adopted = [before, after].map(|side| side.was_adopted(policy).then_some(side));
+        // A first proposal takes a published policy out of force, but removes no term (effects.md, "Surprising effects").
+        let is_proposal = |report: &Value| report["compliance"]["basis"] == "proposed";
+        if before.was_adopted(policy) && after.policies.get(policy).is_some_and(is_proposal) {
+            adopted[1] = Some(after);
+        }
         if let Some(day) = adopted.iter().flatten().map(|side| side.day_of_terms(policy)).max() {
             let [old, new] = adopted.map(|side| {
                 side.map(|side| terms(&side.fields_on(world, policy, day))).unwrap_or_default()
