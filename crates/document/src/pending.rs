@@ -3,7 +3,7 @@
 //! The values themselves are in the document. The working copy is only compared with them, because it can also have
 //! other users' pending changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -90,9 +90,11 @@ impl Pending {
             }
             let has_conflict =
                 policy["conflicts"].as_array().is_some_and(|all| all.contains(&json!(name)));
+            let is_respelled =
+                field.respelled == digest || includes_offices(working, adopted, &value);
             let is_pending = adopted != working
                 && *adopted != value
-                && (is_included || has_conflict || field.respelled == digest);
+                && (is_included || has_conflict || is_respelled);
             if is_pending && !is_kept {
                 field.base = adopted.clone();
                 values.push((name.clone(), value));
@@ -113,4 +115,16 @@ fn includes(working: &Value, adopted: &Value, own: &Value) -> bool {
     let mut changed =
         own.iter().chain(&adopted).filter(|part| has(&own, part) != has(&adopted, part));
     changed.all(|part| has(&working, part) == has(&own, part))
+}
+
+/// Like [`includes`], for a change to an audience or a stay. Users type an office's name, which is stored with its key.
+fn includes_offices(working: &Value, adopted: &Value, own: &Value) -> bool {
+    if working[0]["office"].is_null() || own[0].is_null() {
+        return false;
+    }
+    let name = |office: &Value| office.get("name").unwrap_or(office).to_string().to_lowercase();
+    let [working, adopted, own] = [working, adopted, own]
+        .map(|list| BTreeSet::from_iter(list.as_array().into_iter().flatten().map(name)));
+    let mut changed = own.symmetric_difference(&adopted);
+    own != adopted && changed.all(|office| working.contains(office) == own.contains(office))
 }

@@ -18,11 +18,15 @@ fn start() -> (Node, [Client; 2]) {
 
 /// The text after the pause.
 fn shown(client: &mut Client, node: &mut Node) -> String {
+    pause(client, node);
+    client.text()
+}
+
+fn pause(client: &mut Client, node: &mut Node) {
     client.settle(node);
     node.update();
     node.wait(5000);
     client.sync(node);
-    client.text()
 }
 
 #[test]
@@ -60,6 +64,30 @@ fn a_decision_on_one_users_passage_leaves_the_others() {
         }
         shown(&mut lee, &mut node);
         lee.assert_equals(&node);
+    }
+}
+
+#[test]
+fn a_typed_office_stays_while_the_working_copy_lists_it() {
+    let [core, denver, erie] = ["Core", "Denver", "Erie"]
+        .map(|name| json!({ "name": name, "office": format!("key of {name}") }));
+    let mut node = Node::merging(Strings::Text, json!([denver]));
+    node.needs_approval = true;
+    let mut kim = Client::new("kim", &mut node);
+    kim.edit(1, |tx, _| {
+        let list = object(tx, &["policies", "A", "terms", "x"]).unwrap();
+        let item = tx.insert_object(list, 1, ObjType::Text).unwrap();
+        tx.splice_text(item, 0, 0, "Core").unwrap();
+    });
+    pause(&mut kim, &mut node);
+    for (working, expected) in [
+        (json!([denver, core, erie]), json!([denver, "Core"])),
+        (json!([core]), json!([denver, "Core"])),
+        (json!([denver, erie]), json!([denver])),
+    ] {
+        node.machine.working.get_mut("A").unwrap()["x"] = working;
+        pause(&mut kim, &mut node);
+        assert_eq!(kim.field("x"), expected);
     }
 }
 
