@@ -1,5 +1,6 @@
 //! A system edits a delivered value while the same value changes in Fasti.
 
+use super::lasting::{TYPO, travel};
 use super::*;
 
 const BASE: &str = "Pay 5. Ask HR. Apply by May.";
@@ -7,7 +8,11 @@ const JULY: &str = "2024-07-01";
 
 /// Erie's system holds a delivery, and Core has changed the policy since.
 fn stale(fields: Value, change: Value) -> (Network, Delivery) {
-    let mut network = Network::new(fields);
+    stale_at(4, fields, change)
+}
+
+fn stale_at(level: u16, fields: Value, change: Value) -> (Network, Delivery) {
+    let mut network = Network::at_level(level, fields);
     let delivery = network.subscribe(network.erie, Filter::default());
     network.world.pass(60 * MINUTE);
     network.update(network.core, change);
@@ -77,6 +82,93 @@ fn a_clash_lists_values_that_differ_only_there() {
     assert_eq!(network.conflicts_at(network.reno)[0].values[1].office, network.core);
     network.resolve(network.waco, theirs);
     assert_eq!(network.terms()["description"], theirs);
+    assert_eq!(network.disputed(), json!([]));
+}
+
+/// Erie's system overwrites Core's change while Waco edits that change. The offices stay isolated.
+fn overwritten_and_edited(level: u16, payloads: [Value; 4], is_edit_newer: bool) -> Network {
+    let [fields, change, sent, edit] = payloads;
+    let (mut network, delivery) = stale_at(level, fields, change);
+    network.partition();
+    if is_edit_newer {
+        network.write_back(network.erie, (&delivery, None), sent);
+        network.update(network.waco, edit);
+    } else {
+        network.update(network.waco, edit);
+        network.write_back(network.erie, (&delivery, None), sent);
+    }
+    assert_eq!(network.conflicts_at(network.erie).len(), 1);
+    network
+}
+
+/// Core limits a policy for all offices to two. The system's list lacks Waco, whose own edit only adds Reno.
+fn audiences() -> [Value; 4] {
+    [
+        json!({}),
+        json!({"fasti:offices": ["Erie", "Waco"]}),
+        json!({"fasti:offices": ["Erie", "Reno"]}),
+        json!({"fasti:offices": ["Erie", "Waco", "Reno"]}),
+    ]
+}
+
+/// The choices of an office's only conflict, starting with the one that shows.
+fn offered(network: &mut Network, office: OfficeId) -> Value {
+    let conflicts = network.conflicts_at(office);
+    assert_eq!(conflicts.len(), 1, "{conflicts:?}");
+    conflicts[0].choices.iter().map(|choice| names(&choice.keep)).collect()
+}
+
+#[test]
+fn an_edit_that_never_saw_a_write_back_leaves_its_conflict_open_in_every_order() {
+    let texts = [(50, &[][..]), (60, &[][..]), (70, &[][..]), (60, &[TYPO][..])]
+        .map(|(meals, edits)| text(&travel(meals, edits)));
+    for (name, payloads, expected) in [
+        ("fasti:offices", audiences(), json!([["Erie", "Reno"], ["Erie", "Waco"]])),
+        ("description", texts, json!([travel(70, &[TYPO]), travel(60, &[])])),
+    ] {
+        for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+            for is_edit_newer in [false, true] {
+                let mut network = overwritten_and_edited(5, payloads.clone(), is_edit_newer);
+                let [core, erie, waco, _] = network.all();
+                let links = [(core, erie), (core, waco), (erie, waco)];
+                for (one, other) in order.map(|nth: usize| links[nth]) {
+                    network.exchange(one, other);
+                }
+                for office in [core, erie, waco] {
+                    assert_eq!(
+                        offered(&mut network, office),
+                        expected,
+                        "{order:?}, {is_edit_newer}"
+                    );
+                }
+                assert_eq!(names(&network.terms()[name]), expected[0]);
+                let replaced = network.conflicts_at(core).remove(0).choices.remove(1).keep;
+                network.resolve(core, replaced);
+                assert_eq!(network.disputed(), json!([]));
+                assert_eq!(names(&network.terms_at(core)[name]), expected[1]);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_concurrent_edit_does_not_reopen_a_resolved_write_back() {
+    let mut network = overwritten_and_edited(5, audiences(), true);
+    let shown = network.conflicts_at(network.erie).remove(0).choices.remove(0).keep;
+    network.resolve(network.erie, shown);
+    assert_eq!(network.disputed(), json!([]));
+}
+
+#[test]
+fn an_edit_that_clashes_whole_stands_in_for_the_overwritten_value() {
+    let limits = [50, 60, 70, 80].map(|limit| json!({"limit": limit}));
+    assert_eq!(overwritten_and_edited(5, limits, true).disputed(), json!([[80, 70]]));
+}
+
+#[test]
+fn at_level_4_a_concurrent_edit_ends_a_write_backs_conflict() {
+    let mut network = overwritten_and_edited(4, audiences(), true);
+    assert_eq!(names(&network.terms()["fasti:offices"]), json!(["Erie", "Reno"]));
     assert_eq!(network.disputed(), json!([]));
 }
 

@@ -217,7 +217,11 @@ impl Ancestry<'_> {
     }
 
     /// The writes of a field that no other one among some edits replaces, newest first.
-    fn writes(&self, path: &str, within: &dyn Fn(Index) -> bool) -> Vec<(Index, Option<Leaf>)> {
+    pub(super) fn writes(
+        &self,
+        path: &str,
+        within: &dyn Fn(Index) -> bool,
+    ) -> Vec<(Index, Option<Leaf>)> {
         let (mut writers, mut writes) = (Vec::new(), Vec::new());
         for &at in self.entries.iter().rev() {
             if !self.rules.graph.is_ancestor(at, &writers) && within(at) {

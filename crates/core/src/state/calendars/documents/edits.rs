@@ -5,16 +5,18 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use fasti_events::document::{Edit, Written, author, written_by};
-use fasti_events::event::{AMENDMENTS, FieldEdits, Flat, Leaf};
+use fasti_events::event::{AMENDMENTS, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::{overwrite, undecided};
 use fasti_policy::fields::DOCUMENTS;
 use fasti_policy::marks::{self, is_clearable};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::EventEdit;
+use fasti_replication::statement::annotation::Cause;
 
 use super::ancestry::Ancestry;
 use super::ranking::Rules;
 use super::reconcile::{Merged, Source, Variants};
+use super::undecided::{Side, variants};
 
 /// The limit on the concurrent writes to one field that are compared.
 const WRITES_MAX: usize = 16;
@@ -79,9 +81,7 @@ impl Edits<'_> {
 
     /// Whether a field was removed and set concurrently, and those edits merge.
     pub(super) fn merges_removal(&self, path: &str) -> bool {
-        let ancestry =
-            || Ancestry { rules: self.rules, entries: self.entries.clone(), read: &*self.read };
-        path == DOCUMENTS.path() && ancestry().merge_with_removal(path).is_some()
+        path == DOCUMENTS.path() && self.ancestry().merge_with_removal(path).is_some()
     }
 
     /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
@@ -101,6 +101,8 @@ impl Edits<'_> {
             }
         }
         open.retain(|path, writes| {
+            let lost = self.lost_in_merge(path, writes);
+            writes.extend(lost);
             writes.sort_by_cached_key(|(at, _)| {
                 Reverse((graph.node(*at).counter, graph.node(*at).hash))
             });
@@ -113,6 +115,55 @@ impl Edits<'_> {
             })
         });
         open
+    }
+
+    /// The values that a write-back among the `open` writes replaced, and that only edits concurrent with it have followed.
+    ///
+    /// Such an edit stands in for the value while its own is offered. But if it merges with the write-back, the replaced
+    /// value is their base, so the write-back wins every part that the edit left alone. Empty below level 5.
+    fn lost_in_merge(&self, path: &str, open: &[Side]) -> BTreeMap<Index, Option<Leaf>> {
+        let (rules, graph) = (self.rules, self.rules.graph);
+        let is_level_5 = |at: Index| rules.lowest_level([at]) >= undecided::LEVEL;
+        // Ancestors come first, so comparing neighbors is enough.
+        let has_concurrent = open.windows(2).any(|two| rules.are_concurrent(two[0].0, two[1].0));
+        let write_backs = Vec::from_iter(open.iter().filter(|(at, _)| {
+            has_concurrent && is_level_5(*at) && self.has_overwrite_mark(*at, path)
+        }));
+        let mut lost = BTreeMap::new();
+        if write_backs.is_empty() {
+            return lost;
+        }
+        let (ancestry, offered) = (self.ancestry(), variants(self, path));
+        let merged = Vec::from_iter(open.iter().filter(|(at, own)| {
+            let variant =
+                offered.iter().find(|(by, _)| by == at).and_then(|(_, leaf)| leaf.as_ref());
+            is_level_5(*at) && variant.zip(own.as_ref()).is_some_and(|(new, own)| !new.means(own))
+        }));
+        for (write_back, new) in write_backs {
+            let precedes = |at: Index| at != *write_back && graph.is_ancestor(at, &[*write_back]);
+            for (old, value) in ancestry.writes(path, &precedes) {
+                let is_lost = merged.iter().any(|(at, own)| {
+                    // A value that was rejected or undone is not offered again.
+                    let withdraws = rules.authorship(*at).cause == Cause::Restored && *own != value;
+                    rules.are_concurrent(*at, *write_back)
+                        && graph.is_ancestor(old, &[*at])
+                        && !withdraws
+                });
+                if is_lost && value != *new && open.iter().all(|(at, _)| *at != old) {
+                    lost.insert(old, value);
+                }
+            }
+        }
+        lost
+    }
+
+    fn has_overwrite_mark(&self, at: Index, path: &str) -> bool {
+        let mark = overwrite::mark(path);
+        (self.read)(at).is_some_and(|edit| edit.fields.iter().any(|(other, _)| *other == mark))
+    }
+
+    fn ancestry(&self) -> Ancestry<'_> {
+        Ancestry { rules: self.rules, entries: self.entries.clone(), read: &*self.read }
     }
 
     /// Whether an edit's removal of a field conflicts with a concurrent value. Otherwise the value wins.
