@@ -57,13 +57,6 @@ impl Release {
         number(env!("CARGO_PKG_VERSION_MINOR")),
         number(env!("CARGO_PKG_VERSION_PATCH")),
     );
-
-    /// Marks the rows that this build derives, so that it recomputes those of a build with other rules. Until the next
-    /// release, it has the version number of 0.5.0, but not its rules.
-    pub const RULES: Self = match Self::THIS {
-        Self(0, 5, 0) => Self(0, 5, u16::MAX),
-        release => release,
-    };
 }
 
 const fn number(digits: &str) -> u16 {

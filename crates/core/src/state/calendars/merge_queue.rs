@@ -74,7 +74,7 @@ impl MergeQueue {
 
     /// Leaves an event for the next release. Returns false if this release failed at it before.
     pub(crate) fn mark_failed(&mut self, uid: &str, cause: Index) -> bool {
-        let failed = Some(Release::RULES);
+        let failed = Some(Release::THIS);
         let is_new = self.get(uid).is_none_or(|job| job.failed != failed);
         if is_new {
             let job = Job { cause, from_scratch: true, failed };
@@ -98,7 +98,7 @@ impl MergeQueue {
         }
         self.pages.each(Table::Refolds, &[], |uid, row| {
             if let Ok(job) = postcard::from_bytes::<Job>(row)
-                && job.failed != Some(Release::RULES)
+                && job.failed != Some(Release::THIS)
             {
                 jobs.push((String::from_utf8_lossy(uid).into_owned(), job));
             }

@@ -153,7 +153,7 @@ impl Projection {
 
     /// Returns true once for each release and office: all effective versions must then be checked.
     pub(crate) fn begin_effective_check(&mut self, office: OfficeId) -> bool {
-        let current = (Release::RULES, office);
+        let current = (Release::THIS, office);
         let is_due = self.pages.read_as(Table::Meta, EFFECTIVE_CHECKED) != Some(current);
         if is_due {
             self.pages.put_as(Table::Meta, EFFECTIVE_CHECKED, &current);

@@ -73,7 +73,7 @@ fn outdated(log: &Replica, calendars: &mut CalendarState) -> BTreeSet<String> {
     uids.extend(own.map(|(_, uid)| uid));
     // An office's due dates depend on when it joined.
     let admissions = log.roster().known(&log.office()).map(|member| member.admissions().count());
-    let premises = (Release::RULES, log.office(), log.may_write(), admissions);
+    let premises = (Release::THIS, log.office(), log.may_write(), admissions);
     if calendars.dated_mut().set_sign_off_premises(&premises) {
         uids.extend(calendars.projection().policy_uids());
     }
