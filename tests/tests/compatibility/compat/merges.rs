@@ -1,5 +1,6 @@
-//! Texts that merged at feature level 4 keep their values, conflicts and approvals at later levels.
+//! Merged texts keep their values, conflicts and approvals in later releases and at later feature levels.
 
+mod level_five;
 mod rolling;
 mod stored;
 
@@ -8,6 +9,7 @@ use std::path::Path;
 
 use fasti_tests::{Cluster, Fasti, Node, fasti, says, tests_dir, wait_for};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use super::Release;
 use crate::compatibility::upgrade::does;
@@ -43,12 +45,16 @@ impl Round {
         round
     }
 
-    fn publish_and_partition(&self, cluster: &Cluster) {
+    fn publish(&self, cluster: &Cluster) {
         for (id, case) in &self.cases {
             let payload = json!({ "start_date": "2020-01-01", "description": case["base"] });
             publish(&cluster.nodes[1], "policy_start", id, payload);
         }
         cluster.wait_until_equal().unwrap();
+    }
+
+    fn publish_and_partition(&self, cluster: &Cluster) {
+        self.publish(cluster);
         cluster.divide(&[&[0, 1], &[2]]).unwrap();
     }
 
@@ -151,6 +157,14 @@ fn verify(program: &Fasti, file: &Path) -> Value {
     let mut result: Value = serde_json::from_str(&output).unwrap();
     result.as_object_mut().unwrap().remove("not_proven");
     result
+}
+
+/// Returns a fixture's files and its recorded answers.
+fn unpack(archive: &Path) -> (TempDir, Value) {
+    let home = tempfile::tempdir().unwrap();
+    crate::common::files::unpack(archive, home.path());
+    let recorded = read_json(&home.path().join("answers.json"));
+    (home, recorded)
 }
 
 fn read_json(file: &Path) -> Value {

@@ -4,6 +4,7 @@ use fasti_tests::mocks::WebhookSink;
 use fasti_tests::{Cluster, Node, wait_for};
 use serde_json::{Value, json};
 
+use super::deliveries::drain;
 use crate::compatibility::upgrade::does;
 
 /// Each policy's ID and final state.
@@ -94,6 +95,7 @@ pub(crate) fn write_records(cluster: &Cluster) {
     wait_until_delivered(admin, &sink);
     wait_for("the receipts", || Ok(evidence(admin, "APPROVED") == [2, 1, 2])).unwrap();
     for name in variants.map(|(name, _)| name).into_iter().chain(["ERP"]) {
+        drain(admin, name);
         does(admin, &format!("system pause {name}"));
     }
     assert_records(admin);

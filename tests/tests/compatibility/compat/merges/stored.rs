@@ -5,11 +5,10 @@ use std::path::PathBuf;
 
 use fasti_tests::{Cluster, Node, fasti, says, wait_for};
 use serde_json::{Value, json};
-use tempfile::TempDir;
 
 use super::{
-    OFFICES, RELEASE, Round, conflict_of, conflicts, items, join, policy, publish, read_json,
-    released_binary, start, verify,
+    OFFICES, RELEASE, Round, conflict_of, conflicts, items, join, policy, publish, released_binary,
+    start, unpack, verify,
 };
 use crate::compatibility::compat::policies::evidence;
 use crate::compatibility::upgrade::{does, releases, still_says, tar};
@@ -30,7 +29,7 @@ const OTHER_POLICIES: [&str; 3] = ["REGIONAL", "REVOKED", "REVOKED-unapproved"];
 
 #[test]
 fn bundles_verify_with_their_recorded_results() {
-    let (home, recorded) = unpack();
+    let (home, recorded) = unpack(&archive());
     for (name, _) in PROOFS {
         let (then, now) = (&recorded["proofs"][name], verify(&fasti(), &home.path().join(name)));
         still_says(then, &now, name);
@@ -41,7 +40,7 @@ fn bundles_verify_with_their_recorded_results() {
 
 #[test]
 fn values_conflicts_and_approvals_survive_an_upgrade_and_an_activation() {
-    let (home, recorded) = unpack();
+    let (home, recorded) = unpack(&archive());
     let path = |name: &str| home.path().join(name);
     let assert_kept = |node: &Node| still_says(&recorded["state"], &state(node), &node.name);
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
@@ -145,11 +144,4 @@ fn state(node: &Node) -> Value {
 
 fn archive() -> PathBuf {
     releases().join(format!("merges/{RELEASE}.tar.gz"))
-}
-
-fn unpack() -> (TempDir, Value) {
-    let home = tempfile::tempdir().unwrap();
-    crate::common::files::unpack(&archive(), home.path());
-    let recorded = read_json(&home.path().join("answers.json"));
-    (home, recorded)
 }
