@@ -222,8 +222,8 @@ class TwoWayTest(unittest.TestCase):
             )
             self.assertTrue(is_applied or is_overwritten or edit.value in listed, edit)
         if len(edits + lost) == 2:
-            last = {edit.value for edit in edits if written(edit) == newest}
-            self.assertTrue(last & set(final), "the newer edit must win")
+            last = max(edits, key=lambda edit: edit.made)
+            self.assertIn(last.value, final, "the newer edit must win")
 
 
 if __name__ == "__main__":
