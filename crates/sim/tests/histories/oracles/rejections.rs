@@ -10,7 +10,7 @@ use crate::histories::passages::{self, Field, LIST, TEXT, WorkingCopies};
 use crate::histories::prose;
 use crate::histories::step::Office;
 use crate::histories::views;
-use crate::histories::world::World;
+use crate::histories::world::{World, items};
 
 pub(crate) const STAYS: Fault = Fault(Rule::RejectedTextStaysOut, "it stays in a later amendment");
 pub(crate) const IN_FORCE: Fault = Fault(Rule::RejectedTextStaysOut, "it comes into force");
@@ -90,7 +90,9 @@ impl Rejected {
         for (policy, name) in fields {
             let copies = WorkingCopies::read(world, office);
             for passage in adopted(world, office, (policy, name), [copies.field(policy, name)]) {
-                if self.0.contains(&(policy.to_owned(), name, passage.clone())) {
+                if self.0.contains(&(policy.to_owned(), name, passage.clone()))
+                    && !is_refused_proposal(world, office, policy)
+                {
                     findings.add(IN_FORCE, format!("{name} of {policy} has {passage:?}"));
                 }
             }
@@ -108,6 +110,15 @@ fn is_written_again(passage: &String, day: Date, [before, after]: [&Field; 2]) -
         before.before(later).iter().any(is_rewording)
             && [before, after].iter().all(|field| field.on(later).contains(passage))
     })
+}
+
+/// Whether the policy is a first proposal that was rejected or revoked. It shows its working copy, but is canceled on every
+/// day (approvals.md).
+fn is_refused_proposal(world: &mut World, office: Office, policy: &str) -> bool {
+    let report = world.find(office.operator(), &format!("/v1/report?policy={policy}"));
+    let compliance = &report["policies"][0]["compliance"];
+    compliance["basis"] == "proposed"
+        && items(&compliance["timeline"]).iter().all(|period| period["standing"] == "cancelled")
 }
 
 /// The passages in the terms of the days on which these working copies' periods begin.
