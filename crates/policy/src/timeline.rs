@@ -270,6 +270,14 @@ impl Timeline {
         [&self.first].into_iter().chain(self.audiences.keys()).any(|day| self.covers(office, *day))
     }
 
+    /// Whether a report lists an office's standings. A draft has its standing from the first day on, so an office that
+    /// closed since then stays listed, even if it would have joined the audience only later.
+    pub fn is_reported_for(&self, office: &OfficeIdentity) -> bool {
+        let was_open = self.closures.get(office).is_some_and(|closed| self.first < *closed);
+        let is_named = |day: &Date| self.includes(&self.audiences, office, *day) == Some(true);
+        self.ever_covers(office) || self.is_draft && was_open && self.audiences.keys().any(is_named)
+    }
+
     /// An office in the first audience, if that is limited.
     pub fn some_office(&self) -> Option<OfficeIdentity> {
         self.audiences.range(..=self.first).next_back()?.1.as_ref()?.first().copied()

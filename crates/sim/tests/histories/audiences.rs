@@ -43,3 +43,17 @@ fn a_regional_policy_skips_other_systems_and_outlasts_its_office() {
     ];
     assert_eq!(run(&history, None).findings.found, []);
 }
+
+#[test]
+fn a_first_proposal_keeps_an_office_that_closes_before_it_joins_the_audience() {
+    let proposal = json!({ "title": "Travel", "start_date": "2090-03-01", "fasti:offices": ["Core", "Denver"], "fasti:review": "proposal" });
+    let fields = proposal.as_object().unwrap().clone();
+    let history = [
+        Step::ActivateLevel5,
+        Step::Publish { by: bob(Denver), policy: "A", kind: "policy_start", fields },
+        // The check of this step adds Boston to the audience from next year on.
+        Step::RenameOffice(Boston),
+        Step::CloseOffice(Boston),
+    ];
+    assert_eq!(run(&history, None).findings.found, []);
+}

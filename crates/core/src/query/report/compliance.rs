@@ -59,7 +59,7 @@ pub(super) fn of(
     {
         let (origin, own) = (&office.origin, Vec::from_iter(record.sign_offs(office.origin, day)));
         let duty = |request: &Request| record.duty(*origin, request, day);
-        if timeline.ever_covers(origin) || !own.is_empty() {
+        if timeline.is_reported_for(origin) || !own.is_empty() {
             let duties = Vec::from_iter(requests.iter().filter(|_| !office.is_auditor).map(duty));
             let unanswered = (duties.iter())
                 .filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Open));
