@@ -19,7 +19,16 @@ pub(crate) const DECIDED: Fault = Fault(Rule::OutputsAgree, "a decided value in 
 
 /// The user's last value of each field that they have proposed, by policy and name.
 #[derive(Clone, Default)]
-pub(crate) struct OwnValues(BTreeMap<&'static str, BTreeMap<String, Value>>);
+pub(crate) struct OwnValues(BTreeMap<&'static str, BTreeMap<String, Own>>);
+
+#[derive(Clone, Default)]
+struct Own {
+    value: Value,
+    /// The parts that the field had before the user's first edit.
+    inherited: BTreeSet<String>,
+    /// Whether a check since the last edit has found the policy not withdrawn.
+    was_open: bool,
+}
 
 impl OwnValues {
     pub(crate) fn add(&mut self, upload: &Upload, answered: &Answered) {
@@ -27,7 +36,12 @@ impl OwnValues {
         for outcome in pending.filter(|_| upload.terms()[FROM].is_null()) {
             let name = text(&outcome["field"]).split('/').next().unwrap();
             let fields = self.0.entry(upload.policy).or_default();
-            fields.insert(name.into(), upload.terms()[name].clone());
+            let own = fields.entry(name.into()).or_insert_with(|| match upload.is_new() {
+                true => Own::default(),
+                false => Own { inherited: parts(name, &upload.base()[name]), ..Own::default() },
+            });
+            own.value.clone_from(&upload.terms()[name]);
+            own.was_open = false;
         }
     }
 
@@ -44,13 +58,16 @@ impl OwnValues {
             let [entry, public] = [copy, shared].map(|document| &document["policies"][id]);
             let policy = world.find(by, &format!("/v1/policies/{}", policy_uid(id)));
             let is_draft = policy["terms"]["standing"] == "draft";
+            let is_withdrawn = is_draft && policy["state"] == "withdrawn";
             let terms = Terms::of(&policy["content"]);
             let day = world.today().max(terms.first_day().unwrap_or(Date::MIN));
             fields.retain(|name, own| {
                 let is_in = |list: &str| items(&public[list]).contains(&json!(name));
+                own.was_open |= !is_withdrawn;
                 let field = Field {
                     name,
-                    own,
+                    own: &own.value,
+                    inherited: &own.inherited,
                     shown: &entry["terms"][name],
                     adopted: &public["terms"][name],
                     working: &terms.on(day, name),
@@ -60,6 +77,7 @@ impl OwnValues {
                         .flat_map(|(_, value)| parts(name, value))
                         .collect(),
                     is_pending: is_draft || is_in("pending"),
+                    is_withdrawn: is_withdrawn && own.was_open,
                     has_conflict: is_in("conflicts"),
                 };
                 if let Some(fault) = field.fault() {
@@ -93,12 +111,15 @@ impl OwnValues {
 struct Field<'a> {
     name: &'a str,
     own: &'a Value,
+    inherited: &'a BTreeSet<String>,
     shown: &'a Value,
     adopted: &'a Value,
     working: &'a Value,
     /// The working copy's parts in all periods. A pending amendment can override a value that is still pending.
     stored: BTreeSet<String>,
     is_pending: bool,
+    /// Whether the draft was withdrawn after the user's edit. It keeps its standing and its working copy.
+    is_withdrawn: bool,
     has_conflict: bool,
 }
 
@@ -106,13 +127,14 @@ impl Field<'_> {
     fn fault(&self) -> Option<Fault> {
         let values = [self.own, self.shown, self.adopted, self.working];
         let [own, shown, adopted, working] = values.map(|value| parts(self.name, value));
-        let is_proposed = self.is_pending && (&own - &adopted).is_subset(&working);
+        let unadopted = &own - &adopted;
+        let is_proposed = self.is_pending && !self.is_withdrawn && unadopted.is_subset(&working);
         // The value that loses a conflict can still be chosen.
         let is_open = self.has_conflict || (&shown - &adopted).is_subset(&self.stored);
         let faults = [
             (FOREIGN, !shown.is_subset(&(&own | &adopted))),
             (HIDDEN, is_proposed && own == working && shown != own),
-            (HIDDEN, is_proposed && !(&own - &adopted).is_subset(&shown)),
+            (HIDDEN, is_proposed && !(&unadopted - self.inherited).is_subset(&shown)),
             (DECIDED, self.shown != self.adopted && !(self.is_pending && is_open)),
         ];
         faults.into_iter().find_map(|(fault, applies)| applies.then_some(fault))
