@@ -61,6 +61,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         world: World::new(),
         findings: Findings::default(),
         responses: Vec::new(),
+        has_needed_approval: false,
         starts: Vec::new(),
         undoable: None,
         texts: Texts::default(),
@@ -130,6 +131,8 @@ struct Run {
     world: World,
     findings: Findings,
     responses: Vec<Option<(u16, String)>>,
+    /// Whether any write has been pending. `responses` has only the last write of each step.
+    has_needed_approval: bool,
     /// The time at which each step began.
     starts: Vec<Timestamp>,
     /// The last publication that changed a policy: its step, its author, and the state before it.
@@ -330,6 +333,7 @@ impl Run {
     }
 
     fn record(&mut self, response: Response) -> Response {
+        self.has_needed_approval |= response.is_pending();
         let mut notes = Vec::from_iter(response.is_pending().then(|| "pending".to_owned()));
         notes.extend(response.json["detail"].as_str().map(String::from));
         let lists = ["warnings", "problems"].map(|name| items(&response.json[name]));

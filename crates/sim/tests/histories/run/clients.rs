@@ -93,7 +93,8 @@ impl Run {
         let conflicts = self.world.get(by, "/v1/conflicts");
         let (entry, conflicts) = (&shared["policies"][policy], items(&conflicts["conflicts"]));
         documents::check_lists(entry, &resource, conflicts, &mut self.findings);
-        if self.responses.iter().flatten().all(|(_, notes)| !notes.contains("pending"))
+        if !self.has_needed_approval
+            && self.responses.iter().flatten().all(|(_, notes)| !notes.contains("pending"))
             && resource["changed"] == false
         {
             documents::check_all_values(entry, &resource, conflicts, &mut self.findings);
