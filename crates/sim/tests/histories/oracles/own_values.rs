@@ -57,7 +57,12 @@ impl OwnValues {
         for (&id, fields) in &mut self.0 {
             let [entry, public] = [copy, shared].map(|document| &document["policies"][id]);
             let policy = world.find(by, &format!("/v1/policies/{}", policy_uid(id)));
-            let is_draft = policy["terms"]["standing"] == "draft";
+            // A proposal stays open after a concurrent revocation, although the API's standing is `cancelled`.
+            // A document that saw only the revocation has already dropped the values.
+            let is_first_proposal =
+                policy["state"] == "proposed" && public.is_null() && policy["adopted"].is_null();
+            let is_draft = policy["terms"]["standing"] == "draft"
+                || is_first_proposal && entry["standing"] == "draft";
             let is_withdrawn = is_draft && policy["state"] == "withdrawn";
             let terms = Terms::of(&policy["content"]);
             let day = world.today().max(terms.first_day().unwrap_or(Date::MIN));
