@@ -450,6 +450,12 @@ impl Subject {
             return self.is_working_copy_live(Format::Plain)
                 && !terms.has_stay(self.office, nearest);
         }
+        // Only today's audience shows a cancellation, which holds for every office.
+        if self.standing() == "not_applicable"
+            && self.report["compliance"]["standing"] == "cancelled"
+        {
+            return false;
+        }
         // A policy that is reinstated after its last day stays canceled on that day.
         self.standing() != "cancelled"
             && ["in_force", "cancelled"].contains(&self.periods.standing(nearest))
