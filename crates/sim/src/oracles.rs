@@ -7,6 +7,7 @@ pub(crate) mod delivered;
 pub(crate) mod deliveries;
 pub(crate) mod erased;
 pub(crate) mod frontiers;
+pub(crate) mod labels;
 pub(crate) mod members;
 pub(crate) mod promises;
 pub(crate) mod published;

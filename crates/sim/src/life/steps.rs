@@ -14,6 +14,7 @@ use fasti_core::{Config, Core, DiskError, Effect, Input, Instant, OfficeId};
 
 use crate::life::Life;
 use crate::mutation::{Mutation, shuffle};
+use crate::oracles::labels::LocatedEvents;
 use crate::oracles::{Broken, Invariant, settled};
 use crate::world::links::Lane;
 use crate::world::office::Commit;
@@ -193,8 +194,10 @@ impl Life {
     fn commit(&mut self, at: usize, commit: &Commit) -> Result<(), Broken> {
         let disk = &mut self.world.offices[at].disk;
         let before = disk.outbox.clone();
+        let located = LocatedEvents::read(disk, &commit.appended);
         disk.commit(&mut self.world.shelf, &commit.writes, self.world.mutation)
             .map_err(|detail| Broken::new(Invariant::AnsweredIsKept, detail))?;
+        let relabeled = located.relabeled(disk);
         self.oracles.receipts.committed(&self.world, at, &commit.appended);
         self.oracles.check_transaction(
             &mut self.world,
@@ -202,6 +205,7 @@ impl Life {
             before,
             &commit.writes,
             &commit.appended,
+            &relabeled,
         )
     }
 

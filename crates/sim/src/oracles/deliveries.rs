@@ -167,6 +167,7 @@ impl Oracles {
         before: Outbox,
         writes: &[Write],
         appended: &[Appended],
+        relabeled: &BTreeSet<String>,
     ) -> Result<(), Broken> {
         let of = |table| writes.iter().filter(move |it| it.table == table);
         let owed: BTreeSet<Key> =
@@ -182,7 +183,7 @@ impl Oracles {
         if let Some(id) = gone.filter(|id| !self.deliveries.ending.contains(&id.to_string())) {
             return broken(format!("office {at} forgets {id}, which nobody asked for"));
         }
-        self.check_owed(world, at, appended, &owed)?;
+        self.check_owed(world, at, appended, relabeled, &owed)?;
         let dead = |of: &Outbox, key: &Key| of.owed.get(key).is_some_and(|it| it.dead.is_some());
         let dead = owed.iter().filter(|key| dead(after, key) && !dead(&before, key)).count();
         world.stats.dead += dead as u64;
@@ -259,11 +260,13 @@ impl Oracles {
     }
 
     /// What followers hear of is owed to the systems that want it, by the same transaction.
+    /// No webhook is owed an event that was only `relabeled`.
     fn check_owed(
         &self,
         world: &World,
         at: usize,
         appended: &[Appended],
+        relabeled: &BTreeSet<String>,
         owed: &BTreeSet<Key>,
     ) -> Result<(), Broken> {
         let disk = &world.offices[at].disk;
@@ -275,6 +278,7 @@ impl Oracles {
             change
                 .uids
                 .iter()
+                .filter(|uid| !relabeled.contains(*uid))
                 .filter(|uid| !is_calendar(uid) && !may_only_relocate(&disk.rows, change, uid))
         });
         for uid in BTreeSet::from_iter(named).into_iter().filter(|uid| !is_draft(&disk.rows, uid)) {

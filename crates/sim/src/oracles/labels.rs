@@ -1,0 +1,73 @@
+//! Finds the events of which a transaction changes only the room notes, such as `[Room taken]` for a typed location.
+//!
+//! Another event's booking can cause that. Only calendars get such a change, and the simulated systems are webhooks.
+//! The change names the log's last entry, whatever its subject, so this compares the disk before and after instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_core::reader::Item;
+use fasti_core::resource::Reservation;
+use fasti_core::row::Verdict;
+use fasti_core::statement::Statement;
+use fasti_core::step::Appended;
+use fasti_core::{EntryHash, Reader};
+
+use crate::world::disk::Disk;
+
+/// The events with a location that a transaction names, as they were before it.
+pub(crate) struct LocatedEvents(BTreeMap<String, Snapshot>);
+
+impl LocatedEvents {
+    pub(crate) fn read(disk: &Disk, appended: &[Appended]) -> Self {
+        if disk.outbox.subscriptions.is_empty() {
+            return Self(BTreeMap::new());
+        }
+        let uids: BTreeSet<&String> = appended.iter().flat_map(|change| &change.uids).collect();
+        let read = |uid: &String| Some((uid.clone(), Snapshot::read(disk, uid)?));
+        Self(uids.into_iter().filter_map(read).collect())
+    }
+
+    /// The UIDs of those that now have other notes, but the same content, responses and entries.
+    pub(crate) fn relabeled(mut self, disk: &Disk) -> BTreeSet<String> {
+        self.0.retain(|uid, before| {
+            Snapshot::read(disk, uid).is_some_and(|after| before.differs_only_in_notes(&after))
+        });
+        self.0.into_keys().collect()
+    }
+}
+
+struct Snapshot {
+    item: Item,
+    /// The event's accepted edits, booking requests and grants.
+    entries: BTreeSet<EntryHash>,
+}
+
+impl Snapshot {
+    fn read(disk: &Disk, uid: &str) -> Option<Self> {
+        let item = Reader(&*disk.store).item_of(uid).ok().flatten();
+        let item = item.filter(|item| item.event.contains_key("locations"))?;
+        let mut entries: BTreeSet<EntryHash> = BTreeSet::new();
+        for row in disk.rows.iter().filter(|row| row.verdict == Verdict::Accepted) {
+            let is_own = match &*row.said {
+                Some(Statement::Edit(edit)) => edit.uid == uid,
+                Some(Statement::Reservation(Reservation::Book(book))) => book.uid == uid,
+                Some(Statement::Reservation(Reservation::Grant(grant))) => {
+                    grant.requests.iter().any(|request| entries.contains(request))
+                }
+                _ => false,
+            };
+            if is_own {
+                entries.insert(row.hash);
+            }
+        }
+        Some(Self { item, entries })
+    }
+
+    /// An item's ETag covers the event, the responses and the notes.
+    fn differs_only_in_notes(&self, other: &Self) -> bool {
+        self.item.etag != other.item.etag
+            && Item::etag_of_event(&self.item.etag) == Item::etag_of_event(&other.item.etag)
+            && self.item.rsvps == other.item.rsvps
+            && self.entries == other.entries
+    }
+}
