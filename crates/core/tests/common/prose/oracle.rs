@@ -167,7 +167,9 @@ impl<'a> Truth<'a> {
             // A sentence follows its block if another side indents that, or puts a heading above it or its item.
             let written = || place.block.iter().flat_map(|id| self.places(id));
             let item = place.parent.iter().flatten().flat_map(|id| self.places(id));
-            let has_heading = written().chain(item).any(|own| own.heading == place.heading);
+            let has_heading = written().chain(item).any(|own| {
+                own.heading == place.heading || self.is_retyped(own.heading, place.heading, result)
+            });
             let has_parent = written().any(|own| match (&own.parent, &place.parent) {
                 (Some(own), Some(found)) => own.iter().any(|id| self.belongs_with(id, found)),
                 (own, found) => own == found,
@@ -179,6 +181,14 @@ impl<'a> Truth<'a> {
             require(is_placed, Damage::Misplaced, place.wording)?;
         }
         Ok(())
+    }
+
+    /// Whether a new heading replaces one of the base, and differs only in its marker. To a reader, they are one heading.
+    fn is_retyped(&self, old: Option<&str>, new: Option<&str>, result: &Index<'a>) -> bool {
+        let Some((old, new)) = old.zip(new) else { return false };
+        let is_replaced = result.wording(old).is_none() && self.base.wording(new).is_none();
+        let wordings = self.base.wording(old).zip(result.wording(new));
+        is_replaced && wordings.is_some_and(|(before, after)| before.replace(old, new) == after)
     }
 
     /// Whether a sentence was added to a block, and is now without any of that block's sentences.

@@ -174,6 +174,18 @@ impl Upload {
             || listed.any(|change| change["name"] == path && change["text"] == current)
     }
 
+    /// Whether a text only combines the user's pending one for this period with an amendment that their timeline showed.
+    pub(crate) fn is_own_merge(&self, path: &str, current: &Value) -> bool {
+        let key = [self.policy, path, text(&self.terms()[FROM])].map(String::from);
+        let Some(own) = self.pending.get(&key).map(passages::split) else { return false };
+        let current = passages::split(current);
+        let listed = self.amendments().flat_map(|period| items(&period["changes"]));
+        listed.filter(|change| change["name"] == path).any(|change| {
+            let shown = passages::split(&change["text"]);
+            current.iter().all(|passage| own.contains(passage) || shown.contains(passage))
+        })
+    }
+
     /// The working copy's value before and after the edit. A correction goes to the adopted period that supplies the field.
     pub(crate) fn values(
         &self,

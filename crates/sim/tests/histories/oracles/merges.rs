@@ -320,7 +320,8 @@ pub(crate) fn without<'a>(
     passages.iter().filter(|passage| !others.contains(passage))
 }
 
-fn lists_rivals(field: &Field) -> bool {
+/// Whether a conflict between values is open.
+pub(crate) fn lists_rivals(field: &Field) -> bool {
     !field.conflicts.iter().all(is_about_amendment)
 }
 

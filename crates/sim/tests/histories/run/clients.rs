@@ -182,7 +182,9 @@ impl Run {
             let [base, sent] =
                 [upload.base(), upload.terms()].map(|all| passages::split(&all[name]));
             let [current, _] = upload.values(answered, name);
-            let is_known = upload.has_seen(answered, name) || upload.named_amendment().is_some();
+            let is_known = upload.has_seen(answered, name)
+                || upload.named_amendment().is_some()
+                || upload.is_own_merge(name, &current);
             let save = Save {
                 input: INPUT,
                 name,
