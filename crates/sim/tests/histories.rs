@@ -93,13 +93,15 @@ fn the_rules_hold_on_text_urls() {
     }
 }
 
-/// Each of these found a fault that fewer than one history in a hundred shows.
+/// Each of these found a fault that fewer than one history in a hundred shows. Those in `known.rs` must still show it.
 #[test]
 fn the_seeds_of_rare_faults_pass() {
     let plain = [1200, 1487, 1774, 1885, 2640];
     for seed in plain
         .into_iter()
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
+        .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948])
+        .chain(known::rare().map(|(_, seed)| seed))
     {
         Sweep::run(seed..seed + 1, 1).assert_nothing_new();
     }

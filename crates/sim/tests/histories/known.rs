@@ -1,13 +1,18 @@
 //! The faults that the product still has, by rule, each with a seed that shows it. A test fails if that seed passes, so remove
 //! an entry together with its fix.
 
-use super::oracles::Fault;
+use super::oracles::{Fault, own_values};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[
+    // An edit of a canceled first proposal is stored and answered as pending, but leaves the user's text document.
+    (own_values::HIDDEN, &[5_396_760_001_816]),
+    // A text document merges a pending meeting with the adopted one by member, although the node keeps the user's whole.
+    (own_values::HIDDEN, &[5_396_760_002_407]),
+];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))
