@@ -16,10 +16,12 @@ use fasti_replication::statement::annotation::Cause;
 use super::ancestry::Ancestry;
 use super::ranking::Rules;
 use super::reconcile::{Merged, Source, Variants};
-use super::undecided::{Side, variants};
 
 /// The limit on the concurrent writes to one field that are compared.
 const WRITES_MAX: usize = 16;
+
+/// One value of a field, or its removal, and the edit that it comes from.
+pub(crate) type Side = (Index, Option<Leaf>);
 
 /// A value or a removal, and the edits that wrote it without being overwritten.
 pub(crate) struct Write {
@@ -79,6 +81,16 @@ impl Edits<'_> {
         live.into_iter().map(|(path, writes)| (path.clone(), group(&path, writes))).collect()
     }
 
+    /// A field's concurrent values, newest first. Each has the others' edits that it does not clash with.
+    pub(crate) fn variants(&self, path: &str) -> Vec<Side> {
+        let ancestry = self.ancestry();
+        let mut writes = ancestry.latest_writes(path, &|_| true);
+        writes.retain(|(_, value)| !value.is_null());
+        let merged = ancestry.merge(path, writes.clone()).unwrap_or_default();
+        let sides = writes.iter().enumerate();
+        sides.map(|(nth, (at, own))| (*at, Leaf::of(merged.get(nth).unwrap_or(own)))).collect()
+    }
+
     /// Whether a field was removed and set concurrently, and those edits merge.
     pub(super) fn merges_removal(&self, path: &str) -> bool {
         path == DOCUMENTS.path() && self.ancestry().merge_with_removal(path).is_some()
@@ -133,7 +145,7 @@ impl Edits<'_> {
         if write_backs.is_empty() {
             return lost;
         }
-        let (ancestry, offered) = (self.ancestry(), variants(self, path));
+        let (ancestry, offered) = (self.ancestry(), self.variants(path));
         let merged = Vec::from_iter(open.iter().filter(|(at, own)| {
             let variant =
                 offered.iter().find(|(by, _)| by == at).and_then(|(_, leaf)| leaf.as_ref());

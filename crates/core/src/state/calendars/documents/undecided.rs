@@ -9,11 +9,7 @@ use fasti_policy::carry;
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
 
-use super::ancestry::Ancestry;
-use super::edits::Edits;
-
-/// One value of a field, or its removal, and the edit that it comes from.
-pub(crate) type Side = (Index, Option<Leaf>);
+use super::edits::{Edits, Side};
 
 /// The origins that an edit names for a field. Each must be one of its accepted ancestors.
 pub(crate) fn origins<const N: usize>(
@@ -39,20 +35,9 @@ pub(crate) fn paths(edits: &Edits<'_>) -> BTreeSet<String> {
     let notes = with_rivals.flat_map(|at| Annotation::read(edits.rules.graph, *at).fields);
     let mut paths = BTreeSet::from_iter(notes.filter_map(|(path, note)| note.rival.map(|_| path)));
     paths.retain(|path| {
-        Shape::of(path).is_some() && !rivals(edits, path, &variants(edits, path)).is_empty()
+        Shape::of(path).is_some() && !rivals(edits, path, &edits.variants(path)).is_empty()
     });
     paths
-}
-
-/// A field's concurrent values, newest first. Each has the others' edits that it does not clash with.
-pub(crate) fn variants(edits: &Edits<'_>, path: &str) -> Vec<Side> {
-    let ancestry =
-        Ancestry { rules: edits.rules, entries: edits.entries.clone(), read: &*edits.read };
-    let mut writes = ancestry.latest_writes(path, &|_| true);
-    writes.retain(|(_, value)| !value.is_null());
-    let merged = ancestry.merge(path, writes.clone()).unwrap_or_default();
-    let sides = writes.iter().enumerate();
-    sides.map(|(nth, (at, own))| (*at, Leaf::of(merged.get(nth).unwrap_or(own)))).collect()
 }
 
 /// Adds the values that the edits of these sides left open, under their original authors.

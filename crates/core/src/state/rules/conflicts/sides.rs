@@ -4,8 +4,8 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
 
 use crate::state::calendars::documents::edits::Edits;
+pub(crate) use crate::state::calendars::documents::edits::Side;
 use crate::state::calendars::documents::undecided;
-pub(crate) use crate::state::calendars::documents::undecided::Side;
 use crate::state::rules::adoption::Scope;
 
 /// A field's current values, starting with the one that shows. Reads the event's history.
@@ -26,7 +26,7 @@ pub(super) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) 
     let graph = scope.log.graph();
     let known =
         scope.calendars.documents().edits(graph, uid).only(|at| graph.is_ancestor(at, parents));
-    with_replaced(&known, path, undecided::variants(&known, path))
+    with_replaced(&known, path, known.variants(path))
 }
 
 /// The sides that no later one of the same author follows.
