@@ -23,17 +23,26 @@ impl LocatedEvents {
             return Self(BTreeMap::new());
         }
         let uids: BTreeSet<&String> = appended.iter().flat_map(|change| &change.uids).collect();
-        let read = |uid: &String| Some((uid.clone(), Snapshot::read(disk, uid)?));
+        let read = |uid: &String| Some((uid.clone(), Snapshot::read(disk, uid, has_location)?));
         Self(uids.into_iter().filter_map(read).collect())
     }
 
     /// The UIDs of those that now have other notes, but the same content, responses and entries.
     pub(crate) fn relabeled(mut self, disk: &Disk) -> BTreeSet<String> {
         self.0.retain(|uid, before| {
-            Snapshot::read(disk, uid).is_some_and(|after| before.differs_only_in_notes(&after))
+            // A pending booking's room stops being the location once another event holds it.
+            let is_relevant = |item: &Item| {
+                has_location(item) || item.event.get("title") == before.item.event.get("title")
+            };
+            Snapshot::read(disk, uid, is_relevant)
+                .is_some_and(|after| before.differs_only_in_notes(&after))
         });
         self.0.into_keys().collect()
     }
+}
+
+fn has_location(item: &Item) -> bool {
+    item.event.contains_key("locations")
 }
 
 struct Snapshot {
@@ -43,9 +52,8 @@ struct Snapshot {
 }
 
 impl Snapshot {
-    fn read(disk: &Disk, uid: &str) -> Option<Self> {
-        let item = Reader(&*disk.store).item_of(uid).ok().flatten();
-        let item = item.filter(|item| item.event.contains_key("locations"))?;
+    fn read(disk: &Disk, uid: &str, is_relevant: impl FnOnce(&Item) -> bool) -> Option<Self> {
+        let item = Reader(&*disk.store).item_of(uid).ok().flatten().filter(is_relevant)?;
         let mut entries: BTreeSet<EntryHash> = BTreeSet::new();
         for row in disk.rows.iter().filter(|row| row.verdict == Verdict::Accepted) {
             let is_own = match &*row.said {
