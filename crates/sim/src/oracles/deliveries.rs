@@ -260,7 +260,7 @@ impl Oracles {
     }
 
     /// What followers hear of is owed to the systems that want it, by the same transaction.
-    /// No webhook is owed an event that was only `relabeled`.
+    /// An event that was only `relabeled` needs no webhook delivery.
     fn check_owed(
         &self,
         world: &World,
