@@ -92,6 +92,63 @@ fn a_typed_office_stays_while_the_working_copy_lists_it() {
 }
 
 #[test]
+fn a_pending_meeting_merges_with_the_adopted_one_unless_a_schedule_changed() {
+    const MEETING: &str = "fasti:meeting";
+    let meeting = |changes: &[(&str, &str)]| {
+        let mut meeting = json!({ "title": "Review", "time": "09:00", "duration": "PT1H" });
+        for &(key, value) in changes {
+            meeting[key] = json!(value);
+        }
+        meeting
+    };
+    let [time, duration, title, room] =
+        [("time", "11:00"), ("duration", "PT2H"), ("title", "Audit"), ("room", "Aspen")];
+    for (own, adopted, expected) in [
+        (duration, time, meeting(&[duration])),
+        (title, time, meeting(&[title])),
+        (time, title, meeting(&[time])),
+        (room, title, meeting(&[room, title])),
+    ] {
+        for is_crossing in [false, true] {
+            let mut node = Node::of(Strings::Text);
+            node.publish(MEETING, meeting(&[]));
+            node.needs_approval = true;
+            let mut kim = Client::new("kim", &mut node);
+            node.publish(MEETING, meeting(&[adopted]));
+            if is_crossing {
+                // Another device brings the adopted meeting into the document before the edit arrives.
+                Client::new("kim", &mut node);
+            }
+            kim.edit(1, |tx, _| {
+                let map = object(tx, &["policies", "A", "terms", MEETING]).unwrap();
+                put_text(tx, &map, own.0, own.1);
+            });
+            kim.settle(&mut node);
+            node.machine.working.get_mut("A").unwrap()[MEETING].clone_from(&expected);
+            pause(&mut kim, &mut node);
+            assert_eq!(kim.field(MEETING), expected, "crossing: {is_crossing}");
+        }
+    }
+}
+
+#[test]
+fn two_removals_do_not_merge_to_an_audience_of_all_offices() {
+    const OFFICES: &str = "fasti:offices";
+    let [denver, erie] = ["Denver", "Erie"].map(|name| json!({ "name": name, "office": name }));
+    let mut node = Node::of(Strings::Text);
+    node.publish(OFFICES, json!([denver, erie]));
+    node.needs_approval = true;
+    let mut kim = Client::new("kim", &mut node);
+    node.publish(OFFICES, json!([erie]));
+    kim.edit(1, |tx, _| {
+        let list = object(tx, &["policies", "A", "terms", OFFICES]).unwrap();
+        tx.delete(list, 1_usize).unwrap();
+    });
+    pause(&mut kim, &mut node);
+    assert_eq!(kim.field(OFFICES), json!([denver]));
+}
+
+#[test]
 fn an_invalid_value_stays_while_it_is_typed_and_then_gives_way_to_the_pending_one() {
     let (mut node, [mut kim, _]) = start();
     for text in ["First", "refused", "refused again", "Second", "refused"] {
