@@ -16,7 +16,7 @@ use crate::actors::Author;
 use crate::history::History;
 use crate::json;
 use crate::keystrokes::Caret;
-use crate::merge::{merge, parts};
+use crate::merge::{merge_field, parts};
 use crate::paths::{POLICIES, TERMS};
 use crate::replay::Replay;
 use crate::update::Strings;
@@ -131,7 +131,7 @@ impl Intent<'_> {
         let common =
             history.heads(&history.ancestors(first).intersection(&history.ancestors(rest)));
         let (base, other) = (self.meant(&common, author, depth), self.meant(rest, author, depth));
-        let (value, _) = merge(&base.value, &own.value, &other.value);
+        let value = merge_field(self.name, &base.value, &own.value, &other.value);
         // Additions at one place may be in either order.
         let is_reordered = value != shown
             && json::size(&value) == json::size(&shown)

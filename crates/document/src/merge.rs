@@ -3,13 +3,33 @@
 use std::collections::BTreeSet;
 
 use fasti_base::level::Level;
+use fasti_events::event::AMENDMENTS;
 use fasti_events::merge::{self, Shape};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// The stored path of any field that merges as a text or a list.
 const CUSTOM_FIELD: &str = "fasti:policy/payload/field";
 
-/// The merge in which `own` wins, and whether any part clashes.
+/// Merges a field of the terms in the same units as the node. `own` wins the clashes.
+pub(crate) fn merge_field(name: &str, base: &Value, own: &Value, other: &Value) -> Value {
+    if base == own {
+        return other.clone();
+    }
+    // An office that a user has typed lacks the key by which sets merge.
+    let mut items = [base, own, other].into_iter().filter_map(Value::as_array).flatten();
+    let has_keys = items.all(Value::is_object);
+    // Every amendment stores its fields under their names in the terms.
+    let merged = match Shape::of(&format!("{AMENDMENTS}0000-01-01/{name}")) {
+        Some(Shape::Meeting) if own.is_object() => merge_meeting(base, own, other),
+        Some(shape @ (Shape::Audience | Shape::Stay | Shape::Documents)) if has_keys => {
+            merge_stored(shape, [base, own, other])
+        }
+        _ => Some(merge(base, own, other).0),
+    };
+    merged.unwrap_or_else(|| own.clone())
+}
+
+/// The merge of a custom value in which `own` wins, and whether any part clashes.
 pub(crate) fn merge(base: &Value, own: &Value, other: &Value) -> (Value, bool) {
     if base == own || own == other {
         return (other.clone(), false);
@@ -61,4 +81,21 @@ pub(crate) fn parts(value: &Value) -> Vec<String> {
     };
     all.sort_unstable();
     all
+}
+
+/// `None` if the meetings clash whole.
+fn merge_meeting(base: &Value, own: &Value, other: &Value) -> Option<Value> {
+    let stored = [base, own, other].map(|meeting| json!([meeting]));
+    let merged = merge_stored(Shape::Meeting, stored.each_ref())?;
+    Some(map_members([own, other], |key| match key {
+        // A room that a user has typed lacks the ID by which the node compares rooms.
+        "room" if own[key] == base[key] => other[key].clone(),
+        "room" => own[key].clone(),
+        _ => merged[0][key].clone(),
+    }))
+}
+
+/// The variant in which the first side wins. `None` if the sides clash whole.
+fn merge_stored(shape: Shape, [base, sides @ ..]: [&Value; 3]) -> Option<Value> {
+    merge::merge_at(Level::NEWEST, shape, base, &sides)?.into_iter().next()
 }

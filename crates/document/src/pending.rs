@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::merge::{merge, parts};
+use crate::merge::{merge_field, parts};
 use crate::paths::{STANDING, TERMS};
 
 /// A policy's terms with all pending changes.
@@ -82,7 +82,7 @@ impl Pending {
                 _ => written,
             };
             field.refused = (is_kept && shown != own).then(|| [shown, own.clone()]);
-            let (value, _) = merge(&field.base, &own, adopted);
+            let value = merge_field(name, &field.base, &own, adopted);
             let digest = Some(Sha256::digest(working.to_string()).into());
             let is_included = includes(working, adopted, &value);
             if std::mem::take(&mut field.is_new) {
