@@ -204,11 +204,14 @@ fn a_proposal_and_ordinary_replies_reach_the_organizer() {
 }
 
 /// A named pipe stands in for a stalled network mount.
+#[cfg(target_os = "linux")]
 #[test]
 fn a_blocked_maildir_stalls_nothing_else() {
+    use rustix::fs::{CWD, Mode, mkfifoat};
+
     let (maildir, office) = Maildir::with_office(&["timeout_s=2"]);
     let pipe = maildir.root.path().join("new/pipe");
-    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
     // This returns once the node reads the pipe.
     let writer = fs::File::create(&pipe).unwrap();
     office.node().api().publish("A", "2090-04-01", "Travel").unwrap();
