@@ -161,6 +161,27 @@ fn an_invalid_value_stays_while_it_is_typed_and_then_gives_way_to_the_pending_on
 }
 
 #[test]
+fn a_refused_deletion_of_the_policy_keeps_the_pending_value() {
+    let (path, text) = (["policies", "A", "terms"], TEXT.replace("40", "60"));
+    for (depth, key) in path.into_iter().enumerate() {
+        for is_answered in [false, true] {
+            let (mut node, [mut kim, _]) = start();
+            kim.update_text(&text);
+            if is_answered {
+                pause(&mut kim, &mut node);
+            }
+            let deletion = kim.edit(2, |tx, _| {
+                let parent = object(tx, &path[..depth]).unwrap();
+                tx.delete(parent, key).unwrap();
+            });
+            pause(&mut kim, &mut node);
+            assert_eq!(kim.outcomes(deletion)[0]["outcome"], "not_applied");
+            assert_eq!(kim.field("x"), json!(text), "{key}, answered: {is_answered}");
+        }
+    }
+}
+
+#[test]
 fn a_refused_title_or_day_stays_for_a_minute() {
     for field in ["title", "end_date"] {
         let mut node = Node::of(Strings::Text);
