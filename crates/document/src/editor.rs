@@ -98,17 +98,17 @@ impl Editor {
                 .iter()
                 .for_each(|(edit, outcomes)| self.overlay.note(edit, outcomes, source.now));
         }
+        let paths = batch.touched.iter().filter(|path| &*path[0] == POLICIES);
+        let mut ids =
+            BTreeSet::from_iter(paths.filter_map(|path| path.get(1)).map(ToString::to_string));
         if batch.touched.contains(&Path::from([POLICIES.into()])) {
             self.mark_all_stale(source.shared);
+            // Later updates read the user's own values from this answer.
+            ids.extend(self.overlay.policies().cloned());
         }
         let history = &self.history;
         let past = history.answered.union(&history.ancestors(&history.positions(&batch.hashes)));
-        let ids = batch
-            .touched
-            .iter()
-            .filter(|path| &*path[0] == POLICIES)
-            .filter_map(|path| path.get(1));
-        let policies = self.wanted(source, &past, ids.map(ToString::to_string).collect())?;
+        let policies = self.wanted(source, &past, ids)?;
         let wanted = batch.touched.iter().map(|path| {
             let policy = path.get(1).and_then(|id| policies.get(&**id)?.as_ref());
             (
@@ -321,10 +321,14 @@ impl Editor {
             if strings == Strings::Text {
                 let working =
                     if self.overlay.has_pending(&id) { (source.working_copy)(&id)? } else { None };
+                // A user can delete only a new policy that was refused.
+                let exists = policy.is_some() || working.is_some();
+                let own =
+                    if exists { heads_before_deletion(history, past, &id) } else { heads.clone() };
                 policy = self.overlay.apply(&id, policy, working, &self.unwritten, |name| {
                     let mut intent =
                         Intent { history, cache: &mut self.meant, strings, policy: &id, name };
-                    Arc::unwrap_or_clone(intent.at(&heads, None).value)
+                    Arc::unwrap_or_clone(intent.at(&own, None).value)
                 });
                 policy.iter_mut().for_each(|policy| keep_empty_texts(history, &heads, &id, policy));
             }
@@ -346,6 +350,20 @@ fn write_root(
         update.set(&ROOT, key, shared.read(&[key]).as_ref())?;
     }
     update.root_map(POLICIES)
+}
+
+/// The heads of `past` without clients' last changes that lack a policy's terms. A refused deletion clears no field.
+fn heads_before_deletion(history: &History, past: &Ancestors, id: &str) -> Vec<usize> {
+    let lacks_terms = |at: &usize| {
+        let link = &history.links[*at];
+        link.author == Author::Client
+            && json::map_at(&history.document, &[POLICIES, id, TERMS], Some(&[link.hash])).is_none()
+    };
+    let mut past = past.clone();
+    while let Some(at) = history.heads(&past).into_iter().find(lacks_terms) {
+        past = past.without(&Ancestors::from_ranges(std::iter::once(at..at + 1)));
+    }
+    history.heads(&past)
 }
 
 /// An empty string publishes no field, but an app needs it for `updateText`.

@@ -51,6 +51,11 @@ impl Overlay {
         chunks
     }
 
+    /// The policies with typed or pending values. One with both appears twice.
+    pub(crate) fn policies(&self) -> impl Iterator<Item = &String> {
+        self.typed.keys().chain(self.pending.keys())
+    }
+
     pub(crate) fn has_pending(&self, policy: &str) -> bool {
         self.pending.contains_key(policy)
     }
