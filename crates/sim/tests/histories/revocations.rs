@@ -1,9 +1,9 @@
-//! A revocation between two pending changes, for a published and for an approved policy.
+//! Revoked and canceled policies in every output.
 
 use serde_json::json;
 
 use super::run::run;
-use super::sample::{approve, decide, start, update};
+use super::sample::{approve, decide, publish, start, update};
 use super::step::Office::{Boston, Core, Denver};
 use super::step::{Actor, Format, Step, User, Version};
 
@@ -32,4 +32,18 @@ fn a_revoked_policy_keeps_its_adopted_terms_in_every_output() {
         ]);
         assert_eq!(run(&history, None).findings.found, [], "approved: {is_approved}");
     }
+}
+
+#[test]
+fn an_effective_webhook_follows_calendars_for_a_policy_that_was_canceled_on_all_its_days() {
+    let terms = json!({ "title": "Travel", "start_date": "2090-03-25", "end_date": "2090-03-29", "limit": 1 });
+    let history = [
+        Step::Webhook(Core, Version::Effective, Format::Plain),
+        publish("policy_start", &terms),
+        update(&json!({ "limit": 2, "fasti:from": "2090-03-27" })),
+        publish("policy_cancel", &json!({})),
+        Step::Wait { days: 14 },
+        publish("policy_start", &json!({ "start_date": "2090-03-25" })),
+    ];
+    assert_eq!(run(&history, None).findings.found, []);
 }
