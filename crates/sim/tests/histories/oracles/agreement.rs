@@ -71,7 +71,7 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
                 .webhooks
                 .iter()
                 .filter(|webhook| webhook.office == office && !webhook.is_filtered());
-            webhooks.for_each(|webhook| subject.check_webhook(webhook, findings));
+            webhooks.for_each(|webhook| subject.check_webhook(webhook, snapshot, findings));
         }
     }
     offices(world, findings);
@@ -356,7 +356,7 @@ impl Subject {
         findings.compare_sets(fault("a policy's deadlines"), &self.name, &expected, &shown);
     }
 
-    fn check_webhook(&self, webhook: &Webhook, findings: &mut Findings) {
+    fn check_webhook(&self, webhook: &Webhook, snapshot: &Snapshot, findings: &mut Findings) {
         let uid = policy_uid(self.id);
         let record = webhook.live().find(|(held, _)| **held == uid).map(|(_, record)| record);
         let name = format!("{} in {webhook}", self.id);
@@ -402,7 +402,10 @@ impl Subject {
             );
         }
         let subject = format!("{name}, which is {}, is live", self.standing());
-        findings.compare(fault("a webhook's policies"), &subject, self.is_live(), record.is_some());
+        // An effective subscription gets the version that calendars show (deliveries.md, "Which version a subscription gets").
+        let is_dropped = webhook.version == Version::Effective && self.has_no_span(snapshot);
+        let is_live = self.is_live() && !is_dropped;
+        findings.compare(fault("a webhook's policies"), &subject, is_live, record.is_some());
         let Some(record) = record.or(with_terms.filter(|_| !self.is_proposal())) else { return };
         if self.is_proposal() {
             let status = text(&record.payload()["fasti:status"]);
@@ -418,6 +421,14 @@ impl Subject {
         }
         let output = if record.is_live() { "a webhook's terms" } else { "a cancellation's terms" };
         findings.compare(fault(output), &name, expected, held);
+    }
+
+    /// Whether calendars omit an adopted policy that binds this office on no day (amendments.md, "When the day arrives").
+    fn has_no_span(&self, snapshot: &Snapshot) -> bool {
+        let uid = policy_uid(self.id);
+        !self.is_proposal()
+            && self.periods.0.iter().all(|period| period.2 != "in_force")
+            && snapshot.agenda.occurrences.iter().all(|occurrence| occurrence.uid != uid)
     }
 
     /// A successor that applies now or later sets the last day that a system sees.
