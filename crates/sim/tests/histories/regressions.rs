@@ -66,6 +66,26 @@ fn an_edit_in_a_synced_calendar_keeps_pending_passages() {
 }
 
 #[test]
+fn a_synced_edit_clashes_with_an_amendment_while_two_periods_have_conflicts() {
+    let propose = |office, days| replace(Writer::Proposal(bob(office)), TEXT, 0, days);
+    let edit = Edit::Revise(vec![Revision::Replace(2, "Mine.".into())]);
+    // At level 3, the edit replaces the pending text whole.
+    let history = [
+        Step::SyncCalendar(Boston),
+        start(),
+        approve(),
+        Step::Isolate(Denver),
+        Step::Isolate(Boston),
+        propose(Core, None),
+        propose(Denver, None),
+        propose(Boston, Some(0)),
+        Step::Reconnect,
+        Step::EditCalendar { place: Place::Synced(Boston), item: Item::Policy("A"), edit },
+    ];
+    assert_eq!(run(&history, None).findings.found, []);
+}
+
+#[test]
 fn a_series_in_the_room_can_be_duplicated_or_split() {
     let room = json!({ "sendTo": { "imip": format!("mailto:{ROOM_ADDRESS}") }, "roles": { "attendee": true } });
     let typed = json!({ "1": { "@type": "Location", "name": ROOM } });
