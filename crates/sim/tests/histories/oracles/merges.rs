@@ -121,7 +121,8 @@ impl Partition {
                 && sides.iter().chain([&base]).all(|side| side.conflicts.is_empty())
                 && sides.iter().all(|side| side.periods.len() >= base.periods.len())
             {
-                let (sides, has_conflict) = (sides.map(|side| side.on(day)), lists_rivals(merged));
+                let (sides, has_conflict) =
+                    (sides.map(|side| side.on(day)), value_conflicts(merged) > 0);
                 let merge = Merge { name, level, base: base.on(day), sides: &sides };
                 merge.check(&subject, merged.on(day), has_conflict, findings);
             }
@@ -320,9 +321,9 @@ pub(crate) fn without<'a>(
     passages.iter().filter(|passage| !others.contains(passage))
 }
 
-/// Whether a conflict between values is open.
-pub(crate) fn lists_rivals(field: &Field) -> bool {
-    !field.conflicts.iter().all(is_about_amendment)
+/// The number of open conflicts between values, in all periods.
+pub(crate) fn value_conflicts(field: &Field) -> usize {
+    field.conflicts.iter().filter(|conflict| !is_about_amendment(conflict)).count()
 }
 
 /// Whether a conflict is between an amendment and its removal or an earlier period.

@@ -10,7 +10,7 @@ use crate::histories::calendar_server::COLLECTION;
 use crate::histories::icalendar::Calendar;
 use crate::histories::long_text;
 use crate::histories::oracles::invitations::InviteeEdit;
-use crate::histories::oracles::merges::{Save, lists_rivals};
+use crate::histories::oracles::merges::{Save, value_conflicts};
 use crate::histories::oracles::read_back::{self, CalendarEdit};
 use crate::histories::oracles::{copies, meetings, surprises};
 use crate::histories::passages::{TEXT, WorkingCopies};
@@ -173,7 +173,7 @@ impl Run {
         // An edit can also join a conflict that was already open, or open one that hides an amendment's.
         let clashes = after.conflicts.len() > before.conflicts.len()
             || after.rivals().count() > before.rivals().count()
-            || lists_rivals(after) && !lists_rivals(before);
+            || value_conflicts(after) > value_conflicts(before);
 
         let outcome = if is_undone {
             "not_applied"
