@@ -27,6 +27,7 @@ mod passages;
 #[path = "../../core/tests/common/prose/mod.rs"]
 mod prose;
 mod regressions;
+mod repeats;
 mod revocations;
 mod run;
 mod sample;

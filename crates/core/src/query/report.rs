@@ -266,6 +266,7 @@ fn describe(
         is_before_selections: question.is_before_selections(),
         has_stay_grace: question.has_stay_grace(),
         shows_stored_names: question.shows_stored_names(),
+        counts_repeats: !question.has_adopted_facts(),
         ..Scope::now(log, calendars)
     };
     let today = scope.day_at(cut.time(log.graph(), question));

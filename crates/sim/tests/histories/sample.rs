@@ -21,7 +21,7 @@ pub(crate) fn update(fields: &Value) -> Step {
     publish("policy_update", fields)
 }
 
-fn publish(kind: &'static str, fields: &Value) -> Step {
+pub(crate) fn publish(kind: &'static str, fields: &Value) -> Step {
     Step::Publish { by: bob(Core), policy: "A", kind, fields: fields.as_object().unwrap().clone() }
 }
 

@@ -37,6 +37,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) has_stay_grace: bool,
     /// Whether text names offices as the policy stores them, as in a bundle of release 0.4 or earlier.
     pub(crate) shows_stored_names: bool,
+    /// Whether a publication that changed only the type counts as a version, as in a bundle of release 0.5 or earlier.
+    pub(crate) counts_repeats: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,6 +67,7 @@ impl<'a> Scope<'a> {
             is_before_selections: false,
             has_stay_grace: true,
             shows_stored_names: false,
+            counts_repeats: false,
         }
     }
 

@@ -96,12 +96,15 @@ impl PolicyVersions {
             if record.basis.is_adopted() { record.published_edits() } else { scope.edits(uid) };
         edits.sort_unstable();
         let approval = last_approval(log, statements).map(|(at, _)| vec![at]);
-        let heads = if approval.is_none() { heads(graph, &edits) } else { Vec::new() };
-        let mut sources = Vec::from_iter(unapproved_sources(graph, &edits, &heads, sign_offs));
-        sources.extend(approvals_in(statements).map(|at| vec![at]));
-        sources.sort_by_cached_key(|source| causal_rank(graph, source));
-        let newest = approval.unwrap_or(heads);
-        let mut known = None;
+        let last_of = |edits: &[Index]| approval.clone().unwrap_or_else(|| heads(graph, edits));
+        let newest = last_of(&edits);
+        let sources_of = |changes: &[Index], repeats: &[Index]| {
+            let mut sources = edit_sources(graph, changes, last_of(changes), repeats);
+            sources.extend(signed_sources(graph, &edits, sign_offs));
+            sources.extend(approvals_in(statements).map(|at| vec![at]).chain([newest.clone()]));
+            oldest_first(graph, sources)
+        };
+        let (mut sources, mut changes, mut known) = (sources_of(&edits, &[]), edits.clone(), None);
         // Older sign-offs store no requests, so they need the versions in between.
         if record.is_brief
             && !is_0_2
@@ -112,6 +115,12 @@ impl PolicyVersions {
         {
             known = Some(record.content());
             sources = vec![newest.clone()];
+        } else if !scope.counts_repeats {
+            let is_repeat = |at: &mut Index| *at != edits[0] && history::only_sets_type(log, *at);
+            let repeats = Vec::from_iter(changes.extract_if(.., is_repeat));
+            if !repeats.is_empty() {
+                sources = sources_of(&changes, &repeats);
+            }
         }
         let candidate =
             |source: Source| match statements.said.get(&source[0]).map(|said| &said.what) {
@@ -130,7 +139,7 @@ impl PolicyVersions {
             };
         let candidates: Vec<Candidate> = sources.into_iter().map(candidate).collect();
         let is_unlisted = |at: &Index| candidates.iter().all(|(source, ..)| source[..] != [*at]);
-        let unlisted = Vec::from_iter(edits.iter().copied().filter(is_unlisted));
+        let unlisted = Vec::from_iter(changes.into_iter().filter(is_unlisted));
 
         let version = |equal: &[Candidate]| {
             let approval = equal.iter().rfind(|(.., is_approval)| *is_approval);
@@ -274,27 +283,41 @@ fn repeated_sources<'a>(
     equal.map(|(source, ..)| source).filter(is_repeated).collect()
 }
 
-/// The recent edits, the merge of the last ones, and older sources with a sign-off.
-fn unapproved_sources(
+/// The recent changes, the source that follows them all, and the recent repeats of those.
+///
+/// A repeat sets only the publication's type, so it displaces no version. It is a source because confirmations can name it.
+fn edit_sources(
     graph: &Graph,
-    edits: &[Index],
-    heads: &Source,
-    sign_offs: &[Signed],
+    changes: &[Index],
+    last: Source,
+    repeats: &[Index],
 ) -> BTreeSet<Source> {
-    let newest = |sources: BTreeSet<Source>, count: usize| {
-        let mut sources = Vec::from_iter(sources);
-        if sources.len() > count {
-            sources.sort_by_cached_key(|source| causal_rank(graph, source));
-        }
-        sources.into_iter().rev().take(count)
+    let count = (EDIT_READS_MAX / changes.len().max(1)).clamp(1, UNAPPROVED_MAX);
+    let recent = |edits: &[Index]| newest(graph, edits.iter().map(|at| vec![*at]).collect(), count);
+    let sources = oldest_first(graph, recent(changes).chain([last]).collect());
+    let follows_source = |repeat: &Source| {
+        let rank = causal_rank(graph, repeat);
+        let previous = sources.iter().rfind(|source| causal_rank(graph, source) < rank);
+        previous.is_some_and(|source| source.iter().all(|at| graph.is_ancestor(*at, repeat)))
     };
-    let recent = (EDIT_READS_MAX / edits.len().max(1)).clamp(1, UNAPPROVED_MAX);
+    recent(repeats).filter(follows_source).chain(sources.iter().cloned()).collect()
+}
+
+/// The most recent unapproved sources with a sign-off.
+fn signed_sources(graph: &Graph, edits: &[Index], sign_offs: &[Signed]) -> Vec<Source> {
     let signed = sign_offs.iter().map(|signed| signed.source.clone());
     let signed = signed.filter(|source| source.iter().all(|at| edits.binary_search(at).is_ok()));
-    newest(edits.iter().map(|at| vec![*at]).collect(), recent)
-        .chain(newest(signed.collect(), UNAPPROVED_MAX))
-        .chain((!heads.is_empty()).then(|| heads.clone()))
-        .collect()
+    newest(graph, signed.collect(), UNAPPROVED_MAX).collect()
+}
+
+fn newest(graph: &Graph, sources: BTreeSet<Source>, count: usize) -> impl Iterator<Item = Source> {
+    oldest_first(graph, sources).into_iter().rev().take(count)
+}
+
+fn oldest_first(graph: &Graph, sources: BTreeSet<Source>) -> Vec<Source> {
+    let mut sources = Vec::from_iter(sources.into_iter().filter(|source| !source.is_empty()));
+    sources.sort_by_cached_key(|source| causal_rank(graph, source));
+    sources
 }
 
 /// The edits that no other one descends from.
