@@ -101,7 +101,7 @@ fn the_seeds_of_rare_faults_pass() {
     for seed in plain
         .into_iter()
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
-        .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948])
+        .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948, 5_396_760_002_407])
         .chain(known::rare().map(|(_, seed)| seed))
     {
         Sweep::run(seed..seed + 1, 1).assert_nothing_new();

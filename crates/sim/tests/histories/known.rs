@@ -10,8 +10,6 @@ pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 pub(crate) const RARE: &[(Fault, &[u64])] = &[
     // An edit of a canceled first proposal is stored and answered as pending, but leaves the user's text document.
     (own_values::HIDDEN, &[5_396_760_001_816]),
-    // A text document merges a pending meeting with the adopted one by member, although the node keeps the user's whole.
-    (own_values::HIDDEN, &[5_396_760_002_407]),
 ];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
