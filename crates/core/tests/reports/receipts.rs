@@ -14,6 +14,7 @@ use fasti_core::command::{
 use fasti_core::level::Level;
 use fasti_core::message::Message;
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
+use fasti_core::policy::PolicyEvent;
 use fasti_core::proof::{Check, ClaimKind, ReceiptProof, ReceiptProofError, Record};
 use fasti_core::receipts::{self, Receipt};
 use fasti_core::row::{Rejection, Verdict};
@@ -577,4 +578,29 @@ fn a_plain_callback_that_has_the_content_confirms_its_approval() {
     assert!(sent(&mut world).is_empty());
     let version = current(&mut world, core);
     assert!(version.approved && row(&version, second).confirmed.is_some());
+}
+
+#[test]
+fn a_repeat_during_a_partition_confirms_the_version_that_it_repeats() {
+    let (mut world, [core, second, _]) = network();
+    world.publish(core, "A", "2024-04-01");
+    world.settle();
+    isolate(&mut world, second);
+    world.patch(core, UID, json!({ "title": "Changed" }));
+    // These entries make the repeat sort after the change.
+    for number in 0..3 {
+        world.publish(second, &format!("P{number}"), "2024-04-01");
+    }
+    let repeat = json!({ "type": "policy_update", "payload": { "policy_id": "A", "title": "A" } });
+    world.ask(second, PolicyEvent::from_json(repeat).unwrap()).unwrap();
+    let target = Target { url: "https://crm.example/hook".into(), options: "{}".into() };
+    let (name, filter, secret) = ("crm".into(), Filter::default(), Secret(vec![7; 32]));
+    world
+        .ask(second, NewSubscription { name, target, filter, secret, start: Start::Beginning })
+        .unwrap();
+    confirm_all(&mut world, second);
+    heal(&mut world);
+    let versions = report(&mut world, core, AsOf::Now).versions;
+    assert_eq!(Vec::from_iter(versions.iter().map(|version| &version.title)), ["A", "Changed"]);
+    assert!(row(&versions[0], second).confirmed.is_some());
 }

@@ -98,13 +98,14 @@ impl PolicyVersions {
         let approval = last_approval(log, statements).map(|(at, _)| vec![at]);
         let last_of = |edits: &[Index]| approval.clone().unwrap_or_else(|| heads(graph, edits));
         let newest = last_of(&edits);
-        let sources_of = |changes: &[Index], repeats: &[Index]| {
-            let mut sources = edit_sources(graph, changes, last_of(changes), repeats);
+        let sources_of = |changes: &[Index]| {
+            let mut sources = BTreeSet::from([last_of(changes), newest.clone()]);
+            sources.extend(recent(graph, changes, listed_max(changes)));
             sources.extend(signed_sources(graph, &edits, sign_offs));
-            sources.extend(approvals_in(statements).map(|at| vec![at]).chain([newest.clone()]));
+            sources.extend(approvals_in(statements).map(|at| vec![at]));
             oldest_first(graph, sources)
         };
-        let (mut sources, mut changes, mut known) = (sources_of(&edits, &[]), edits.clone(), None);
+        let (mut sources, mut changes, mut known) = (sources_of(&edits), edits.clone(), None);
         // Older sign-offs store no requests, so they need the versions in between.
         if record.is_brief
             && !is_0_2
@@ -119,7 +120,8 @@ impl PolicyVersions {
             let is_repeat = |at: &mut Index| *at != edits[0] && history::only_sets_type(log, *at);
             let repeats = Vec::from_iter(changes.extract_if(.., is_repeat));
             if !repeats.is_empty() {
-                sources = sources_of(&changes, &repeats);
+                sources = sources_of(&changes);
+                insert_repeats(graph, &mut sources, &changes, &repeats);
             }
         }
         let candidate =
@@ -283,35 +285,41 @@ fn repeated_sources<'a>(
     equal.map(|(source, ..)| source).filter(is_repeated).collect()
 }
 
-/// The recent changes, the source that follows them all, and the recent repeats of those.
+/// Inserts each recent repeat after the last source that its author had.
 ///
 /// A repeat sets only the publication's type, so it displaces no version. It is a source because confirmations can name it.
-fn edit_sources(
-    graph: &Graph,
-    changes: &[Index],
-    last: Source,
-    repeats: &[Index],
-) -> BTreeSet<Source> {
-    let count = (EDIT_READS_MAX / changes.len().max(1)).clamp(1, UNAPPROVED_MAX);
-    let recent = |edits: &[Index]| newest(graph, edits.iter().map(|at| vec![*at]).collect(), count);
-    let sources = oldest_first(graph, recent(changes).chain([last]).collect());
-    let follows_source = |repeat: &Source| {
-        let rank = causal_rank(graph, repeat);
-        let previous = sources.iter().rfind(|source| causal_rank(graph, source) < rank);
-        previous.is_some_and(|source| source.iter().all(|at| graph.is_ancestor(*at, repeat)))
-    };
-    recent(repeats).filter(follows_source).chain(sources.iter().cloned()).collect()
+fn insert_repeats(graph: &Graph, sources: &mut Vec<Source>, changes: &[Index], repeats: &[Index]) {
+    let count = listed_max(changes);
+    let oldest = recent(graph, changes, count).first().map(|source| causal_rank(graph, source));
+    for repeat in recent(graph, repeats, count) {
+        let precedes = |source: &Source| source.iter().all(|at| graph.is_ancestor(*at, &repeat));
+        if oldest < Some(causal_rank(graph, &repeat))
+            && !sources.contains(&repeat)
+            && let Some(position) = sources.iter().rposition(precedes)
+        {
+            sources.insert(position + 1, repeat);
+        }
+    }
+}
+
+fn listed_max(changes: &[Index]) -> usize {
+    (EDIT_READS_MAX / changes.len().max(1)).clamp(1, UNAPPROVED_MAX)
+}
+
+fn recent(graph: &Graph, edits: &[Index], count: usize) -> Vec<Source> {
+    newest(graph, edits.iter().map(|at| vec![*at]).collect(), count)
 }
 
 /// The most recent unapproved sources with a sign-off.
 fn signed_sources(graph: &Graph, edits: &[Index], sign_offs: &[Signed]) -> Vec<Source> {
     let signed = sign_offs.iter().map(|signed| signed.source.clone());
     let signed = signed.filter(|source| source.iter().all(|at| edits.binary_search(at).is_ok()));
-    newest(graph, signed.collect(), UNAPPROVED_MAX).collect()
+    newest(graph, signed.collect(), UNAPPROVED_MAX)
 }
 
-fn newest(graph: &Graph, sources: BTreeSet<Source>, count: usize) -> impl Iterator<Item = Source> {
-    oldest_first(graph, sources).into_iter().rev().take(count)
+fn newest(graph: &Graph, sources: BTreeSet<Source>, count: usize) -> Vec<Source> {
+    let mut sources = oldest_first(graph, sources);
+    sources.split_off(sources.len().saturating_sub(count))
 }
 
 fn oldest_first(graph: &Graph, sources: BTreeSet<Source>) -> Vec<Source> {
