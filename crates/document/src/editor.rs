@@ -1,5 +1,6 @@
 //! One user's document: the policies, the changes of that user's clients, and the node's answers.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
@@ -323,8 +324,10 @@ impl Editor {
                     if self.overlay.has_pending(&id) { (source.working_copy)(&id)? } else { None };
                 // A user can delete only a new policy that was refused.
                 let exists = policy.is_some() || working.is_some();
-                let own =
-                    if exists { heads_before_deletion(history, past, &id) } else { heads.clone() };
+                let own = LazyCell::new(|| match exists && lacks_terms(history, &heads, &id) {
+                    true => heads_before_deletion(history, past, &id),
+                    false => heads.clone(),
+                });
                 policy = self.overlay.apply(&id, policy, working, &self.unwritten, |name| {
                     let mut intent =
                         Intent { history, cache: &mut self.meant, strings, policy: &id, name };
@@ -354,16 +357,18 @@ fn write_root(
 
 /// The heads of `past` without clients' last changes that lack a policy's terms. A refused deletion clears no field.
 fn heads_before_deletion(history: &History, past: &Ancestors, id: &str) -> Vec<usize> {
-    let lacks_terms = |at: &usize| {
-        let link = &history.links[*at];
-        link.author == Author::Client
-            && json::map_at(&history.document, &[POLICIES, id, TERMS], Some(&[link.hash])).is_none()
+    let is_deleted = |at: &usize| {
+        history.links[*at].author == Author::Client && lacks_terms(history, &[*at], id)
     };
     let mut past = past.clone();
-    while let Some(at) = history.heads(&past).into_iter().find(lacks_terms) {
+    while let Some(at) = history.heads(&past).into_iter().find(is_deleted) {
         past = past.without(&Ancestors::from_ranges(std::iter::once(at..at + 1)));
     }
     history.heads(&past)
+}
+
+fn lacks_terms(history: &History, heads: &[usize], id: &str) -> bool {
+    json::map_at(&history.document, &[POLICIES, id, TERMS], Some(&history.hashes(heads))).is_none()
 }
 
 /// An empty string publishes no field, but an app needs it for `updateText`.
