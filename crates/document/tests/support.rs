@@ -17,6 +17,8 @@ use sha2::{Digest as _, Sha256};
 
 /// A write with a value that contains this is refused.
 pub(crate) const REFUSED: &str = "refused";
+/// These control a write, and are not stored in the terms.
+const DIRECTIVES: [&str; 2] = ["fasti:from", "fasti:review"];
 
 pub(crate) struct Node {
     pub(crate) library: Library,
@@ -219,8 +221,8 @@ impl Node {
                 if self.needs_approval { &mut self.machine.working } else { &mut self.policies };
             let terms = all.entry(id).or_insert(adopted);
             let removed = edit.base.keys().filter(|name| !edit.terms.contains_key(*name));
-            for name in edit.terms.keys().chain(removed).filter(|name| !name.starts_with("fasti:"))
-            {
+            let is_field = |name: &&String| !DIRECTIVES.contains(&name.as_str());
+            for name in edit.terms.keys().chain(removed).filter(is_field) {
                 let [base, own, current] = [&edit.base, &edit.terms, &*terms]
                     .map(|all| all.get(name).cloned().unwrap_or_default());
                 if base == own {
