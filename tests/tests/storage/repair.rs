@@ -267,11 +267,18 @@ fn damage_and_repair(seeds: impl IntoIterator<Item = u64>) {
     office.node().call(&["user", "add", "cleo"]).unwrap();
     office.write(3);
     let before = office.events();
-    office.node().kill().unwrap();
-    let (intact, mut repairs) = (office.files(), 0);
+    // Each seed resets the peer too. After a repair that lost the users, its log revokes them, even for an intact disk.
+    let mut intact = Vec::new();
+    for node in &mut office.cluster.nodes {
+        node.kill().unwrap();
+        let paths = Store::FILES.map(|name| node.dir().join(name));
+        intact.extend(paths.map(|path| (fs::read(&path).unwrap(), path)));
+    }
+    let mut repairs = 0;
     for seed in seeds {
-        for (name, bytes) in Store::FILES.iter().zip(&intact) {
-            fs::write(office.dir().join(name), bytes.as_ref().unwrap()).unwrap();
+        office.cluster.nodes[1].kill().unwrap();
+        for (bytes, path) in &intact {
+            fs::write(path, bytes).unwrap();
         }
         let which = (seed / seeded::KINDS % 2) as usize;
         let file = office.dir().join([DATABASE, JOURNAL][which]);
@@ -289,6 +296,7 @@ fn damage_and_repair(seeds: impl IntoIterator<Item = u64>) {
         let lists = |loss: &str| {
             [loss, "recent_writes"].iter().any(|loss| report["lost"][*loss].is_object())
         };
+        office.cluster.nodes[1].start().unwrap();
         office.resume();
         let after = office.events();
         assert!(after.keys().all(|uid| before.contains_key(uid)));
