@@ -27,6 +27,7 @@ mod policies;
 pub(crate) mod read_plan;
 pub(crate) mod receipt_proof;
 mod report;
+pub(crate) mod report_rules;
 mod retention;
 mod schemas;
 mod single_import;

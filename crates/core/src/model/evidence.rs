@@ -3,29 +3,14 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
-use fasti_base::level::Level;
 use fasti_replication::log::entry::{Signature, Signer};
 use fasti_replication::log::graph::{Clock, Index};
-use fasti_replication::notice::{SELECTIONS_TAG, SignedNotice};
+use fasti_replication::notice::SignedNotice;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::model::AsOf;
-
-/// Marks the version of a bundle whose report has receipts. Fasti 0.1 could not decode another field.
-const REPORT_TAG: &str = "+report.2";
-
-/// Precedes [`REPORT_TAG`] after release 0.2, which takes it for part of the program's version.
-const RULES_TAG: &str = "+rules.3";
-
-/// Precedes [`SELECTIONS_TAG`] if a stay extends the time for signing off.
-const GRACE_TAG: &str = "+grace";
-
-/// Precedes [`GRACE_TAG`] if the report has offices' current names.
-const NAMES_TAG: &str = "+names";
-
-/// Precedes [`NAMES_TAG`] after release 0.5. See [`Question::has_adopted_facts`].
-const ADOPTED_TAG: &str = "+adopted";
+use crate::model::report_rules::{self, ReportRules};
 
 /// A report's scope, and the exporting office's claim that it includes everything that the office had. The office signs
 /// this, so that it is accountable for any omission.
@@ -55,61 +40,12 @@ impl Question {
     /// Whether the bundle contains a report with the logic of Fasti 0.1, so that 0.1 can verify it. Other bundles need not
     /// contain one, because the verifier computes it.
     pub fn has_legacy_report(&self) -> bool {
-        !Level::untag(&self.version).0.ends_with(REPORT_TAG)
+        !ReportRules::of_bundle(&self.version).has_versions
     }
 
     /// The exporting program's version, without tags.
     pub fn program_version(&self) -> &str {
-        let version = Level::untag(&self.version).0;
-        version
-            .trim_end_matches(REPORT_TAG)
-            .trim_end_matches(RULES_TAG)
-            .trim_end_matches(SELECTIONS_TAG)
-            .trim_end_matches(GRACE_TAG)
-            .trim_end_matches(NAMES_TAG)
-            .trim_end_matches(ADOPTED_TAG)
-    }
-
-    /// Whether the report's facts follow the adopted version or its revocation, and former offices keep their past.
-    /// At level 1, a question has no tags, and only its bundle has older rules.
-    pub(crate) fn has_adopted_facts(&self) -> bool {
-        self.has_legacy_report() || self.version.contains(ADOPTED_TAG)
-    }
-
-    /// Whether a stay extends the time for signing off. Up to release 0.4, it did not.
-    pub(crate) fn has_stay_grace(&self) -> bool {
-        self.version.contains(GRACE_TAG)
-    }
-
-    /// Whether release 0.4 or an earlier one exported it, whose reports name offices as each policy stores them.
-    pub(crate) fn shows_stored_names(&self) -> bool {
-        !self.version.contains(NAMES_TAG)
-    }
-
-    /// Whether release 0.3 or an earlier one exported it, or its report must suit release 0.1.
-    pub(crate) fn is_before_selections(&self) -> bool {
-        !self.version.contains(SELECTIONS_TAG)
-    }
-
-    /// Whether release 0.2 exported it. A bundle's report keeps the rules of its release.
-    pub(crate) fn has_rules_of_0_2(&self) -> bool {
-        let version = Level::untag(&self.version).0.strip_suffix(REPORT_TAG);
-        version.is_some_and(|version| !version.ends_with(RULES_TAG))
-    }
-
-    /// Whether the report has the effects of versions. A bundle of release 0.3 can contain a report without them.
-    pub(crate) fn has_effects(&self) -> bool {
-        self.has_legacy_report() || !self.is_before_selections()
-    }
-
-    /// The `version` of this release's bundles in a network at this level.
-    pub(crate) fn version_at(level: Level) -> String {
-        let tag = if level > Level::BASE {
-            [ADOPTED_TAG, NAMES_TAG, GRACE_TAG, SELECTIONS_TAG, RULES_TAG, REPORT_TAG].concat()
-        } else {
-            String::new()
-        };
-        level.tag(&[env!("CARGO_PKG_VERSION"), &tag].concat())
+        report_rules::program_version(&self.version)
     }
 
     pub(crate) fn digest(&self) -> [u8; 32] {

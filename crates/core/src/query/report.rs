@@ -39,13 +39,13 @@ use self::offices::Offices;
 use self::subject::Subject;
 use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Reported};
 use crate::model::evidence::{Evidence, Question};
+use crate::model::report_rules::{ReportRules, bundle_version};
 use crate::model::{
     AsOf, DatedReport, DraftSummary, ErasedView, PolicyReport, PolicyState, PolicyView,
     ReportDetail, ReportView, SignatureView,
 };
 use crate::query::report::dates::{Bounds, Writers};
 use crate::state::CalendarState;
-use crate::state::approvals::Ignoring;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, policies};
@@ -53,6 +53,14 @@ use crate::state::rules::{history, policies};
 /// Most pairs of a policy and an office in a report: 10,000 policies of 100 offices. A report that a stranger
 /// gives us to check must not fill our memory.
 const HOLDERS_MAX: usize = 1_000_000;
+
+/// The inputs that only a bundle's report has.
+#[derive(Clone, Copy)]
+pub(crate) struct Bundle<'a> {
+    rules: ReportRules,
+    /// Each office's latest one, from which release 0.1 finds the holders.
+    acknowledgments: &'a LatestNotices,
+}
 
 /// What had been written, as far as a report looks.
 #[derive(Clone)]
@@ -161,11 +169,11 @@ pub(crate) fn evidence(
 pub(crate) fn report_of_all(
     log: &Replica,
     calendars: &CalendarState,
-    legacy: Option<&LatestNotices>,
+    bundle: Bundle<'_>,
     question: &Question,
 ) -> Result<DatedReport, CommandError> {
     let cut = Cut::of(log.graph(), log.graph().now(), &question.as_of);
-    view(log, calendars, &cut, question, None, legacy)
+    view(log, calendars, &cut, question, None, Some(bundle))
 }
 
 fn look(
@@ -185,7 +193,7 @@ fn look(
         network: log.network(),
         office,
         name: log.name_of(&office),
-        version: Question::version_at(log.levels().active()),
+        version: bundle_version(log.levels().active()),
         made: now,
         policy,
         as_of,
@@ -210,15 +218,14 @@ fn stands_alone(log: &Replica, cut: &Cut) -> bool {
     })
 }
 
-/// With all policies, or with `some`: those after a uid, at most so many. With `legacy`, it is the report of Fasti 0.1
-/// from those acknowledgments.
+/// With all policies, or with `some`: those after a uid, at most so many.
 fn view(
     log: &Replica,
     calendars: &CalendarState,
     cut: &Cut,
     question: &Question,
     some: Option<(String, usize)>,
-    legacy: Option<&LatestNotices>,
+    bundle: Option<Bundle<'_>>,
 ) -> Result<DatedReport, CommandError> {
     let uids = uids(log, calendars, cut, question.policy.as_deref());
     let offices = offices(log, cut);
@@ -239,7 +246,7 @@ fn view(
         question,
         (&uids, limit, ReportDetail::Full),
         (None, None),
-        legacy,
+        bundle,
     )
 }
 
@@ -251,7 +258,7 @@ fn describe(
     question: &Question,
     (uids, limit, detail): (&[String], usize, ReportDetail),
     (on, office): (Option<Date>, Option<OfficeIdentity>),
-    legacy: Option<&LatestNotices>,
+    bundle: Option<Bundle<'_>>,
 ) -> Result<DatedReport, CommandError> {
     let offices = offices(log, cut);
     let has = |at| cut.has(log.graph(), at);
@@ -261,29 +268,18 @@ fn describe(
         let bounds = Bounds::of(log.graph(), &writers, &cut.inside, question.made, at);
         (by.not_before, by.impossible) = (bounds.not_before, bounds.impossible);
     };
-    let scope = Scope {
-        includes: &has,
-        is_before_selections: question.is_before_selections(),
-        has_stay_grace: question.has_stay_grace(),
-        shows_stored_names: question.shows_stored_names(),
-        counts_repeats: !question.has_adopted_facts(),
-        ..Scope::now(log, calendars)
-    };
+    let rules =
+        bundle.map_or_else(|| ReportRules::of_node(&question.version), |bundle| bundle.rules);
+    let scope = Scope { includes: &has, rules, ..Scope::now(log, calendars) };
     let today = scope.day_at(cut.time(log.graph(), question));
     let day = on.unwrap_or(today);
-    let has_adopted_facts = legacy.is_none() && question.has_adopted_facts();
     let mut audience = Offices::new(log, calendars, cut, day).only(office);
-    if has_adopted_facts {
+    if rules.has_adopted_facts {
         audience.find_closures(scope, today);
     }
     let (mut policies, mut compliance, mut rows) = (Vec::new(), Vec::new(), 0);
     let mut drafts = Vec::new();
     let is_full = detail == ReportDetail::Full;
-    let ignoring = match legacy {
-        Some(_) => Ignoring::Nothing,
-        None if question.has_rules_of_0_2() => Ignoring::Responses,
-        None => Ignoring::ResponsesAndForm,
-    };
     for uid in uids {
         if policies.len() == limit {
             break;
@@ -296,7 +292,7 @@ fn describe(
             && !calendars.private().contains(uid)
             && !calendars.awaits_merge(log, uid);
         let mut record = PolicyRecord::at(scope, uid, today);
-        (record.ignoring, record.is_brief) = (ignoring, !is_full);
+        record.is_brief = !is_full;
         if let Some(copy) = is_stored.then(|| calendars.projection().working_copy(uid)).flatten() {
             record = record.with_working(copy);
         }
@@ -317,7 +313,7 @@ fn describe(
         let (mut written, mut holders) = (Vec::new(), Vec::new());
         // An overview needs the holders of a revocation, which is no version.
         if is_full || record.is_revoked {
-            let subject = if has_adopted_facts {
+            let subject = if rules.has_adopted_facts {
                 Subject::of(&record)
             } else {
                 Subject::approved_or_latest(&record)
@@ -325,19 +321,20 @@ fn describe(
             if is_full {
                 written = subject.written(&record);
             }
-            holders = match (subject.sources.first(), legacy) {
+            holders = match (subject.sources.first(), bundle) {
                 (None, _) => Vec::new(),
-                (Some(source), Some(latest)) => {
-                    legacy::holders(log, latest, cut, &offices, source[0])
+                (Some(source), Some(bundle)) if !rules.has_versions => {
+                    legacy::holders(log, bundle.acknowledgments, cut, &offices, source[0])
                 }
-                (Some(_), None) => audience.holders(subject.content, &subject.sources),
+                (Some(_), _) => audience.holders(subject.content, &subject.sources),
             };
         }
         let (mut versions, mut omitted_versions, mut audit) = (Vec::new(), 0, None);
-        if legacy.is_none() {
-            let is_0_2 = question.has_rules_of_0_2();
+        if rules.has_versions {
             let all = record.versions();
-            edits.retain(|_| !is_0_2);
+            if !rules.has_timelines {
+                edits.clear();
+            }
             rows += all.listed.len() * offices.len();
             if rows > HOLDERS_MAX {
                 let problem = format!(
@@ -345,7 +342,7 @@ fn describe(
                 );
                 return Err(CommandError::Invalid { path: "policy".into(), problem });
             }
-            audit = (!is_0_2).then(|| compliance::of(&record, &audience, day, detail));
+            audit = rules.has_timelines.then(|| compliance::of(&record, &audience, day, detail));
             let current = all.adopted.filter(|_| match &audit {
                 Some(audit) => audit.standing != Standing::Superseded,
                 None => policy.state != PolicyState::Superseded,
@@ -357,10 +354,10 @@ fn describe(
             omitted_versions = all.omitted;
             if let Some(audit) = &mut audit {
                 audit.evidence_keys = audience.evidence_keys(&holders, &versions);
-                if has_adopted_facts {
+                if rules.has_adopted_facts {
                     compliance::add_adoption(audit, &record);
                 }
-                if is_full && question.has_effects() {
+                if is_full && rules.has_effects {
                     audit.version_effects = effects::of_versions(&record);
                     effects::add_to_refusals(&record, &mut audit.refusals);
                 }
@@ -371,8 +368,9 @@ fn describe(
         (approved.iter_mut().chain(proposed).flat_map(|version| &mut version.by))
             .chain(written.iter_mut().map(|edit| &mut edit.by))
             .for_each(dated);
-        for version in
-            versions.iter_mut().filter(|version| version.approved && is_full && has_adopted_facts)
+        for version in versions
+            .iter_mut()
+            .filter(|version| version.approved && is_full && rules.has_adopted_facts)
         {
             let mut known = policy.approved.iter().flat_map(|approval| &approval.by);
             match known.find(|by| by.entry == version.by.entry) {

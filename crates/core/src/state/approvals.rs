@@ -17,17 +17,7 @@ use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Verdict;
 
 pub(crate) use self::quoted::Quoted;
-
-/// The differences between two contents that do not make a new version. A bundle keeps the rule of its release.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Ignoring {
-    /// As in release 0.1.
-    Nothing,
-    /// Responses and defaults for personal data, as in release 0.2.
-    Responses,
-    /// Those, and the differences that [`comparable`] removes.
-    ResponsesAndForm,
-}
+pub(crate) use crate::model::report_rules::Ignoring;
 
 /// Whether two contents are the same version.
 pub(crate) fn is_same_substance(one: &[u8], other: &[u8], ignoring: Ignoring) -> bool {

@@ -14,7 +14,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Cause;
 
 use crate::model::WrittenView;
-use crate::state::approvals::{Ignoring, What, substance};
+use crate::state::approvals::{What, substance};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
@@ -41,11 +41,11 @@ pub(super) fn written(
     let mut fields = history::values_at(log, calendars, uid, includes).unwrap_or_default();
     // The approved values of the parts whose changes the approval left pending.
     let mut unchanged = Flat::new();
-    let merged = (is_approved && !record.scope.is_before_selections)
+    let merged = (is_approved && record.scope.rules.has_selections)
         .then(|| event::unflatten(&history::visible(fields.clone())));
     if let Some(merged) = merged.filter(|merged| merged != content) {
         let [old, new] = [content, &merged]
-            .map(|version| substance(version, record.ignoring).unwrap_or_default());
+            .map(|version| substance(version, record.scope.rules.ignoring).unwrap_or_default());
         let left = selection::differences(&old, &new);
         let is_left = |path: &String| {
             selection::key_of(path).is_some_and(|key| left.keys().any(|part| covers(&key, part)))
@@ -56,7 +56,7 @@ pub(super) fn written(
         );
     }
     let mut reverts = Vec::new();
-    if record.ignoring == Ignoring::ResponsesAndForm {
+    if record.scope.rules.has_timelines {
         let visible = marks::visible(
             fields.iter().map(|(path, value)| (path.clone(), value.leaf.clone())).collect(),
         );

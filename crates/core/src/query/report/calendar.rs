@@ -94,7 +94,7 @@ fn entry(
     let (office, today) = (log.origin(), calendars.today());
     let mut record = PolicyRecord::of(log, calendars, copy);
     // Clients' edits are compared with the timeline's text, and a renaming does not update the document.
-    record.scope.shows_stored_names = true;
+    record.scope.rules.has_current_names = false;
     if !record.basis.is_adopted() || !record.timeline().ever_covers(&office) {
         return Ok(None);
     }

@@ -270,8 +270,8 @@ fn conflicts(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<String> {
     let mut paths = history::contested_at(log, calendars, &record.uid, includes);
     let found = outdated::find(record.scope, &record.uid).into_iter();
     let found = found.filter(|found| {
-        !((found.is_stay() || found.kind() == outdated::Kind::LostMove)
-            && record.scope.is_before_selections)
+        let needs_selections = found.is_stay() || found.kind() == outdated::Kind::LostMove;
+        record.scope.rules.has_selections || !needs_selections
     });
     paths.extend(found.map(|found| found.path()));
     labels(paths.iter())

@@ -30,8 +30,9 @@ pub use crate::model::receipt_proof::{
     ClaimKind, ProvenClaim, ProvenEntry, ProvenReceipts, ProvenReplacement,
     RECEIPT_PROOF_BYTES_MAX, ReceiptProof, ReceiptProofError,
 };
+use crate::model::report_rules::ReportRules;
 use crate::model::{Compliance, DatedReport, ReportView};
-use crate::query::report::{legacy, report_of_all};
+use crate::query::report::{Bundle, legacy, report_of_all};
 use crate::state::{CalendarState, derive};
 
 /// Most bytes of entries, by a count that is above what they need in memory: some 400,000 changes of an event. What a
@@ -497,9 +498,9 @@ impl Gathering {
         if let Some(at) = left_out.iter().find(|at| log.graph().deferred.contains(*at)) {
             return Err(ProofError::Missing(log.graph().node(*at).hash));
         }
+        let rules = ReportRules::of_bundle(&question.version);
         // Releases 0.1 and 0.2 omit the four-eyes settings, which their reports do not mention.
-        if !question.has_legacy_report()
-            && !question.has_rules_of_0_2()
+        if rules.has_timelines
             && let Some(at) = left_out.iter().find(|at| log.graph().node(**at).kind == FOUR_EYES)
         {
             return Err(ProofError::Missing(log.graph().node(*at).hash));
@@ -510,15 +511,15 @@ impl Gathering {
             calendars.acknowledgments_mut().push(&notice);
             latest.reload(notice);
         }
-        let legacy = question.has_legacy_report().then_some(&latest);
+        let bundle = Bundle { rules, acknowledgments: &latest };
         let dated =
-            report_of_all(&log, &calendars, legacy, &question).map_err(ProofError::NoReport)?;
+            report_of_all(&log, &calendars, bundle, &question).map_err(ProofError::NoReport)?;
         // A failed read looks like missing data until the write buffers are taken.
         log.take_writes()?;
         calendars.take_writes()?;
-        let json = canonical(&match legacy {
-            Some(_) => legacy::json(&dated.report),
-            None => dated.to_json(),
+        let json = canonical(&match rules.has_versions {
+            true => dated.to_json(),
+            false => legacy::json(&dated.report),
         });
         Ok(Verified {
             question,

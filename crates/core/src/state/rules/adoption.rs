@@ -18,6 +18,7 @@ use fasti_replication::statement::{EDIT, is_sign_off};
 use jiff::civil::Date;
 
 use super::history;
+use crate::model::report_rules::ReportRules;
 use crate::state::CalendarState;
 use crate::state::approvals::{Ignoring, Policy, Quoted, What, is_same_substance};
 use crate::state::calendars::dated::Notable;
@@ -31,14 +32,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) includes: &'a dyn Fn(Index) -> bool,
     /// Whether erased edits and decisions count while their bodies remain. Only a legal hold may bring them back.
     pub(crate) with_erased: bool,
-    /// Whether it is for a bundle of release 0.3 or earlier, whose report keeps the rules of its release.
-    pub(crate) is_before_selections: bool,
-    /// See [`fasti_policy::timeline::Timeline::has_stay_grace`].
-    pub(crate) has_stay_grace: bool,
-    /// Whether text names offices as the policy stores them, as in a bundle of release 0.4 or earlier.
-    pub(crate) shows_stored_names: bool,
-    /// Whether a publication that changed only the type counts as a version, as in a bundle of release 0.5 or earlier.
-    pub(crate) counts_repeats: bool,
+    /// An old bundle keeps the rules of its release.
+    pub(crate) rules: ReportRules,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,16 +59,13 @@ impl<'a> Scope<'a> {
             calendars,
             includes: &|_| true,
             with_erased: false,
-            is_before_selections: false,
-            has_stay_grace: true,
-            shows_stored_names: false,
-            counts_repeats: false,
+            rules: ReportRules::CURRENT,
         }
     }
 
     /// A policy with each listed office under its current name, for display. Digests and payloads need the stored content.
     pub(crate) fn displayed(self, content: &Object) -> Cow<'_, Object> {
-        if self.shows_stored_names {
+        if !self.rules.has_current_names {
             return Cow::Borrowed(content);
         }
         policy::display::with_office_names(content, |key| {
@@ -253,7 +245,7 @@ impl<'a> Scope<'a> {
             let entries = history::entries(self.calendars, uid).into_iter();
             let sign_offs = entries.filter(|at| is_sign_off(log.graph().node(*at).kind));
             let revocations = matching(policy, |what| matches!(what, What::Withdrawn));
-            let revocations = revocations.filter(|_| !self.is_before_selections);
+            let revocations = revocations.filter(|_| self.rules.has_selections);
             let mut obstacles = sign_offs.chain(revocations).chain(awaiting.iter().copied());
             self.edits(uid).first().is_some_and(is_own)
                 && !obstacles.any(|at| self.precedes(at, proposal))

@@ -39,7 +39,7 @@ use super::adoption::{Basis, Scope, approvals_in, last_approval, matching};
 use super::{history, policies};
 use crate::model::{DutyView, PolicyState, PolicyView};
 use crate::state::CalendarState;
-use crate::state::approvals::{Ignoring, Policy, What};
+use crate::state::approvals::{Policy, What};
 use crate::state::calendars::conflicts::Contest;
 use crate::state::calendars::dated::Notable;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -59,8 +59,6 @@ pub(crate) struct PolicyRecord<'a> {
     pub(crate) is_revoked: bool,
     /// The edits that took no effect without an approval, even before the first one.
     pub(crate) awaiting: BTreeSet<Index>,
-    /// An old bundle keeps the rules of its release.
-    pub(crate) ignoring: Ignoring,
     /// Whether [`Self::versions`] may list only the newest one.
     pub(crate) is_brief: bool,
     has_status_edits: bool,
@@ -120,7 +118,6 @@ impl<'a> PolicyRecord<'a> {
             adopted,
             is_revoked,
             awaiting,
-            ignoring: Ignoring::ResponsesAndForm,
             is_brief: false,
             has_status_edits: notable.values().any(|edit| *edit == Notable::Status),
             is_current: false,

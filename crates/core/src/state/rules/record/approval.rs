@@ -10,14 +10,15 @@ use fasti_replication::replica::Replica;
 
 use super::{PolicyRecord, discards, pending};
 use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
-use crate::state::approvals::{self, Ignoring, What, content, object, version};
+use crate::state::approvals::{self, What, content, object, version};
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::{Basis, Scope};
 use crate::state::rules::history::{self, signature};
 use crate::state::rules::policies::label;
 
 pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
-    let (scope, policy, ignoring) = (record.scope, &*record.statements, record.ignoring);
+    let (scope, policy, ignoring) =
+        (record.scope, &*record.statements, record.scope.rules.ignoring);
     let Scope { log, calendars, .. } = scope;
     let WorkingCopy { uid, event, etag, .. } = record.working();
     let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
@@ -59,16 +60,16 @@ pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
     let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
     let changed = match &record.adopted {
         _ if !approved.is_empty() => approved.iter().all(|other| other.version != version),
-        Some(adopted) if ignoring == Ignoring::ResponsesAndForm && !record.is_revoked => {
+        Some(adopted) if scope.rules.has_timelines && !record.is_revoked => {
             approvals::content(adopted) != content && !is_same(adopted)
         }
         _ => false,
     };
     let none = BTreeSet::new();
-    let has_discards = changed && ignoring == Ignoring::ResponsesAndForm;
+    let has_discards = changed && scope.rules.has_timelines;
     let discarded = if has_discards { &record.pending().discarded } else { &none };
     let mut open = policy.proposals.clone();
-    if ignoring == Ignoring::ResponsesAndForm {
+    if scope.rules.has_timelines {
         open = &open - &discards::proposals(record, changed.then_some(discarded));
     }
     let proposed = proposed_versions(log, policy, &open);
@@ -87,7 +88,7 @@ pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
     };
     let changed_by = if changed { pending_authors(record, discarded) } else { Vec::new() };
     let differ = |pair: &[ApprovalView]| {
-        ignoring != Ignoring::ResponsesAndForm
+        !scope.rules.has_timelines
             || policy::comparable(&pair[0].content) != policy::comparable(&pair[1].content)
     };
     PolicyView {
@@ -126,7 +127,7 @@ fn pending_authors(record: &PolicyRecord<'_>, discarded: &BTreeSet<Index>) -> Ve
     let decisions = pending.last_decisions(record);
     let has_no_author = |at: Index| {
         record.scope.has_no_author(&record.uid, at)
-            || record.ignoring == Ignoring::ResponsesAndForm && history::only_sets_type(log, at)
+            || record.scope.rules.has_timelines && history::only_sets_type(log, at)
     };
     let is_change = |at: &Index| {
         !log.graph().is_ancestor(*at, &decisions)
@@ -159,8 +160,9 @@ pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
     else {
         return Refused::default();
     };
-    let [old, new] = [adopted, &content.object(graph)]
-        .map(|version| approvals::substance(version, record.ignoring).unwrap_or_default());
+    let [old, new] = [adopted, &content.object(graph)].map(|version| {
+        approvals::substance(version, record.scope.rules.ignoring).unwrap_or_default()
+    });
     let refused = selection::differences(&old, &new);
     let (changes, others): (Vec<_>, Vec<_>) =
         before.pending().changes.iter().partition(|change| refused.contains_key(&change.key));

@@ -59,7 +59,7 @@ impl Pending {
         let reviews = reviews(record);
         let discarded = discards::edits(record, &reviews);
         let mut pending = Self { reviews, discarded, ..Self::default() };
-        if !record.scope.is_before_selections {
+        if record.scope.rules.has_selections {
             pending.find_changes(record);
         }
         pending

@@ -18,7 +18,7 @@ pub(super) fn adopted(record: &PolicyRecord<'_>) -> Timeline {
     let PolicyRecord { scope, today, basis, is_revoked, .. } = *record;
     let mut timeline = Timeline::of(record.content());
     timeline.is_draft = basis == Basis::Draft || basis == Basis::Proposal && !is_revoked;
-    timeline.has_stay_grace = scope.has_stay_grace;
+    timeline.has_stay_grace = scope.rules.has_stay_grace;
     let mut changes = Vec::new();
     if basis.is_adopted() {
         changes = decisions(record);

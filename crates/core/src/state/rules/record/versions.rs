@@ -16,7 +16,7 @@ use fasti_replication::log::graph::{Graph, Index};
 
 use super::PolicyRecord;
 use super::sign_offs::Signed;
-use crate::state::approvals::{self, Ignoring, What};
+use crate::state::approvals::{self, What};
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::{Scope, approvals_in, last_approval};
 use crate::state::rules::history;
@@ -91,7 +91,7 @@ impl PolicyVersions {
         let (scope, uid) = (record.scope, &record.uid);
         let (Scope { log, calendars, .. }, graph) = (scope, scope.log.graph());
         let (statements, sign_offs) = (&*record.statements, record.all_sign_offs());
-        let is_0_2 = record.ignoring == Ignoring::Responses;
+        let is_0_2 = !scope.rules.has_timelines;
         let mut edits =
             if record.basis.is_adopted() { record.published_edits() } else { scope.edits(uid) };
         edits.sort_unstable();
@@ -116,7 +116,7 @@ impl PolicyVersions {
         {
             known = Some(record.content());
             sources = vec![newest.clone()];
-        } else if !scope.counts_repeats {
+        } else if scope.rules.has_adopted_facts {
             let is_repeat = |at: &mut Index| *at != edits[0] && history::only_sets_type(log, *at);
             let repeats = Vec::from_iter(changes.extract_if(.., is_repeat));
             if !repeats.is_empty() {
