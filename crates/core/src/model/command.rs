@@ -45,6 +45,7 @@ pub use crate::model::read_plan::{
 };
 use crate::model::receipt_proof::ReceiptProof;
 use crate::model::request::Declared as _;
+pub use crate::model::stage::{PolicyStage, StageView};
 pub use crate::model::status::DisputeView;
 use crate::model::systems::{self, NewSubscription, Subscription};
 pub use crate::model::timeline::*;

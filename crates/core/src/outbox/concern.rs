@@ -16,6 +16,7 @@ use crate::model::systems::{DeliveryState, System};
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::succession::all_successors;
 
 pub(super) struct Concern<'a> {
     /// The last entry that changed the event or decided on it.
@@ -46,7 +47,7 @@ impl<'a> Concern<'a> {
     ) -> Option<Self> {
         let entry = finality::last(log, calendars, uid)?;
         let current = Current::of(log, calendars, uid, DeliveryState::Tentative);
-        let series = Series::new(Arc::new(current.adopted().object().clone()));
+        let series = Series::new(Arc::new(current.effective_terms().object().clone()));
         let last_second = series.ok().and_then(|series| series.last_second());
         let mut uids = calendars.projection().parts_of(uid);
         uids.push(uid.to_owned());
@@ -64,7 +65,7 @@ impl<'a> Concern<'a> {
         let scope = Scope::now(log, calendars);
         let mut causes = calendars.documents().latest(log.graph(), uid);
         causes.push(self.entry);
-        for policy in scope.all_successors(uid).iter().chain([uid]) {
+        for policy in all_successors(scope, uid).iter().chain([uid]) {
             for (at, statement) in &scope.statements(policy).said {
                 if matches!(
                     statement.what,

@@ -1,5 +1,9 @@
-//! The version of an event that each system gets: the working copy, the effective version for calendars, or the approved
-//! version for subscriptions that ask for it.
+//! An event's current state, as each system gets it.
+//!
+//! A subscription belongs to an [`Audience`], which has one of three versions. [`Current::version_for`] first checks whether
+//! the system may have the event at all, and then returns that version. Each is built once, for all subscriptions.
+//!
+//! A *part* is a policy's meeting or deadline. It has no entries and only one version, which follows the effective policy.
 
 use std::cell::OnceCell;
 
@@ -17,17 +21,18 @@ use super::finality;
 use super::interest::Interest;
 use super::row::Standing;
 use super::transitions::{self, Transition, is_canceled, kind_of};
-use crate::model::PolicyView;
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{DeliveryState, Filter};
+use crate::model::{PolicyStage, PolicyView};
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::dated::Notable;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::present::{Access, Audience, Presented, Versions, present, tombstone};
-use crate::state::rules::adoption::Basis;
+use crate::state::present::{
+    Access, Audience, Presented, VersionKind, Versions, present, tombstone,
+};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{conflicts, effective, history, meetings};
 
@@ -43,8 +48,7 @@ pub(super) struct Current<'a> {
     /// `None` inside if the event is not in this office's calendars.
     effective: OnceCell<Option<Event>>,
     tombstone: OnceCell<Event>,
-    /// For a user's private event: its people, and what others see of it.
-    restricted: Option<(EventPeople, Option<Event>)>,
+    restricted: Option<Restricted>,
     pub(super) state: DeliveryState,
     /// The state that the event would have if it were not canceled.
     finality: DeliveryState,
@@ -60,16 +64,30 @@ pub(super) struct Current<'a> {
     /// For a part, its policy's. `None` for an ordinary event without approvals.
     pub(super) record: Option<PolicyRecord<'a>>,
     /// The effective version with today's terms, without labels and notes.
-    adopted: OnceCell<Event>,
+    effective_terms: OnceCell<Event>,
     /// Whether the last edit changed nothing but the publication type.
     is_retyped: OnceCell<bool>,
     approved: OnceCell<Event>,
     /// Whether subscribers may have received an approval, even one that is void now.
     was_approved: bool,
-    /// Of the working copy, the approved version and the effective version.
-    transitions: [OnceCell<Vec<Transition>>; 3],
+    transitions: Transitions,
     /// Whether the subscription's system must drop the event, and gets none of its content.
     pub(super) is_recalled: bool,
+}
+
+/// A user's private event.
+struct Restricted {
+    people: EventPeople,
+    /// What other users see of it. `None` if it is secret.
+    stand_in: Option<Event>,
+}
+
+/// The history of each version.
+#[derive(Default)]
+struct Transitions {
+    working: OnceCell<Vec<Transition>>,
+    effective: OnceCell<Vec<Transition>>,
+    approved: OnceCell<Vec<Transition>>,
 }
 
 impl<'a> Current<'a> {
@@ -88,29 +106,27 @@ impl<'a> Current<'a> {
             .as_ref()
             .or(copy.as_ref())
             .and_then(|copy| PolicyRecord::of_policy(log, calendars, copy));
-        let restricted = meetings::restricted(calendars, uid).map(|people| {
-            let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
-            let versions = copy.clone().map(|copy| copy.into_versions().with_access(access));
-            let busy = versions.and_then(|versions| present(versions, Audience::Subscriber));
-            (people, busy.map(|busy| Event::new(busy.into_object())))
-        });
-        let mut event =
-            version_for(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
+
+        let restricted = restricted(calendars, uid, copy.as_ref());
+        let mut event = presented(uid, copy.map(WorkingCopy::into_versions), Audience::Subscriber);
         if !amendments::all(event.object()).is_empty() {
             event = Event::new(amendments::on(event.object(), calendars.today()));
         }
+
         let was_approved = calendars.approvals().policy(&source).is_some_and(|policy| {
             policy.all.values().any(|statement| matches!(statement.what, What::Approved(_)))
         });
         let last = calendars.documents().latest(log.graph(), &source).pop();
-        let (office, changed) = last
-            .map_or((log.office(), 0), |at| (log.graph().author(at), log.graph().node(at).time));
+        let office = last.map_or(log.office(), |at| log.graph().author(at));
+        let changed = last.map_or(0, |at| log.graph().node(at).time);
+
         // A pending cancellation is not final: calendars still need to hear when the event settles.
         let is_over = is_canceled(&event)
-            && record.as_ref().is_none_or(|record| record.entries()[0].is_empty());
+            && record.as_ref().is_none_or(|record| record.entries().adopted.is_empty());
         let state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
             state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
+
         Self {
             log,
             calendars,
@@ -128,9 +144,9 @@ impl<'a> Current<'a> {
             office,
             changed,
             record,
-            adopted: OnceCell::new(),
+            effective_terms: OnceCell::new(),
             is_retyped: OnceCell::new(),
-            transitions: Default::default(),
+            transitions: Transitions::default(),
             is_recalled: false,
             approved: OnceCell::new(),
             was_approved,
@@ -161,22 +177,26 @@ impl<'a> Current<'a> {
 
     /// The office that last edited the version that a filter selects. An approved version has no pending or rejected edit.
     fn office_for(&self, filter: &Filter) -> OfficeId {
+        if !filter.approved || filter.offices.is_empty() || self.repeats_approved_version() {
+            return self.office;
+        }
+        let Some(decision) = self.last_decision() else { return self.office };
+
         let graph = self.log.graph();
-        let is_decided = filter.approved
-            && !filter.offices.is_empty()
-            && !(self.is_approved_as_is() && self.is_retyped());
-        let decided = self.last_decision().filter(|_| is_decided).and_then(|decision| {
-            let edits = history::edits(self.log, self.calendars, &self.source);
-            edits.into_iter().rfind(|at| graph.is_ancestor(*at, &[decision]))
-        });
+        let edits = history::edits(self.log, self.calendars, &self.source);
+        let decided = edits.into_iter().rfind(|at| graph.is_ancestor(*at, &[decision]));
         decided.map_or(self.office, |at| graph.author(at))
+    }
+
+    /// A publication that changes no field needs no approval, so its type and office apply to the approved version too.
+    fn repeats_approved_version(&self) -> bool {
+        self.is_approved_as_is() && self.is_retyped()
     }
 
     /// The type of the newest version.
     pub(super) fn kind_for(&self, interest: Interest<'_>) -> &'static str {
-        // A publication that changes no field needs no approval, so its type applies to the approved version too.
-        let is_retyped = self.is_approved_as_is() && self.is_retyped();
-        let event = if is_retyped { &self.event } else { self.event_for(interest) };
+        let event =
+            if self.repeats_approved_version() { &self.event } else { self.event_for(interest) };
         let is_withdrawn = self.is_ended(interest);
         match kind_of(event) {
             _ if is_withdrawn && self.is_policy() => PolicyKind::Cancel.as_str(),
@@ -188,7 +208,8 @@ impl<'a> Current<'a> {
 
     /// Whether the filter may match an earlier version of this event and not the newest.
     pub(super) fn tracks_history(&self, filter: &Filter) -> bool {
-        self.is_policy() && !(filter.types.is_empty() && filter.offices.is_empty())
+        let selects_changes = !filter.types.is_empty() || !filter.offices.is_empty();
+        selects_changes && self.is_policy()
     }
 
     /// The transitions that match a filter. The history is read at most once.
@@ -196,18 +217,19 @@ impl<'a> Current<'a> {
         &'b self,
         interest: Interest<'b>,
     ) -> impl Iterator<Item = &'b Transition> {
-        let [edits, decisions, effective] = &self.transitions;
+        let Transitions { working, effective, approved } = &self.transitions;
         let edits =
-            edits.get_or_init(|| transitions::of_edits(self.log, self.calendars, &self.uid));
-        let all = match &self.record {
-            Some(record) if interest.filter.approved => {
-                decisions.get_or_init(|| transitions::of_decisions(record, edits))
-            }
-            Some(record) if interest.shows_effective => {
+            working.get_or_init(|| transitions::of_edits(self.log, self.calendars, &self.uid));
+        let all = match (&self.record, interest.version()) {
+            (None, _) | (_, VersionKind::Working) => edits,
+            (Some(record), VersionKind::Effective) => {
                 effective.get_or_init(|| transitions::of_effective(record, edits))
             }
-            _ => edits,
+            (Some(record), VersionKind::Approved) => {
+                approved.get_or_init(|| transitions::of_decisions(record, edits))
+            }
         };
+
         let facts = self.facts(interest);
         all.iter().filter(move |found| {
             interest.filter.matches(&Facts {
@@ -229,63 +251,74 @@ impl<'a> Current<'a> {
 
     /// The time of the last edit or, for approved content, of a later decision.
     pub(super) fn changed_at(&self, filter: &Filter) -> i64 {
-        let Self { log, calendars, .. } = self;
-        let decision = calendars.approvals().last(&self.source).filter(|_| filter.approved);
-        decision.map_or(self.changed, |at| log.graph().node(at).time.max(self.changed))
+        match self.calendars.approvals().last(&self.source) {
+            Some(decision) if filter.approved => {
+                self.log.graph().node(decision).time.max(self.changed)
+            }
+            _ => self.changed,
+        }
     }
 
     /// The author's time of the last change to the version that a system gets, as a Unix time in microseconds.
     pub(super) fn author_time(&self, interest: Interest<'_>) -> Option<i64> {
-        let Self { log, calendars, source, .. } = self;
-        let (graph, documents) = (log.graph(), calendars.documents());
         if self.is_absent(interest) || self.is_masked(interest) {
             return None;
         }
-        let rules = documents.rules(graph);
-        // Every system gets the parts of the effective version.
-        let omits_pending = !interest.gets_working_copy() || *source != self.uid;
-        let last = match &self.record {
-            Some(record) if record.is_withdrawn() || omits_pending && record.shows_revocation() => {
-                Vec::from_iter(
-                    record.statements.decisions.union(&record.statements.rejections).copied(),
-                )
-            }
-            Some(record) if omits_pending && record.protected().is_some() => {
-                let edits = match record.basis {
-                    Basis::Approved => {
-                        let mut edits = history::edits(log, calendars, source);
-                        edits.retain(|at| graph.is_ancestor(*at, &record.entries()[0]));
-                        edits
-                    }
-                    _ => record.published_edits(),
-                };
-                rules.heads(edits)
-            }
-            _ => documents.latest(graph, source),
-        };
-        // Private details have no entries.
-        let private = calendars
-            .private()
-            .get(&self.uid)
-            .map(|details| details.updated().saturating_mul(1000));
-        let time = |at| match is(Mutation::DeliverEntryTime) {
+
+        let graph = self.log.graph();
+        let rules = self.calendars.documents().rules(graph);
+        let time_of = |at| match is(Mutation::DeliverEntryTime) {
             true => graph.node(at).time.saturating_mul(1000),
             false => rules.authorship(at).time,
         };
-        last.into_iter().map(time).chain(private).max()
+
+        // Private details have no entries.
+        let details = self.calendars.private().get(&self.uid);
+        let private_time = details.map(|details| details.updated().saturating_mul(1000));
+        self.last_changes(interest).into_iter().map(time_of).chain(private_time).max()
+    }
+
+    /// The last edits of the version that a system gets, or the decisions that ended it.
+    fn last_changes(&self, interest: Interest<'_>) -> Vec<Index> {
+        let graph = self.log.graph();
+        let documents = self.calendars.documents();
+        let Some(record) = &self.record else { return documents.latest(graph, &self.source) };
+
+        let has_all_edits = self.delivers_working_copy(interest);
+        let has_ended = if has_all_edits {
+            record.lifecycle.is_withdrawn()
+        } else {
+            record.lifecycle.shows_revocation()
+        };
+        if has_ended {
+            return Vec::from_iter(&record.statements.decisions | &record.statements.rejections);
+        }
+        if has_all_edits || record.protected().is_none() {
+            return documents.latest(graph, &self.source);
+        }
+
+        let adopted_edits = if record.lifecycle.was_approved() {
+            let mut edits = history::edits(self.log, self.calendars, &self.source);
+            edits.retain(|at| graph.is_ancestor(*at, &record.entries().adopted));
+            edits
+        } else {
+            record.published_edits()
+        };
+        documents.rules(graph).heads(adopted_edits)
     }
 
     /// The cursor that selects the event's entries from this time on, by their authors' clocks.
     pub(super) fn cursor_at(&self, time: i64) -> Index {
-        let (graph, entries) = (self.log.graph(), history::entries(self.calendars, &self.uid));
+        let graph = self.log.graph();
+        let entries = history::entries(self.calendars, &self.uid);
         entries.into_iter().find(|at| graph.node(*at).time >= time).unwrap_or_else(|| graph.len())
     }
 
     /// Whether the working copy equals the approved version.
     pub(super) fn is_approved_as_is(&self) -> bool {
-        self.record.as_ref().filter(|record| record.basis == Basis::Approved).is_some_and(|record| {
-            matches!(record.entries(), [adopted, working] if !adopted.is_empty() && adopted == working)
-        })
+        let approved = self.record.as_ref().filter(|record| record.lifecycle.was_approved());
+        let Some(entries) = approved.map(PolicyRecord::entries) else { return false };
+        !entries.adopted.is_empty() && entries.adopted == entries.working
     }
 
     /// Whether the last publication changed no field.
@@ -308,10 +341,11 @@ impl<'a> Current<'a> {
 
     /// The timeline that a system follows. `None` for the working copy, and for a part, which has its own days.
     fn followed(&self, interest: Interest<'_>) -> Option<&Timeline> {
-        let record = self.own_record().filter(|_| !interest.gets_working_copy())?;
-        match interest.filter.approved {
-            true => (record.basis == Basis::Approved).then(|| record.timeline()),
-            false => Some(record.shown_timeline()),
+        let record = self.own_record()?;
+        match interest.version() {
+            VersionKind::Working => None,
+            VersionKind::Effective => Some(record.shown_timeline()),
+            VersionKind::Approved => record.lifecycle.was_approved().then(|| record.timeline()),
         }
     }
 
@@ -321,55 +355,77 @@ impl<'a> Current<'a> {
 
     /// `None` for a part.
     fn own_record(&self) -> Option<&PolicyRecord<'a>> {
-        self.record.as_ref().filter(|_| self.source == self.uid)
+        if self.has_parent() { None } else { self.record.as_ref() }
+    }
+
+    /// Whether it is a part that its policy still has.
+    fn has_parent(&self) -> bool {
+        self.source != self.uid
+    }
+
+    /// Even a subscriber to the working copy gets the parts of the effective version.
+    fn delivers_working_copy(&self, interest: Interest<'_>) -> bool {
+        interest.gets_working_copy() && !self.has_parent()
     }
 
     pub(super) fn review(&self) -> Option<&PolicyView> {
         self.record.as_ref()?.reviewed()
     }
 
+    /// Why the version that a system gets does not simply apply. `None` if it does.
     pub(super) fn standing(&self, interest: Interest<'_>) -> Option<Standing> {
         if interest.gets_working_copy() {
-            let is_revoked = self.own_record().is_some_and(PolicyRecord::is_withdrawn);
+            // The plain format has no `approval` that could tell of a revocation.
+            let is_revoked =
+                self.own_record().is_some_and(|record| record.lifecycle.is_withdrawn());
             return (is_revoked && interest.is_plain).then_some(Standing::Cancelled);
         }
+
         let Some(event) = self.version_for(interest) else { return Some(Standing::NotApplicable) };
-        let is_canceled = is_canceled(event) || interest.filter.approved && !self.has_approval();
-        // A calendar keeps the days on which the policy did bind.
-        let follows_days = is_canceled || interest.subscription.is_some() && !interest.is_calendar;
-        let (office, today) = (self.log.origin(), self.calendars.today());
-        let timeline = self.followed(interest).filter(|_| follows_days);
-        match timeline.map(|timeline| timeline.nearest_standing(&office, today)) {
+        let lacks_approval = interest.version() == VersionKind::Approved && !self.has_approval();
+        let is_canceled = is_canceled(event) || lacks_approval;
+        let is_proposal =
+            self.record.as_ref().is_some_and(|record| record.lifecycle.shows_proposal());
+
+        // A payroll system must drop a superseded policy, but a calendar keeps the days on which it did bind.
+        let needs_todays_standing = interest.subscription.is_some() && !interest.is_calendar;
+        let timeline =
+            if is_canceled || needs_todays_standing { self.followed(interest) } else { None };
+        let today = self.calendars.today();
+
+        match timeline.map(|timeline| timeline.nearest_standing(&self.log.origin(), today)) {
             Some(policy::Standing::Superseded) => Some(Standing::Superseded),
             Some(policy::Standing::Suspended) => Some(Standing::Suspended),
             _ if is_canceled => Some(Standing::Cancelled),
-            _ => self
-                .record
-                .as_ref()
-                .filter(|record| record.is_proposal())
-                .map(|_| Standing::Proposed),
+            _ if is_proposal => Some(Standing::Proposed),
+            _ => None,
         }
     }
 
     /// Whether the policy first reaches this office later than its publication: as a former draft or proposal, or by
     /// an amendment.
     pub(super) fn arrives_late(&self, interest: Interest<'_>) -> bool {
-        self.timeline(interest)
-            .is_some_and(|timeline| !timeline.covers(&self.log.origin(), timeline.first))
-            || interest.omits_proposals && self.has_approval()
-            || self
-                .calendars
-                .dated()
-                .notable(&self.uid)
-                .values()
-                .any(|edit| *edit == Notable::Draft)
+        let office = self.log.origin();
+        let is_added_later = self
+            .timeline(interest)
+            .is_some_and(|timeline| !timeline.covers(&office, timeline.first));
+        let waited_for_approval = interest.omits_proposals && self.has_approval();
+        is_added_later || waited_for_approval || self.began_as_draft()
     }
 
+    fn began_as_draft(&self) -> bool {
+        self.calendars.dated().notable(&self.uid).values().any(|edit| *edit == Notable::Draft)
+    }
+
+    /// The timeline of the version that a system gets.
     pub(super) fn timeline(&self, interest: Interest<'_>) -> Option<&Timeline> {
-        let record = self.record.as_ref().filter(|_| interest.gets_working_copy());
-        record.map(PolicyRecord::working_timeline).or_else(|| self.followed(interest))
+        match interest.version() {
+            VersionKind::Working => self.record.as_ref().map(PolicyRecord::working_timeline),
+            VersionKind::Effective | VersionKind::Approved => self.followed(interest),
+        }
     }
 
+    /// The version that a system gets, or a tombstone if it must not have the event.
     pub(super) fn event_for(&self, interest: Interest<'_>) -> &Event {
         self.version_for(interest)
             .unwrap_or_else(|| self.tombstone.get_or_init(|| Event::new(tombstone(&self.uid))))
@@ -378,39 +434,61 @@ impl<'a> Current<'a> {
     /// Like [`Self::event_for`], without the labels and notes that calendars get.
     pub(super) fn terms_for(&self, interest: Interest<'_>) -> &Event {
         let event = self.event_for(interest);
-        if !interest.shows_effective || interest.filter.approved || event.policy().is_none() {
-            return event;
-        }
-        self.adopted()
+        let has_labels = interest.version() == VersionKind::Effective && event.policy().is_some();
+        if has_labels { self.effective_terms() } else { event }
     }
 
-    pub(super) fn adopted(&self) -> &Event {
+    /// The effective version with today's terms, without labels and notes.
+    pub(super) fn effective_terms(&self) -> &Event {
         let Some(record) = &self.record else { return &self.event };
-        self.adopted.get_or_init(|| {
-            Event::new(with_todays_terms(record, &record.shown(), record.shown_timeline()))
+        self.effective_terms.get_or_init(|| {
+            let content = effective::unlabeled(record);
+            Event::new(with_todays_terms(record, &content, record.shown_timeline()))
         })
     }
 
-    /// The last approved content, even if it was withdrawn, or else a tombstone.
+    /// The event as this office's calendars show it. `None` if they do not.
+    fn effective(&self) -> Option<&Event> {
+        let build = || {
+            let versions = match self.own_record() {
+                Some(record) => {
+                    effective::with_working(effective::of_record(record), record.working().clone())
+                }
+                None => {
+                    let copy = self.calendars.event(self.log, &self.uid)?;
+                    effective::versions(self.log, self.calendars, copy)
+                }
+            };
+            Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
+        };
+        self.effective.get_or_init(build).as_ref()
+    }
+
+    /// The last approved content, even if it was revoked, or else a tombstone.
     fn approved(&self) -> &Event {
-        if self.source != self.uid && self.has_approval() {
+        if self.has_parent() && self.has_approval() {
             return &self.event;
         }
+
         self.approved.get_or_init(|| {
-            let record = self.own_record().filter(|record| record.basis == Basis::Approved);
-            let content =
-                record.map(|record| with_todays_terms(record, record.content(), record.timeline()));
-            let versions = content.map(|content| Versions::approved_only(&self.uid, content));
-            version_for(&self.uid, versions, Audience::ApprovedSubscriber)
+            let versions = self.own_record().and_then(|record| {
+                let content = record.version(Audience::ApprovedSubscriber)?;
+                let today = with_todays_terms(record, content, record.timeline());
+                Some(Versions::approved_only(&self.uid, today))
+            });
+            presented(&self.uid, versions, Audience::ApprovedSubscriber)
         })
     }
 
-    /// Whether an approval is in effect. A part outlasts its withdrawal.
+    /// Whether an approval is in effect.
     pub(super) fn has_approval(&self) -> bool {
-        self.record.as_ref().is_some_and(|record| {
-            let has_ended = self.source == self.uid && record.is_revoked;
-            record.basis == Basis::Approved && !has_ended
-        })
+        let Some(record) = &self.record else { return false };
+        if self.has_parent() {
+            // The meetings before a revocation did take place.
+            record.lifecycle.was_approved()
+        } else {
+            record.stage() == PolicyStage::Approved
+        }
     }
 
     /// Whether the event is for other offices, or is a part that its policy no longer has. Only
@@ -429,80 +507,78 @@ impl<'a> Current<'a> {
 
     /// A token's subscription gets no private event, whatever its options and the office's settings.
     fn is_kept_from_token(&self, interest: Interest<'_>) -> bool {
-        !interest.filter.approved
-            && self.calendars.private().contains(&self.uid)
-            && interest
-                .subscription
-                .is_some_and(|subscription| subscription.target.token().is_some())
+        let has_token =
+            interest.subscription.is_some_and(|subscription| subscription.target.token().is_some());
+        // Approved content comes from the log, so it has no private details.
+        has_token && !interest.filter.approved && self.calendars.private().contains(&self.uid)
     }
 
     /// Whether the subscription may not read a user's private event.
     pub(super) fn is_masked(&self, interest: Interest<'_>) -> bool {
-        let both = self.restricted.as_ref().zip(interest.subscription);
-        !interest.filter.approved
-            && both.is_some_and(|((people, _), subscription)| {
-                !meetings::shares_with(people, subscription)
-            })
+        let Some(restricted) = &self.restricted else { return false };
+        let Some(subscription) = interest.subscription else { return false };
+        !interest.filter.approved && !meetings::shares_with(&restricted.people, subscription)
     }
 
+    /// The version that a system gets. `None` if it must not have the event.
     fn version_for(&self, interest: Interest<'_>) -> Option<&Event> {
-        let Interest { filter, shows_effective, .. } = interest;
-        let is_unsent = self.is_recalled || parts::is_sign_off(&self.uid);
-        if is_unsent || self.is_withheld(interest) || self.is_kept_from_token(interest) {
+        if self.is_withheld(interest) {
             return None;
         }
         if self.is_masked(interest) {
-            return self.restricted.as_ref()?.1.as_ref();
+            return self.restricted.as_ref()?.stand_in.as_ref();
         }
-        let Self { log, calendars, uid, .. } = self;
-        let effective = || {
-            let versions = match self.own_record() {
-                Some(record) => Some(effective::with_working(
-                    effective::of_record(record),
-                    record.working().clone(),
-                )),
-                None => {
-                    calendars.event(log, uid).map(|copy| effective::versions(log, calendars, copy))
-                }
-            };
-            match versions {
-                Some(versions) => {
-                    Some(Event::new(present(versions, Audience::Agenda)?.into_object()))
-                }
-                None => (!parts::is_part(uid)).then(|| self.event.clone()),
-            }
-        };
-        if parts::is_part(uid) {
-            self.effective.get_or_init(effective).as_ref()?;
-        } else if shows_effective && !filter.approved && self.record.is_some() {
-            return self.effective.get_or_init(effective).as_ref();
+
+        // No system gets a meeting that this office's calendars lack.
+        let is_part = parts::is_part(&self.uid);
+        if is_part && self.effective().is_none() {
+            return None;
         }
-        Some(if filter.approved { self.approved() } else { &self.event })
+
+        let has_one_version = is_part || self.record.is_none();
+        match interest.version() {
+            VersionKind::Working => Some(&self.event),
+            VersionKind::Effective if has_one_version => Some(&self.event),
+            VersionKind::Effective => self.effective(),
+            VersionKind::Approved => Some(self.approved()),
+        }
+    }
+
+    fn is_withheld(&self, interest: Interest<'_>) -> bool {
+        self.is_recalled
+            || parts::is_sign_off(&self.uid)
+            || self.is_unadopted(interest)
+            || self.is_for_other_offices(interest)
+            || self.is_kept_from_token(interest)
     }
 
     /// Whether the policy is a draft, or a first proposal that the subscription omits, even a rejected one.
     pub(super) fn is_unadopted(&self, interest: Interest<'_>) -> bool {
-        self.record.as_ref().is_some_and(|record| {
-            // Only the working copy has the new proposal of a revoked policy.
-            let gets_proposal = interest.gets_working_copy()
-                && self.source == self.uid
-                && record.is_revoked
-                && !record.is_withdrawn();
-            record.shown_timeline().is_draft
-                || interest.omits_proposals && (gets_proposal || !record.basis.is_adopted())
-        })
+        let Some(PolicyRecord { lifecycle, .. }) = &self.record else { return false };
+        if lifecycle.is_hidden() {
+            return true;
+        }
+
+        // Only the working copy has the new proposal of a revoked policy.
+        let is_new_proposal = lifecycle.awaits_readoption() && self.delivers_working_copy(interest);
+        let is_proposal = is_new_proposal || !lifecycle.was_adopted();
+        is_proposal && interest.omits_proposals
     }
 
-    /// Whether the policy is not adopted, or this office is outside its audience today.
-    fn is_withheld(&self, interest: Interest<'_>) -> bool {
-        let is_outside = |timeline: &Timeline| match interest.is_calendar {
-            true => !timeline.ever_covers(&self.log.origin()),
-            false => !timeline.covers_nearest(&self.log.origin(), self.calendars.today()),
-        };
-        self.is_unadopted(interest)
-            || interest.subscription.is_some()
-                && self.source == self.uid
-                && self.timeline(interest).is_some_and(is_outside)
+    /// Whether this office is outside the policy's audience.
+    fn is_for_other_offices(&self, interest: Interest<'_>) -> bool {
+        if interest.subscription.is_none() || self.has_parent() {
+            return false;
+        }
+        let Some(timeline) = self.timeline(interest) else { return false };
+
+        // If an amendment drops Denver from July on, its systems lose the policy then, but its calendars keep the earlier days.
+        let office = self.log.origin();
+        if interest.is_calendar {
+            !timeline.ever_covers(&office)
+        } else {
+            !timeline.covers_nearest(&office, self.calendars.today())
+        }
     }
 
     /// A room's calendar sees an event as canceled when the event releases the room.
@@ -537,7 +613,22 @@ fn with_todays_terms(record: &PolicyRecord<'_>, content: &Object, timeline: &Tim
     event
 }
 
-fn version_for(uid: &str, versions: Option<Versions>, audience: Audience) -> Event {
+/// `None` unless the event is private to a user.
+fn restricted(
+    calendars: &CalendarState,
+    uid: &str,
+    copy: Option<&WorkingCopy>,
+) -> Option<Restricted> {
+    let people = meetings::restricted(calendars, uid)?;
+    let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
+
+    let versions = copy.map(|copy| copy.clone().into_versions().with_access(access));
+    let busy = versions.and_then(|versions| present(versions, Audience::Subscriber));
+    Some(Restricted { people, stand_in: busy.map(|busy| Event::new(busy.into_object())) })
+}
+
+/// The version that an audience sees, or else a tombstone.
+fn presented(uid: &str, versions: Option<Versions>, audience: Audience) -> Event {
     let presented = versions.and_then(|versions| present(versions, audience));
     Event::new(presented.map_or_else(|| tombstone(uid), Presented::into_object))
 }

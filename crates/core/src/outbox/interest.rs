@@ -1,6 +1,7 @@
 //! The changes and the version that a system gets.
 
 use crate::model::systems::{Filter, Format, Subscription};
+use crate::state::present::{Audience, VersionKind};
 
 #[derive(Clone, Copy)]
 pub(super) struct Interest<'a> {
@@ -39,7 +40,22 @@ impl<'a> Interest<'a> {
         }
     }
 
+    /// The audience that the system belongs to. A calendar that asks for approved versions gets only those.
+    pub(super) fn audience(self) -> Audience {
+        if self.filter.approved {
+            Audience::ApprovedSubscriber
+        } else if self.shows_effective {
+            Audience::Agenda
+        } else {
+            Audience::Subscriber
+        }
+    }
+
+    pub(super) fn version(self) -> VersionKind {
+        self.audience().version()
+    }
+
     pub(super) fn gets_working_copy(self) -> bool {
-        !self.shows_effective && !self.filter.approved
+        self.version() == VersionKind::Working
     }
 }

@@ -16,7 +16,6 @@ use crate::model::PolicyState;
 use crate::model::systems::DeliveryState;
 use crate::state::approvals;
 use crate::state::present::RoomNotes;
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::history;
 
 /// What a system holds after it accepts this version under a type. `None` for events without versions.
@@ -53,15 +52,25 @@ pub(super) fn entries(current: &Current<'_>, interest: Interest<'_>) -> Vec<Inde
     {
         return Vec::new();
     }
+
     let edits = calendars.documents().latest(log.graph(), uid);
-    match current.record.as_ref().map(|record| (record.shows_revocation(), record.entries())) {
-        Some((true, _)) if current.is_ended(interest) => Vec::new(),
-        Some((_, [_, working])) if interest.gets_working_copy() || current.is_approved_as_is() => {
-            [&edits[..], working].concat()
-        }
-        _ if interest.filter.approved && !current.has_approval() => Vec::new(),
-        Some((_, [adopted, _])) if !adopted.is_empty() => adopted.clone(),
-        _ => edits,
+    let lacks_approval = interest.filter.approved && !current.has_approval();
+    let Some(record) = &current.record else {
+        return if lacks_approval { Vec::new() } else { edits };
+    };
+    if record.lifecycle.shows_revocation() && current.is_ended(interest) {
+        return Vec::new();
+    }
+
+    let entries = record.entries();
+    if interest.gets_working_copy() || current.is_approved_as_is() {
+        [&edits[..], &entries.working].concat()
+    } else if lacks_approval {
+        Vec::new()
+    } else if entries.adopted.is_empty() {
+        edits
+    } else {
+        entries.adopted.clone()
     }
 }
 
@@ -83,7 +92,11 @@ pub(super) fn digests(current: &Current<'_>, interest: Interest<'_>, as_format_8
             current.review().filter(|_| sees_approval).and_then(|view| match sees_pending {
                 true => Some(summary(view, view.changed && !interest.filter.approved)),
                 // A proposal to change a published policy changes nothing yet.
-                false => (current.record.as_ref()?.basis == Basis::Approved)
+                false => current
+                    .record
+                    .as_ref()?
+                    .lifecycle
+                    .was_approved()
                     .then(|| json!([view.state, view.disputed])),
             });
         json!([content, ruling(current, interest), approval, has_conflict, state])
@@ -110,7 +123,7 @@ pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
     let decision = current.record.as_ref().and_then(|record| match record.reviewed() {
         _ if !interest.gets_working_copy() => Some(current.cutoff(interest)?.to_string()),
         Some(view) if view.state == PolicyState::Superseded => Some("superseded".into()),
-        _ if record.is_withdrawn() => Some("revoked".into()),
+        _ if record.lifecycle.is_withdrawn() => Some("revoked".into()),
         view => Some(view?.rejected.last()?.by.time.to_string()),
     });
     let (status, mut decision) = (current.standing(interest), decision.unwrap_or_default());

@@ -16,7 +16,7 @@ use jiff::civil::Date;
 use crate::state::CalendarState;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Basis, approvals_in};
+use crate::state::rules::adoption::approvals_in;
 use crate::state::rules::history::{self, only_sets_type};
 use crate::state::rules::record::PolicyRecord;
 
@@ -137,11 +137,12 @@ pub(super) fn of_effective(record: &PolicyRecord<'_>, edits: &[Transition]) -> V
     let decisions = of_decisions(record, edits).into_iter();
     let is_pending = |edit: &Transition| {
         follows_approval(edit)
-            || record.basis == Basis::Published && record.awaiting.contains(&edit.at)
+            || record.lifecycle.was_only_published() && record.lifecycle.holds_back(edit.at)
     };
     // The first approval adopts the edits that awaited it.
     let is_news = |found: &Transition| {
-        follows_approval(found) || !record.awaiting.is_empty() && found.kind != PolicyKind::Start
+        follows_approval(found)
+            || !record.lifecycle.held_back().is_empty() && found.kind != PolicyKind::Start
     };
     edits
         .iter()

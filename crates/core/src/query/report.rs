@@ -46,7 +46,7 @@ use crate::model::{
 };
 use crate::query::report::dates::{Bounds, Writers};
 use crate::state::CalendarState;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, policies};
 
@@ -299,7 +299,7 @@ fn describe(
         let Some(record) = record.existing() else { continue };
         let record = record.with_closures(&audience.closures);
         let policy = record.view();
-        if record.basis == Basis::Draft {
+        if record.lifecycle.is_hidden() {
             if !is_full
                 && !calendars.private().contains(uid)
                 && !Status::has_cancellation(&policy.content)
@@ -312,7 +312,7 @@ fn describe(
         }
         let (mut written, mut holders) = (Vec::new(), Vec::new());
         // An overview needs the holders of a revocation, which is no version.
-        if is_full || record.is_revoked {
+        if is_full || record.lifecycle.is_refused() {
             let subject = if rules.has_adopted_facts {
                 Subject::of(&record)
             } else {

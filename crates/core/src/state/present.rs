@@ -1,7 +1,8 @@
 //! The one way out: which version of an event an audience sees.
 //!
 //! Storage hands out [`Versions`], whose content is private to this module. Every output therefore
-//! has to name its [`Audience`] and call [`present`].
+//! has to name its [`Audience`] and call [`present`]. [`Audience::version`] is the only place that
+//! assigns a version to an audience: a policy's record and the outbox ask it too.
 
 mod rooms;
 
@@ -40,7 +41,29 @@ pub(crate) enum Audience {
     ApprovedSubscriber,
 }
 
+/// One of a policy's three versions. An event without approvals has no approved version, and the other two are equal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum VersionKind {
+    /// It has all edits, adopted or not.
+    Working,
+    /// Calendars show it: the adopted version, or a labeled first proposal.
+    Effective,
+    /// An approver signed it.
+    Approved,
+}
+
 impl Audience {
+    /// The version that the audience gets.
+    pub(crate) fn version(self) -> VersionKind {
+        match self {
+            Self::Office | Self::Export | Self::Subscriber => VersionKind::Working,
+            Self::Agenda | Self::CalendarApp | Self::Feed => VersionKind::Effective,
+            Self::ApprovedSubscriber => VersionKind::Approved,
+            // It stores the preview as its working copy, so it gets only the events that pass `can_be_previewed`.
+            Self::NewOffice => VersionKind::Working,
+        }
+    }
+
     /// Whether the audience is outside this office, and needs [`Versions::with_local_privacy`].
     pub(crate) fn is_external(self) -> bool {
         matches!(self, Self::Feed | Self::NewOffice)
@@ -101,30 +124,51 @@ pub(crate) enum Content {
 /// The version that an audience sees, or `None` if it must not learn of the event.
 pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presented> {
     let Versions { working_copy, local_privacy, effective, approved, user, rooms } = versions;
-    let EventView { uid, etag, office, approval, event } = working_copy;
-    let (etag, event) = match audience {
-        Audience::Office
-        | Audience::Export
-        | Audience::Subscriber
-        | Audience::ApprovedSubscriber => (etag, event),
-        Audience::Agenda | Audience::CalendarApp | Audience::Feed => match effective? {
-            Shown::WorkingCopy => (etag, event),
-            Shown::Other { etag, event } => (etag, event),
+    if audience == Audience::NewOffice && !can_be_previewed(&working_copy, effective.as_ref()?) {
+        return None;
+    }
+
+    let mut view = match audience.version() {
+        VersionKind::Working => working_copy,
+        VersionKind::Effective => match effective? {
+            Shown::WorkingCopy => working_copy,
+            Shown::Other { etag, event } => EventView { etag, event, ..working_copy },
             Shown::Hidden => return None,
         },
-        // A preview has only one version, and no audience or parts, until the log arrives.
-        Audience::NewOffice => {
-            let is_same = match effective? {
-                Shown::WorkingCopy => true,
-                Shown::Other { .. } => approval.is_none(),
-                Shown::Hidden => false,
-            };
-            (is_same && !parts::is_part(&uid)).then_some((etag, event))?
+        VersionKind::Approved => {
+            let mut event = approved?;
+            event.insert("uid".into(), json!(working_copy.uid));
+            EventView { event: Content::Parsed(event), ..working_copy }
         }
     };
-    let event = match audience {
-        Audience::Office | Audience::Export | Audience::Agenda | Audience::Subscriber => event,
-        Audience::CalendarApp => Content::Parsed(content(&event.into_object())),
+
+    view.event = redact(view.event, audience, local_privacy)?;
+    view.event = rooms.shown_to(audience, view.event);
+    if let Some(user) = user {
+        view = personalize(view, &user, audience)?;
+    }
+    Some(Presented(view))
+}
+
+/// A preview has only one version, and no audience or parts, until the log arrives.
+fn can_be_previewed(working_copy: &EventView<Content>, effective: &Shown) -> bool {
+    let has_one_version = match effective {
+        Shown::WorkingCopy => true,
+        Shown::Other { .. } => working_copy.approval.is_none(),
+        Shown::Hidden => false,
+    };
+    has_one_version && !parts::is_part(&working_copy.uid)
+}
+
+/// Removes the fields that an audience must not get. `None` if the whole event is secret.
+fn redact(event: Content, audience: Audience, local_privacy: Option<Privacy>) -> Option<Content> {
+    match audience {
+        Audience::Office
+        | Audience::Export
+        | Audience::Agenda
+        | Audience::Subscriber
+        | Audience::ApprovedSubscriber => Some(event),
+        Audience::CalendarApp => Some(Content::Parsed(content(&event.into_object()))),
         Audience::Feed => {
             let event = content(&event.into_object());
             let privacy = match local_privacy? {
@@ -133,45 +177,37 @@ pub(crate) fn present(versions: Versions, audience: Audience) -> Option<Presente
                     .map_or(Privacy::Public, |fields| Privacy::of_occurrences(&fields)),
                 privacy => privacy,
             };
-            restrict(Content::Parsed(event), privacy)?
+            restrict(Content::Parsed(event), privacy)
         }
-        Audience::NewOffice => restrict(event, local_privacy?)?,
-        Audience::ApprovedSubscriber => {
-            let mut event = approved?;
-            event.insert("uid".into(), json!(uid));
-            Content::Parsed(event)
-        }
-    };
-    let event = rooms.shown_to(audience, event);
-    let (etag, event) = match user {
-        Some(user) => personalize(etag, event, &user, audience)?,
-        None => (etag, event),
-    };
-    Some(Presented(EventView { uid, etag, office, approval, event }))
+        Audience::NewOffice => restrict(event, local_privacy?),
+    }
 }
 
 fn personalize(
-    etag: String,
-    event: Content,
+    view: EventView<Content>,
     user: &UserInput,
     audience: Audience,
-) -> Option<(String, Content)> {
+) -> Option<EventView<Content>> {
     let UserInput { access, personal, addresses } = user;
     match access {
         Access::None => None,
         Access::Busy => {
-            let busy = restrict(event, Privacy::Private)?.into_object();
-            Some((event::etag(&busy), Content::Parsed(busy)))
+            let busy = restrict(view.event, Privacy::Private)?.into_object();
+            Some(EventView { etag: event::etag(&busy), event: Content::Parsed(busy), ..view })
         }
-        Access::Full if *personal == Personal::default() => Some((etag, event)),
+        Access::Full if *personal == Personal::default() => Some(view),
         Access::Full => {
-            let mut event = event.into_object();
+            let mut event = view.event.into_object();
             if matches!(audience, Audience::CalendarApp | Audience::Feed) {
                 event = personal.apply_for_app(event, addresses)?;
             } else {
                 personal.apply(&mut event);
             }
-            Some((personal.etag(&etag), Content::Parsed(event)))
+            Some(EventView {
+                etag: personal.etag(&view.etag),
+                event: Content::Parsed(event),
+                ..view
+            })
         }
     }
 }
@@ -207,8 +243,11 @@ impl Versions {
 
     /// Limits what a subscription sees.
     pub(crate) fn with_access(self, access: Access) -> Self {
-        let (personal, addresses) = (Personal::default(), Vec::new());
-        self.with_user(Some(UserInput { access, personal, addresses }))
+        self.with_user(Some(UserInput {
+            access,
+            personal: Personal::default(),
+            addresses: Vec::new(),
+        }))
     }
 
     /// Without this, audiences of the effective version see nothing.

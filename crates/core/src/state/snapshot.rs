@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
 use fasti_policy::duties::Request;
 use fasti_policy::effects::{Answers, Comparison, Detail, Effects, Facts, Named, Office, differs};
@@ -10,7 +11,7 @@ use fasti_replication::statement::Role;
 use jiff::civil::Date;
 
 use crate::state::approvals::{Ignoring, substance};
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 
 /// Unlike a record, it owns its data, so that it outlasts a write or an erasure.
@@ -28,21 +29,28 @@ impl Snapshot {
     /// `None` for an ordinary event.
     pub(crate) fn of(record: &PolicyRecord<'_>) -> Option<Self> {
         let working = record.working().event.object();
-        let (id, has_applied) = (policy::id_in(&record.uid, working)?, record.basis.is_adopted());
-        let facts = |record: &PolicyRecord<'_>| Facts {
+        let id = policy::id_in(&record.uid, working)?;
+        let has_applied = record.lifecycle.was_adopted();
+        let facts = |record: &PolicyRecord<'_>, content: &Object| Facts {
             id: id.to_owned(),
-            content: record.scope.displayed(record.content()).into_owned(),
+            content: record.scope.displayed(content).into_owned(),
             timeline: record.timeline().clone(),
-            offices: offices(record),
+            offices: offices(record, content),
             has_applied,
         };
-        let is_adopted = has_applied && !record.is_revoked;
-        let is_pending =
-            !is_adopted || record.adopted.as_ref().is_some_and(|old| differs(old, working));
+
+        let adopted = match record.adopted() {
+            Some(adopted) => facts(record, adopted.content()),
+            // Its timeline binds on no day, so these terms have no effect.
+            None => facts(record, working),
+        };
+        let is_adopted = record.stage().is_adopted();
+        let is_pending = !is_adopted || record.is_edited();
+
         Some(Self {
-            adopted: facts(record),
-            pending: is_pending.then(|| facts(&record.if_approved())),
-            is_draft: record.basis == Basis::Draft,
+            adopted,
+            pending: is_pending.then(|| facts(&record.if_approved(), working)),
+            is_draft: record.lifecycle.is_hidden(),
             is_adopted,
         })
     }
@@ -109,8 +117,9 @@ fn only_reverts(versions: [&Facts; 3]) -> bool {
 }
 
 /// See [`Facts::offices`].
-fn offices(record: &PolicyRecord<'_>) -> Vec<Office> {
-    let (requests, timeline) = (Request::all(record.content()), record.timeline());
+fn offices(record: &PolicyRecord<'_>, content: &Object) -> Vec<Office> {
+    let requests = Request::all(content);
+    let timeline = record.timeline();
     if requests.is_empty() && !timeline.lists_offices() {
         return Vec::new();
     }

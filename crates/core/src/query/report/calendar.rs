@@ -51,7 +51,7 @@ impl PolicyCalendarPlan {
                 .map(|copy| PolicyRecord::of(log, calendars, copy));
             Ok(record.filter(PolicyRecord::awaits_approval).and_then(|record| {
                 let today = policy::amendments::on(record.working().event.object(), record.today);
-                Some((policy::published(&today)?, record.basis.is_adopted()))
+                Some((policy::published(&today)?, record.lifecycle.was_adopted()))
             }))
         })
     }
@@ -95,10 +95,11 @@ fn entry(
     let mut record = PolicyRecord::of(log, calendars, copy);
     // Clients' edits are compared with the timeline's text, and a renaming does not update the document.
     record.scope.rules.has_current_names = false;
-    if !record.basis.is_adopted() || !record.timeline().ever_covers(&office) {
+    let Some(adopted) = record.adopted() else { return Ok(None) };
+    if !record.timeline().ever_covers(&office) {
         return Ok(None);
     }
-    let deadlines = parts::deadlines(record.content()).into_iter().map(|(name, day)| {
+    let deadlines = parts::deadlines(adopted.content()).into_iter().map(|(name, day)| {
         let applies = record.timeline().deadline_applies(&office, day);
         json!({ "name": name, "day": day.to_string(), "applies": applies })
     });
@@ -137,7 +138,8 @@ fn meetings(record: &PolicyRecord<'_>, reader: Reader<'_>) -> Result<Vec<Object>
 
 /// The names of the fields with a change that awaits approval, in any period.
 fn pending_fields(record: &PolicyRecord<'_>) -> BTreeSet<String> {
-    let Some(adopted) = record.adopted.as_ref().filter(|_| record.awaits_approval()) else {
+    let Some(adopted) = record.lifecycle.separate_content().filter(|_| record.awaits_approval())
+    else {
         return BTreeSet::new();
     };
     let working = record.working().event.object();

@@ -18,15 +18,16 @@ use serde_json::Value;
 
 use super::offices::{Office, Offices};
 use crate::model::{
-    AdoptionBasis, ChangedTerm, Compliance, FlagView, KeyReplacement, OfficeDuties, PeriodView,
-    PolicyRefusal, ReportDetail, SignOffRecord, UncheckedApproval,
+    ChangedTerm, Compliance, FlagView, KeyReplacement, OfficeDuties, PeriodView, PolicyRefusal,
+    ReportDetail, SignOffRecord, UncheckedApproval,
 };
 use crate::query::views::{reasons, terms};
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Basis, Scope, approvals_in};
+use crate::state::rules::adoption::{Scope, approvals_in};
 use crate::state::rules::conflicts::outdated;
 use crate::state::rules::history::{self, signature};
+use crate::state::rules::lifecycle::released;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::adopted::Adopted;
 use crate::state::rules::record::sign_offs::Signed;
@@ -41,7 +42,7 @@ pub(super) fn of(
     detail: ReportDetail,
 ) -> Compliance {
     let (scope, timeline, requests) =
-        (record.scope, record.timeline(), Request::all(record.content()));
+        (record.scope, record.timeline(), Request::all(terms::stated(record)));
     let edits = scope.edits(&record.uid);
     // A policy that was entered after an office closed never bound it.
     let was_open = |office: &&Office| {
@@ -102,14 +103,14 @@ pub(super) fn of(
         version_terms: versions.map(|version| schedule_terms(&version.content, day)).collect(),
         former_offices,
         next_due,
-        amendments: amendments::all(record.content()).keys().map(Date::to_string).collect(),
+        amendments: amendments::all(terms::stated(record)).keys().map(Date::to_string).collect(),
         day: day.to_string(),
         time_zone: terms::zone_name(scope),
-        title: record.title(day).unwrap_or_default().to_owned(),
+        title: record.title_in(terms::stated(record), day).unwrap_or_default().to_owned(),
         standing: timeline.standing_among(&members, day),
         content: match detail {
-            ReportDetail::Full => amendments::on(record.content(), day),
-            ReportDetail::Overview => original_terms(record.content(), day),
+            ReportDetail::Full => amendments::on(terms::stated(record), day),
+            ReportDetail::Overview => original_terms(terms::stated(record), day),
         },
         fields: if is_full {
             terms::fields_on(record, day, &terms::payload(record, day))
@@ -133,12 +134,8 @@ pub(super) fn of(
 
 /// Adds the facts that bundles of release 0.5 and earlier lack.
 pub(super) fn add_adoption(compliance: &mut Compliance, record: &PolicyRecord<'_>) {
-    compliance.basis = Some(match record.basis {
-        Basis::Approved => AdoptionBasis::Approved,
-        Basis::Published => AdoptionBasis::Published,
-        Basis::Proposal | Basis::Draft => AdoptionBasis::Proposed,
-    });
-    let version = Adopted::of(record).and_then(Adopted::version);
+    compliance.basis = Some(released::basis(&record.lifecycle));
+    let version = record.adopted().and_then(Adopted::version);
     compliance.adopted_version = version.map(|version| version.digest.clone());
     compliance.revoked = record.revocations().first().map(|at| signature(record.scope.log, *at));
 }

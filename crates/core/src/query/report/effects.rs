@@ -22,6 +22,7 @@ use crate::model::{
 };
 use crate::query::viewer::Context;
 use crate::query::views;
+use crate::query::views::terms::stated;
 use crate::state::approvals::What;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::Scope;
@@ -123,7 +124,7 @@ impl ReadPlan {
     ) -> Result<Option<Effects>, CommandError> {
         self.with_policy(disk, |record| {
             let PolicyRecord { scope, ref uid, today, .. } = *record;
-            let adopted = record.content();
+            let adopted = stated(record);
             let sides = match name {
                 ChangeName::Entry(hash) => {
                     let mut past = Past::new(scope, uid);

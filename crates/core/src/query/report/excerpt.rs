@@ -15,7 +15,7 @@ use super::{look, uids};
 use crate::model::command::{EvidenceQuery, ReceiptProofQuery};
 use crate::model::receipt_proof::{RECEIPT_PROOF_BYTES_MAX, ReceiptProof};
 use crate::state::CalendarState;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 
 /// An upper bound on the encoded size of a link's fixed fields.
@@ -37,7 +37,7 @@ pub(crate) fn receipt_proof(
     let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
     let record = PolicyRecord::at(scope, &uid, calendars.today());
     let versions =
-        (record.basis != Basis::Draft).then(|| record.versions()).ok_or_else(unpublished)?;
+        (!record.lifecycle.is_hidden()).then(|| record.versions()).ok_or_else(unpublished)?;
     let current = versions.latest.map(|position| &versions.listed[position]);
     let version = current.or(versions.listed.last()).ok_or_else(unpublished)?;
 

@@ -11,6 +11,7 @@ use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 
 use crate::model::read_plan::{EndedWork, PolicyCalendarPlan, PolicyOutline, SeparateRejection};
+use crate::query::views::terms::stated;
 use crate::state::approvals::What;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::{PolicyRecord, approval, endings};
@@ -41,13 +42,13 @@ fn outline(scope: Scope<'_>, uid: &str) -> Option<PolicyOutline> {
     let id = policies::id_of(log, calendars, uid).filter(|_| !calendars.private().contains(uid))?;
     let record = PolicyRecord::now(log, calendars, uid).existing()?;
     let (view, timeline, today) = (record.reviewed(), record.timeline(), record.today);
-    let requests = Request::all(record.content()).into_iter().filter(|_| !timeline.is_draft);
+    let requests = Request::all(stated(&record)).into_iter().filter(|_| !timeline.is_draft);
     let rejection = view
         .filter(|view| !timeline.is_draft || view.proposed.is_empty())
         .and_then(|view| view.rejected.last());
     let entry = rejection.and_then(|rejection| log.graph().index(&rejection.by.entry));
     Some(PolicyOutline {
-        title: record.title(today).unwrap_or(id).to_owned(),
+        title: record.title_in(stated(&record), today).unwrap_or(id).to_owned(),
         disputed: view.is_some_and(|view| view.disputed),
         spans: spans(&timeline.periods(&log.origin())),
         duties: requests.map(|request| record.duty(log.origin(), &request, today)).collect(),
@@ -67,7 +68,7 @@ fn ended_work(record: &PolicyRecord<'_>) -> Vec<EndedWork> {
     let view = |ending: endings::Ending| EndedWork {
         by: history::signature(log, ending.entry),
         is_discarded: !ending.loss.parts.is_empty(),
-        is_draft: !record.basis.is_adopted(),
+        is_draft: !record.lifecycle.was_adopted(),
         authors: approval::authors(log, ending.authors.into_iter()),
     };
     endings::of(record).into_iter().map(view).collect()

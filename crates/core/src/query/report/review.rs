@@ -75,8 +75,10 @@ fn owed(record: &PolicyRecord<'_>) -> Vec<OwedSignOff> {
     let Scope { log, calendars, .. } = record.scope;
     let cut = Cut::of(log.graph(), log.graph().now(), &AsOf::Now);
     let offices = Offices::new(log, calendars, &cut, record.today);
+    let Some(adopted) = record.adopted() else { return Vec::new() };
+
     let mut owed = Vec::new();
-    for request in Request::all(record.content()) {
+    for request in Request::all(adopted.content()) {
         for office in offices.counted().filter(|office| !office.is_auditor) {
             let DutyView { request, due, state, .. } =
                 record.duty(office.origin, &request, record.today);

@@ -22,7 +22,7 @@ impl<'r> Subject<'r> {
     /// The adopted version, or else the first proposal. The holders of a revoked one are those of its revocation.
     pub(super) fn of(record: &'r PolicyRecord<'_>) -> Self {
         let mut subject =
-            Adopted::of(record).map_or_else(|| Self::approved_or_latest(record), Self::adopted);
+            record.adopted().map_or_else(|| Self::approved_or_latest(record), Self::adopted);
         let revocations = record.revocations();
         if !revocations.is_empty() {
             subject.sources = revocations.into_iter().map(|at| vec![at]).collect();

@@ -12,10 +12,9 @@ use fasti_policy::{self as policy, CANCELED_MARK, Standing, UNADOPTED_MARK};
 
 use crate::model::command::OfficeView;
 use crate::model::read_plan::PolicyCalendarPlan;
-use crate::model::{ApprovalStatus, EventView, PolicyState};
+use crate::model::{ApprovalStatus, EventView, PolicyStage, PolicyState};
 use crate::query::reader::Reader;
 use crate::query::views;
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
 
 const CANCELED: &str = "Yes";
@@ -118,12 +117,11 @@ fn unadopted_mark(record: &PolicyRecord<'_>) -> Option<&'static str> {
         let members = Vec::from_iter(roster.members().keys().map(|key| roster.identity(key)));
         record.timeline().standing_among(&members, record.today) >= Standing::Superseded
     };
-    Some(match record.basis {
-        Basis::Draft => "Draft",
-        Basis::Proposal if record.is_withdrawn() => "Not approved",
-        Basis::Proposal => "Proposed",
-        _ if record.is_revoked && record.is_edited() => "Not approved",
-        _ if record.is_revoked => "Revoked",
+    Some(match record.stage() {
+        _ if record.lifecycle.is_hidden() => "Draft",
+        PolicyStage::Draft | PolicyStage::Proposed => "Proposed",
+        PolicyStage::Revoked if record.lifecycle.was_adopted() && !record.is_edited() => "Revoked",
+        PolicyStage::Rejected | PolicyStage::Revoked => "Not approved",
         _ if record.reviewed()?.changed => PENDING,
         _ if record.view().superseded_by.is_none() => return None,
         _ if is_replaced() => "Superseded",

@@ -48,7 +48,7 @@ pub(crate) fn of_policy(cx: Context<'_>, uid: &str) -> BTreeMap<String, Vec<Valu
                     .iter()
                     .flat_map(|time| [(time, &START), (time, &END)])
                 {
-                    let [day, shown] = [&time.schedule, record.content()]
+                    let [day, shown] = [&time.schedule, super::terms::stated(&record)]
                         .map(|version| term.value(version).unwrap_or(&Value::Null));
                     add(term.name, day, shown);
                 }

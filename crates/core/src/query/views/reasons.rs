@@ -27,7 +27,7 @@ pub(crate) fn current(record: &PolicyRecord<'_>) -> Vec<ReasonView> {
     let mut shown = BTreeSet::from_iter(proposals.filter_map(|by| graph.index(&by.entry)));
     shown.extend(&statements.decisions);
     shown.extend(entries(record).max_by_key(|at| order(scope, *at)));
-    if record.basis.is_adopted() {
+    if record.lifecycle.was_adopted() {
         shown.extend(record.pending().changes.iter().flat_map(|change| &change.edits));
     } else {
         let decided = Vec::from_iter(&statements.decisions | &statements.rejections);

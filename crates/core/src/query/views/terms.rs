@@ -16,6 +16,7 @@ use crate::model::{
 };
 use crate::state::approvals;
 use crate::state::calendars::documents::edit_of;
+use crate::state::present::Audience;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -44,21 +45,24 @@ pub(crate) fn dated(
     let terms =
         (record.timeline().first > Date::MIN).then(|| view(&record, &policy.policy, office, day));
     let discarded = approval::discarded(&record);
-    let base = policy.approved.first().map(|first| &first.content).or(record.adopted.as_ref());
-    let base = base.filter(|_| policy.changed || record.is_revoked);
+    let base =
+        policy.approved.first().map(|first| &first.content).or(record.lifecycle.separate_content());
+    let base = base.filter(|_| policy.changed || record.lifecycle.is_refused());
     let changed_terms = base.map(|base| changes(scope, base, &policy.content)).unwrap_or_default();
     let proposals = policy.proposed.iter().map(|old| changes(scope, &old.content, &policy.content));
     let changed_since_proposal = proposals.min_by_key(Vec::len).unwrap_or_default();
     let is_edited = policy.changed
         || !changed_terms.is_empty()
         || base.is_some_and(|base| policy::effects::differs(base, &policy.content));
-    let adopted = record.adopted.as_ref().filter(|_| policy.approved.is_empty() && is_edited).map(
-        |content| ApprovalView {
+    let adopted = record
+        .lifecycle
+        .separate_content()
+        .filter(|_| policy.approved.is_empty() && is_edited)
+        .map(|content| ApprovalView {
             version: approvals::version(&approvals::content(content)),
             content: content.clone(),
             by: Vec::new(),
-        },
-    );
+        });
     let is_amended = !amendments::begun(&policy.content, today).is_empty();
     let content_today = is_amended.then(|| amendments::on(&policy.content, today));
     let conflicts = outdated::in_content(scope, &policy.uid, &policy.content);
@@ -130,7 +134,7 @@ fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
             edits.filter_map(|at| edit_of(log.graph(), at)).flat_map(|edit| edit.fields);
         fields.any(|(path, _)| DEADLINES.rest_of(&path).is_some())
     };
-    (day < record.today && (DEADLINES.value(record.content()).is_some() || had_deadlines())).then(|| {
+    (day < record.today && (DEADLINES.value(stated(record)).is_some() || had_deadlines())).then(|| {
         let known = match record.today == calendars.today() {
             true => "today's".to_owned(),
             false => format!("those of {}", record.today),
@@ -139,8 +143,19 @@ fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
     })
 }
 
+/// The content that a policy's terms, report and duties describe.
+///
+/// Editors also read the terms of a draft, which no calendar shows. An output with this content must therefore give the stage
+/// or the standing too.
+pub(crate) fn stated<'r>(record: &'r PolicyRecord<'_>) -> &'r Object {
+    match record.version(Audience::Agenda) {
+        Some(effective) => effective,
+        None => record.working().event.object(),
+    }
+}
+
 pub(crate) fn payload(record: &PolicyRecord<'_>, day: Date) -> Object {
-    let content = record.content();
+    let content = stated(record);
     let amended = (!amendments::all(content).is_empty()).then(|| amendments::on(content, day));
     policy::published(amended.as_ref().unwrap_or(content)).unwrap_or_default()
 }
@@ -156,7 +171,7 @@ pub(crate) fn zone_name(scope: Scope<'_>) -> String {
 
 /// A day's [`payload`] as text.
 pub(crate) fn fields_on(record: &PolicyRecord<'_>, day: Date, payload: &Object) -> Vec<FieldView> {
-    match record.scope.displayed(record.content()) {
+    match record.scope.displayed(stated(record)) {
         Cow::Borrowed(_) => fields(payload),
         Cow::Owned(renamed) => {
             fields(&policy::published(&amendments::on(&renamed, day)).unwrap_or_default())
@@ -176,9 +191,9 @@ fn fields(payload: &Object) -> Vec<FieldView> {
 
 /// Each period has the most binding standing among the offices.
 pub(crate) fn timeline(record: &PolicyRecord<'_>, offices: &[OfficeIdentity]) -> Vec<PeriodView> {
-    let content = record.scope.displayed(record.content());
+    let content = record.scope.displayed(stated(record));
     let mut amendments = amendments::all(&content).into_iter().peekable();
-    let mut wording = text::of(record.content()).unwrap_or_default();
+    let mut wording = text::of(stated(record)).unwrap_or_default();
     let view = |Period { from, until, standing }| {
         let begun =
             Vec::from_iter(std::iter::from_fn(|| amendments.next_if(|(day, _)| *day <= from)));

@@ -6,7 +6,7 @@ use fasti_calendar::Zone;
 use fasti_policy::{self as policy, parts};
 use fasti_replication::replica::Replica;
 
-use crate::model::PolicyState;
+use crate::model::{PolicyStage, PolicyState};
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -109,7 +109,10 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTr
 /// Whether a revoked policy has a proposal or edited terms. Releases up to 0.5 delivered those, so systems need a correction.
 fn has_outdated_revocation(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
     let record = PolicyRecord::now(log, calendars, uid);
-    record.is_revoked && record.basis.is_adopted() && (!record.is_withdrawn() || record.is_edited())
+    if record.stage() != PolicyStage::Revoked {
+        return false;
+    }
+    record.lifecycle.awaits_readoption() || record.is_edited()
 }
 
 /// Stores the effective versions that release 0.1 lacked, without delivering the policies again.

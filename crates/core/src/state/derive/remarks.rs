@@ -30,9 +30,12 @@ pub(super) fn drop_decided_notes(
                     record.pending().changes.iter().all(|change| !awaited.contains(&change.key))
                 }
                 true => !record.view().changed,
-                false => has_same_meetings(&record.shown(), record.working().event.object()),
+                false => has_same_meetings(
+                    &effective::unlabeled(&record),
+                    record.working().event.object(),
+                ),
             };
-            !record.is_proposal() && is_adopted()
+            !record.lifecycle.shows_proposal() && is_adopted()
         };
         if is_decided {
             let pages = calendars.people_mut().pages_mut();

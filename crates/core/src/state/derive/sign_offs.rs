@@ -16,6 +16,8 @@ use jiff::civil::Date;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, remove_derived};
+use crate::state::present::Audience;
+use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 
 /// The events for one policy's requests.
@@ -92,13 +94,17 @@ fn stored(calendars: &CalendarState, policy: &str) -> Vec<String> {
 }
 
 fn shown(record: &PolicyRecord<'_>) -> Option<Shown> {
-    let (uid, today, requests) = (&record.uid, record.today, Request::all(record.content()));
-    let id = policy::id_in(uid, record.content())?;
+    let uid = &record.uid;
+    let today = record.today;
+    let terms = record.version(Audience::Agenda)?;
+    let requests = Request::all(terms);
+    let id = policy::id_in(uid, terms)?;
     if requests.is_empty() || record.timeline().is_draft {
         return None;
     }
     let (office, timeline) = (record.scope.log.origin(), record.timeline());
-    let (content, title) = (record.shown(), record.title(today).unwrap_or(id));
+    let content = effective::unlabeled(record);
+    let title = record.title_in(terms, today).unwrap_or(id);
     let mut days: BTreeSet<Date> = timeline.amendments.clone();
     for period in timeline.periods(&office) {
         days.insert(period.from);

@@ -1,27 +1,27 @@
-//! The entries that a policy's record covers, and the rules by which their edits and decisions take effect.
+//! The input of the rules for adoption: the entries that a question covers, and a policy's edits and decisions among them.
+//!
+//! A [`Scope`] can leave entries out, so the same rules answer "what is the policy now?", "what was known in March?" and
+//! "what if this edit were undone?". [`super::lifecycle`] decides which of the edits and decisions take effect.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
-use fasti_base::person::is_author;
 use fasti_events::document::Written;
-use fasti_events::event::{self, Flat};
-use fasti_policy::days::{self, Authority};
+use fasti_events::event::Flat;
 use fasti_policy::{self as policy, TIMELINES};
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::{Rejection, Verdict};
 use fasti_replication::replica::Replica;
+use fasti_replication::statement::EDIT;
 use fasti_replication::statement::annotation::Cause;
-use fasti_replication::statement::{EDIT, is_sign_off};
 use jiff::civil::Date;
 
 use super::history;
 use crate::model::report_rules::ReportRules;
 use crate::state::CalendarState;
-use crate::state::approvals::{Ignoring, Policy, Quoted, What, is_same_substance};
-use crate::state::calendars::dated::Notable;
+use crate::state::approvals::{Policy, Quoted, What};
 use crate::state::settings::day_in;
 
 /// The entries that a question about policies covers.
@@ -34,22 +34,6 @@ pub(crate) struct Scope<'a> {
     pub(crate) with_erased: bool,
     /// An old bundle keeps the rules of its release.
     pub(crate) rules: ReportRules,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Basis {
-    Approved,
-    Published,
-    /// Nothing is adopted, and calendars show the working copy as a proposal.
-    Proposal,
-    /// Nothing is adopted or shown.
-    Draft,
-}
-
-impl Basis {
-    pub(crate) fn is_adopted(self) -> bool {
-        matches!(self, Self::Approved | Self::Published)
-    }
 }
 
 impl<'a> Scope<'a> {
@@ -75,9 +59,14 @@ impl<'a> Scope<'a> {
 
     /// Whether an entry is in the scope and valid.
     pub(crate) fn counts(self, at: Index) -> bool {
-        let is_erased =
-            || self.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased);
-        (self.includes)(at) && (self.log.is_accepted(at) || self.with_erased && is_erased())
+        if !(self.includes)(at) {
+            return false;
+        }
+        if self.log.is_accepted(at) {
+            return true;
+        }
+        self.with_erased
+            && self.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased)
     }
 
     /// The fields that some of the edits merge to, as users saw them. `None` if `selects` accepts none.
@@ -96,19 +85,6 @@ impl<'a> Scope<'a> {
         self.calendars.documents().fields_of(self.log.graph(), uid, read)
     }
 
-    /// The fields of a published policy, without the edits that await approval.
-    ///
-    /// An edit derives the schedule from the working copy's days, which may be pending, so the terms decide it here.
-    /// A difference that the working copy has too is a conflict, and stays.
-    pub(super) fn published(self, uid: &str, awaiting: &BTreeSet<Index>) -> Option<Flat> {
-        let fields = self.fields(uid, |at| !awaiting.contains(&at))?;
-        let disagrees = |fields: &Flat| days::disagree(uid, &event::unflatten(fields));
-        if !disagrees(&fields) || disagrees(&self.fields(uid, |_| true)?) {
-            return Some(fields);
-        }
-        days::repair(uid, &fields, Authority::Terms).or(Some(fields))
-    }
-
     /// The day of a Unix time in milliseconds, in the network's zone.
     pub(crate) fn day_at(self, time: i64) -> Date {
         day_in(&self.calendars.settings().zone(self.log.graph(), self.includes), time)
@@ -123,6 +99,12 @@ impl<'a> Scope<'a> {
     pub(crate) fn rank(self, at: Index) -> impl Ord + use<> {
         let node = self.log.graph().node(at);
         (node.depth, node.hash)
+    }
+
+    /// Sorts entries by their authors' clocks, in the same order on every node.
+    pub(crate) fn time_order(self, at: Index) -> impl Ord + use<> {
+        let node = self.log.graph().node(at);
+        (node.time, node.hash)
     }
 
     /// The accepted edits, by [`Self::rank`].
@@ -144,120 +126,12 @@ impl<'a> Scope<'a> {
         if !self.with_erased && all.said.keys().all(|at| (self.includes)(*at)) {
             return Cow::Borrowed(all);
         }
+
         let mut policy = Policy::default();
         for (at, statement) in all.all.iter().filter(|(at, _)| self.counts(**at)) {
             policy.add(self.log.graph(), statement.clone(), *at);
         }
         Cow::Owned(policy)
-    }
-
-    /// Whether approvers withdrew a policy that was never approved, or rejected it as a whole.
-    pub(super) fn is_refused(
-        self,
-        policy: &Policy,
-        basis: Basis,
-        first_proposals: &[Index],
-    ) -> bool {
-        let ends_policy = |rejection: Index| {
-            basis != Basis::Published
-                || !self.has_timelines(rejection)
-                || first_proposals.iter().any(|proposal| self.precedes(*proposal, rejection))
-        };
-        matching(policy, |what| matches!(what, What::Rejected { .. })).any(ends_policy)
-            || matching(policy, |what| matches!(what, What::Withdrawn))
-                .any(|at| !self.is_by_proposer(policy, at))
-    }
-
-    /// The UIDs of the policies that were approved to supersede this one, oldest first.
-    ///
-    /// Approving a correction keeps them. Approving the superseded version again ends the supersession.
-    pub(crate) fn successors(self, uid: &str) -> Vec<String> {
-        let policy = &*self.statements(uid);
-        let ends = |link: Index, successor: &str, approval: Index| {
-            let earlier =
-                approvals_in(policy).filter(|at| *at != approval && self.precedes(*at, approval));
-            let previous = earlier.max_by_key(|at| self.rank(*at));
-            let is_repeat = previous.is_some_and(|previous| {
-                matches!((&policy.said[&previous].what, &policy.said[&approval].what),
-                    (What::Approved(old), What::Approved(new))
-                        if is_same_substance(&old.bytes(self.log.graph()), &new.bytes(self.log.graph()), Ignoring::ResponsesAndForm))
-            });
-            let later = self.statements(successor);
-            let is_withdrawn = matching(&later, |what| matches!(what, What::Withdrawn))
-                .any(|at| self.precedes(at, approval));
-            // A second signature on a correction is a repetition too.
-            let is_first = previous.is_none_or(|previous| !self.precedes(link, previous));
-            let is_reversal = later.said.contains_key(&approval);
-            !self.has_timelines(approval) || is_reversal || is_repeat && (is_first || is_withdrawn)
-        };
-        let mut found = Vec::new();
-        for (&link, statement) in &policy.said {
-            if let What::Superseded(successor) = &statement.what
-                && !approvals_in(policy)
-                    .any(|at| self.precedes(link, at) && ends(link, successor, at))
-            {
-                let node = self.log.graph().node(link);
-                found.push((node.time, node.hash, successor.clone()));
-            }
-        }
-        found.sort();
-        found.into_iter().map(|(.., successor)| successor).collect()
-    }
-
-    /// The successors, their successors, and so on.
-    pub(crate) fn all_successors(self, uid: &str) -> BTreeSet<String> {
-        let (mut found, mut pending) = (BTreeSet::new(), self.successors(uid));
-        while let Some(next) = pending.pop() {
-            if next != uid && !found.contains(&next) {
-                pending.extend(self.successors(&next));
-                found.insert(next);
-            }
-        }
-        found
-    }
-
-    /// The open or refused proposals that put the whole policy up for approval. Only its author can do that, and only until
-    /// an office has signed it off or an approver has revoked it.
-    pub(crate) fn first_proposals(
-        self,
-        uid: &str,
-        policy: &Policy,
-        awaiting: &BTreeSet<Index>,
-    ) -> Vec<Index> {
-        let log = self.log;
-        let is_retracted = |proposal: Index| {
-            let mut retractions = matching(policy, |what| matches!(what, What::TakenBack));
-            retractions.any(|at| {
-                policy.said[&at].acts_for(&policy.said[&proposal])
-                    && self.precedes(proposal, at)
-                    && !matching(policy, |what| {
-                        matches!(what, What::Rejected { .. } | What::Withdrawn)
-                    })
-                    .any(|refusal| self.precedes(proposal, refusal) && !self.precedes(at, refusal))
-            })
-        };
-        let is_first = |proposal: Index| {
-            let person = |at| log.person_of(at).unwrap_or_default();
-            let is_own = |at: &Index| {
-                log.origin_of(*at) == log.origin_of(proposal)
-                    && is_author(&person(*at), &person(proposal))
-            };
-            let entries = history::entries(self.calendars, uid).into_iter();
-            let sign_offs = entries.filter(|at| is_sign_off(log.graph().node(*at).kind));
-            let revocations = matching(policy, |what| matches!(what, What::Withdrawn));
-            let revocations = revocations.filter(|_| self.rules.has_selections);
-            let mut obstacles = sign_offs.chain(revocations).chain(awaiting.iter().copied());
-            self.edits(uid).first().is_some_and(is_own)
-                && !obstacles.any(|at| self.precedes(at, proposal))
-                && !self.requires_approval(proposal)
-        };
-        let proposals = matching(policy, |what| matches!(what, What::Proposed(_)));
-        let is_event = policy::candidate_id(uid).is_none();
-        proposals
-            .filter(|at| {
-                !is_retracted(*at) && (is_event || !self.has_timelines(*at) || is_first(*at))
-            })
-            .collect()
     }
 
     /// Whether an entry was written at the feature level of timelines. Earlier ones keep their meaning.
@@ -273,11 +147,15 @@ impl<'a> Scope<'a> {
     /// Whether an edit was written in one transaction with a decision, just before it.
     pub(crate) fn is_written_with(self, edit: Index, decision: Index) -> bool {
         let graph = self.log.graph();
-        let follows = |at: &Index| {
-            *at == edit || self.is_carried(*at) && graph.node(*at).parents.contains(&edit)
-        };
-        graph.is_same_transaction(edit, decision)
-            && graph.node(decision).parents.iter().any(follows)
+        if !graph.is_same_transaction(edit, decision) {
+            return false;
+        }
+
+        // The edit that carries a revert into later amendments stands between the revert and its rejection.
+        let parents = &graph.node(decision).parents;
+        let carries_edit =
+            |at: &Index| self.is_carried(*at) && graph.node(*at).parents.contains(&edit);
+        parents.contains(&edit) || parents.iter().any(carries_edit)
     }
 
     /// Whether an edit only takes a withdrawn change out of later amendments. It makes no one an author.
@@ -297,61 +175,26 @@ impl<'a> Scope<'a> {
     pub(crate) fn has_no_author(self, uid: &str, at: Index) -> bool {
         self.is_carried(at) || self.is_choice(uid, at)
     }
-
-    /// The basis without any approval, and the edits that await one.
-    pub(super) fn review(
-        self,
-        uid: &str,
-        notable: &BTreeMap<Index, Notable>,
-    ) -> (Basis, BTreeSet<Index>) {
-        let is_marked = |at: &Index| notable.get(at).is_some_and(|edit| *edit != Notable::Status);
-        let was_required = self.calendars.settings().requirements().next().is_some();
-        if policy::candidate_id(uid).is_none() || !was_required && !notable.keys().any(is_marked) {
-            return (Basis::Published, BTreeSet::new());
-        }
-        let (edits, mut published) = (self.edits(uid), Vec::new());
-        if !history::declares_policy(self.log, uid, &edits) {
-            return (Basis::Published, BTreeSet::new());
-        }
-        let mut awaiting = BTreeSet::new();
-        for at in edits {
-            // An edit of a draft or a first proposal belongs to it.
-            let is_unfounded = !published.iter().any(|old| self.precedes(*old, at))
-                && awaiting.iter().any(|old| self.precedes(*old, at));
-            if is_marked(&at) || is_unfounded || self.requires_approval(at) {
-                awaiting.insert(at);
-            } else {
-                published.push(at);
-            }
-        }
-        let basis = match notable.values().any(|edit| *edit == Notable::Draft) {
-            _ if !published.is_empty() || awaiting.is_empty() => Basis::Published,
-            true => Basis::Draft,
-            false => Basis::Proposal,
-        };
-        (basis, awaiting)
-    }
-
-    fn requires_approval(self, at: Index) -> bool {
-        self.calendars
-            .settings()
-            .requires_approval(self.log.graph(), &|setting| self.precedes(setting, at))
-    }
-
-    /// At level 1, a proposer at an approving office can only write a plain withdrawal.
-    fn is_by_proposer(self, policy: &Policy, withdrawal: Index) -> bool {
-        let author = |at: Index| (self.log.graph().author(at), self.log.person_of(at));
-        let proposals = matching(policy, |what| matches!(what, What::Proposed(_)));
-        let mut proposals = proposals.filter(|at| self.precedes(*at, withdrawal)).peekable();
-        !self.has_timelines(withdrawal)
-            && proposals.peek().is_some()
-            && proposals.all(|proposal| author(proposal) == author(withdrawal))
-    }
 }
 
 /// All approvals, including those that have ended.
 pub(crate) fn approvals_in(policy: &Policy) -> impl Iterator<Item = Index> {
     matching(policy, |what| matches!(what, What::Approved(_)))
+}
+
+/// All proposals, including those that have ended.
+pub(crate) fn proposals_in(policy: &Policy) -> impl Iterator<Item = Index> {
+    matching(policy, |what| matches!(what, What::Proposed(_)))
+}
+
+/// All rejections, of the policy or of a change to it.
+pub(crate) fn rejections_in(policy: &Policy) -> impl Iterator<Item = Index> {
+    matching(policy, |what| matches!(what, What::Rejected { .. }))
+}
+
+/// All withdrawals by approvers, including those that an approval has followed.
+pub(crate) fn withdrawals_in(policy: &Policy) -> impl Iterator<Item = Index> {
+    matching(policy, |what| matches!(what, What::Withdrawn))
 }
 
 /// All decisions by approvers, including those that have ended.
@@ -368,14 +211,15 @@ pub(crate) fn last_approval<'a>(log: &Replica, policy: &'a Policy) -> Option<(In
             latest.push((*at, content));
         }
     }
-    let withdrawals = Vec::from_iter(matching(policy, |what| matches!(what, What::Withdrawn)));
+
     // Among concurrent approvals, the one that calendars show, or showed last, comes first.
-    let rank = |(at, content): &(Index, &Quoted)| {
-        let (node, is_withdrawn) =
-            (log.graph().node(*at), log.graph().is_ancestor(*at, &withdrawals));
-        (!policy.decisions.contains(at), is_withdrawn, content.version(), node.time, node.hash)
-    };
-    latest.into_iter().min_by_key(rank)
+    let withdrawals = Vec::from_iter(withdrawals_in(policy));
+    latest.into_iter().min_by_key(|(at, content)| {
+        let has_ended = !policy.decisions.contains(at);
+        let is_revoked = log.graph().is_ancestor(*at, &withdrawals);
+        let node = log.graph().node(*at);
+        (has_ended, is_revoked, content.version(), node.time, node.hash)
+    })
 }
 
 pub(crate) fn matching(policy: &Policy, test: fn(&What) -> bool) -> impl Iterator<Item = Index> {

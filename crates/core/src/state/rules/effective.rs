@@ -5,7 +5,7 @@
 //! | Draft | None |
 //! | First proposal | The working copy, tentative and labeled |
 //! | Published or approved | The adopted content, with a note if a change is pending, and a label in a dispute |
-//! | First proposal rejected or withdrawn | The working copy, canceled |
+//! | First proposal rejected or revoked | The working copy, canceled |
 //! | Revoked | The adopted content, canceled |
 //!
 //! It has today's terms, and spans the days on which it binds this office.
@@ -16,21 +16,21 @@ use std::ops::Range;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
+use fasti_calendar::Kind;
 use fasti_events::event;
 use fasti_events::parsed::Event;
 use fasti_events::status::Status;
 use fasti_policy::{self as policy, Standing, amendments, parts, readable};
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::adoption::Basis;
 use super::record::PolicyRecord;
 use crate::model::{ApprovalStatus, PolicyState, PolicyView, SignatureView};
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
-use crate::state::present::{Content, Shown, Versions};
+use crate::state::present::{Audience, Content, Shown, Versions};
 
 /// An event's effective version at this office, and the parts that follow from it.
 pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -> Effective {
@@ -43,64 +43,96 @@ pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -
     PolicyRecord::of_policy(log, calendars, copy).as_ref().map(of_record).unwrap_or_default()
 }
 
+/// Like [`of`], for a policy or an event with approvals.
 pub(crate) fn of_record(record: &PolicyRecord<'_>) -> Effective {
-    let (log, copy) = (record.scope.log, record.working());
+    let working = record.working();
     let approval = record.reviewed().map(|&PolicyView { state, changed, disputed, .. }| {
         ApprovalStatus { state, changed, disputed }
     });
-    let (timeline, today) = (record.shown_timeline(), record.today);
-    if timeline.is_draft {
+    if record.lifecycle.is_hidden() {
         return Effective { is_hidden: true, is_draft: true, approval, ..Effective::default() };
     }
-    let is_hidden = !timeline.ever_covers(&log.origin());
+
     let office = &office(record);
-    let (mut event, mut parts) = (record.shown(), record.parts(office));
-    if !timeline.amendments.is_empty() || !timeline.successors.is_empty() {
-        event = Cow::Owned(amendments::on(&event, today));
-        if !timeline.is_canceled(today) {
-            policy::fit_span(event.to_mut(), &timeline.periods(office));
-        }
-    }
+    let mut event = for_today(record, office);
+    let mut parts = parts_at(record, office);
+
     if let Some(description) = readable::description(&event, &notes(record, office)) {
         event.to_mut().insert("description".into(), json!(description));
     }
-    let disputed = approval.filter(|status| status.disputed).map(|_| readable::DISPUTED);
-    if let Some(label) = record.is_proposal().then_some(readable::PROPOSED).or(disputed) {
+    if let Some(label) = label(record) {
         readable::add_label(event.to_mut(), label);
         parts.iter_mut().for_each(|(_, part)| readable::add_label(part, label));
     }
-    let mut event = matches!(event, Cow::Owned(_)).then(|| event.into_owned());
-    let statements = &record.statements;
-    if !statements.said.is_empty() {
-        // A pending edit changes the policy's note, but not its parts.
-        let time = |at| log.graph().node(at).time;
-        let decided = statements.said.keys().copied().map(time).max();
-        let is_approved = approval.is_some_and(|status| status.state == PolicyState::Approved);
-        let approved = statements.approvals().map(time).max();
-        if let Some(event) = &mut event {
-            stamp(event, decided, true);
-        }
-        for (_, part) in &mut parts {
-            stamp(part, if is_approved { approved } else { decided }, !is_approved);
-        }
-    }
-    // A write with this ETag is refused if either version has changed.
-    let copy_of = |event: Object| WorkingCopy {
-        uid: copy.uid.clone(),
-        etag: event::etag(&Object::from_iter([(copy.etag.clone(), json!(event::etag(&event)))])),
-        creator: copy.creator,
-        event: Event::new(event),
+
+    // A version that no step has changed is the working copy, which is not stored twice.
+    let mut event = match event {
+        Cow::Borrowed(_) => None,
+        Cow::Owned(event) => Some(event),
     };
-    let parts =
-        parts.into_iter().map(|(uid, part)| WorkingCopy::new(&uid, copy.creator, part)).collect();
-    let validity = validity(record, office);
-    Effective { event: event.map(copy_of), is_hidden, approval, parts, is_draft: false, validity }
+    stamp_decisions(record, event.as_mut(), &mut parts);
+
+    let parts = parts.into_iter().map(|(uid, part)| WorkingCopy::new(&uid, working.creator, part));
+    Effective {
+        event: event.map(|event| with_joint_etag(working, event)),
+        parts: parts.collect(),
+        approval,
+        is_hidden: !record.shown_timeline().ever_covers(&record.scope.log.origin()),
+        is_draft: false,
+        validity: validity(record, office),
+    }
+}
+
+/// The effective version with its status, before amendments, labels and notes are applied.
+///
+/// It does not decide whether calendars show the policy: see [`of_record`].
+pub(crate) fn unlabeled<'r>(record: &'r PolicyRecord<'_>) -> Cow<'r, Object> {
+    let working = &record.working().event;
+    let is_refused = record.lifecycle.shows_revocation();
+
+    if let Some(adopted) = record.adopted() {
+        if is_refused || differs_from_adopted(record) {
+            return Cow::Owned(adopted.event());
+        }
+        // The working copy has the same terms, and also the attendees' latest responses.
+        return Cow::Borrowed(working.object());
+    }
+
+    let mut event = Cow::Borrowed(working.object());
+    let can_be_tentative = !working.is_canceled() && working.kind() == Kind::Event;
+    if is_refused {
+        Status::cancel(event.to_mut());
+    } else if record.lifecycle.shows_proposal() && can_be_tentative {
+        event.to_mut().insert("status".into(), json!("tentative"));
+    }
+    event
+}
+
+/// An office's meetings, deadlines and markers, as events by UID.
+pub(crate) fn parts_at(
+    record: &PolicyRecord<'_>,
+    office: &OfficeIdentity,
+) -> Vec<(String, Object)> {
+    let mut event = unlabeled(record);
+    if policy::id_in(&record.uid, &event).is_none() {
+        return Vec::new();
+    }
+
+    // A policy that is revoked in June keeps its meeting in May. So the parts come from the version before it was canceled,
+    // and the timeline ends them.
+    if record.lifecycle.shows_revocation()
+        && let Some(content) = record.version(Audience::Agenda)
+    {
+        event = Cow::Owned(record.working().with_content(content));
+    }
+    parts::of(&record.uid, &event, record.shown_timeline(), office)
 }
 
 /// The office whose standing this node's version follows. A room's owner books the meeting even from outside the audience.
 pub(crate) fn office(record: &PolicyRecord<'_>) -> OfficeIdentity {
-    let (timeline, own) = (record.shown_timeline(), record.scope.log.origin());
-    timeline.some_office().filter(|_| !timeline.ever_covers(&own)).unwrap_or(own)
+    let timeline = record.shown_timeline();
+    let own = record.scope.log.origin();
+    if timeline.ever_covers(&own) { own } else { timeline.some_office().unwrap_or(own) }
 }
 
 /// The event as it takes place, whether or not this office is in its audience.
@@ -132,72 +164,100 @@ pub(crate) fn source(calendars: &CalendarState, uid: &str) -> String {
     part.as_ref().and_then(|part| parts::parent(part.event.object())).unwrap_or(uid).to_owned()
 }
 
+fn differs_from_adopted(record: &PolicyRecord<'_>) -> bool {
+    let Some(view) = record.reviewed() else { return false };
+    // In a dispute, every office shows the first approved version, even if the working copy equals the second.
+    let is_other_side = view.approved.first().is_some_and(|first| first.version != view.version);
+    view.changed || is_other_side
+}
+
+/// The version with today's terms, spanning the days on which it binds an office.
+fn for_today<'r>(record: &'r PolicyRecord<'_>, office: &OfficeIdentity) -> Cow<'r, Object> {
+    let timeline = record.shown_timeline();
+    let event = unlabeled(record);
+    if timeline.amendments.is_empty() && timeline.successors.is_empty() {
+        return event;
+    }
+
+    let mut event = amendments::on(&event, record.today);
+    if !timeline.is_canceled(record.today) {
+        policy::fit_span(&mut event, &timeline.periods(office));
+    }
+    Cow::Owned(event)
+}
+
+/// The prefix for the titles of the policy and its parts.
+fn label(record: &PolicyRecord<'_>) -> Option<&'static str> {
+    if record.lifecycle.shows_proposal() {
+        Some(readable::PROPOSED)
+    } else if record.stage_view().disputed {
+        Some(readable::DISPUTED)
+    } else {
+        None
+    }
+}
+
+/// The sentences that precede the policy's text in its description.
 fn notes(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> Vec<String> {
-    let (mut notes, timeline, today) = (Vec::new(), record.shown_timeline(), record.today);
-    match record.reviewed() {
-        _ if record.is_proposal() => notes.push("This proposal has not been approved.".into()),
-        Some(view) if record.is_revoked => {
-            notes.push(
-                match view.rejected.last().filter(|_| view.state == PolicyState::Rejected) {
-                    Some(last) => format!("Rejected by {}: {}", user(&last.by), last.reason),
-                    None => "Withdrawn by an approver.".into(),
-                },
-            );
-        }
-        Some(view) => {
-            notes.extend(
-                view.disputed
-                    .then(|| "Approvers made conflicting decisions about this policy.".into()),
-            );
-            let cancels = record.working().event.is_canceled()
-                && Status::of(record.content()) != Status::Canceled;
-            notes.extend(
-                view.changed.then(|| pending_note(cancels, &view.changed_by, record.basis)),
-            );
-        }
-        None => {}
-    }
-    if let Some(from) = timeline.superseded_from(office, today)
-        && let Some(next) = timeline.successor(office, from)
-    {
-        let from = if from == timeline.first { next.timeline.first } else { from };
-        notes.push(match next.title.is_empty() || next.title == next.id {
-            true => format!("Superseded by {} from {from}.", next.id),
-            false => format!("Superseded by {} ({}) from {from}.", next.title, next.id),
-        });
-    }
-    if timeline.nearest_standing(office, today) == Standing::Suspended {
+    let mut notes = approval_notes(record);
+    notes.extend(successor_note(record, office));
+    if record.shown_timeline().nearest_standing(office, record.today) == Standing::Suspended {
         notes.push("Suspended for this office.".into());
     }
     notes
 }
 
-/// See [`Effective::validity`]. Subscribers to the working copy also follow its amendments.
-fn validity(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> Option<Range<Date>> {
-    let (timeline, today) = (record.shown_timeline(), record.today);
-    let periods = timeline.periods(office).into_iter().skip(1);
-    let changes =
-        periods.filter(|period| period.standing != Standing::Ended).map(|period| period.from);
-    let mut days: BTreeSet<Date> =
-        changes.filter(|day| !timeline.cancellations.contains_key(day)).collect();
-    for own in [timeline, record.working_timeline()] {
-        days.extend(own.amendments.iter().filter(|day| **day > own.first));
+fn approval_notes(record: &PolicyRecord<'_>) -> Vec<String> {
+    if record.lifecycle.shows_proposal() {
+        return vec!["This proposal has not been approved.".into()];
     }
-    let start = days.range(..=today).next_back().copied().unwrap_or(Date::MIN);
-    let end = days.iter().copied().find(|day| *day > today).unwrap_or(Date::MAX);
-    (!days.is_empty() || !timeline.cancellations.is_empty() || !timeline.successors.is_empty())
-        .then_some(start..end)
+    let Some(view) = record.reviewed() else { return Vec::new() };
+    if record.lifecycle.shows_revocation() {
+        return vec![refusal_note(view)];
+    }
+
+    let mut notes = Vec::new();
+    if view.disputed {
+        notes.push("Approvers made conflicting decisions about this policy.".into());
+    }
+    if view.changed {
+        notes.push(pending_note(record, &view.changed_by));
+    }
+    notes
 }
 
-fn pending_note(cancels: bool, authors: &[SignatureView], basis: Basis) -> String {
+fn refusal_note(view: &PolicyView) -> String {
+    match view.rejected.last() {
+        Some(last) if view.state == PolicyState::Rejected => {
+            format!("Rejected by {}: {}", user(&last.by), last.reason)
+        }
+        _ => "Withdrawn by an approver.".into(),
+    }
+}
+
+fn pending_note(record: &PolicyRecord<'_>, authors: &[SignatureView]) -> String {
+    let is_running =
+        record.adopted().is_some_and(|adopted| Status::of(adopted.content()) != Status::Canceled);
+    let cancels = is_running && record.working().event.is_canceled();
     let change = if cancels { "A cancellation" } else { "A change" };
-    let authors: Vec<String> = authors.iter().map(user).collect();
+
     let by = if authors.is_empty() { "" } else { " by " };
-    let adopted = if basis == Basis::Approved { "approved" } else { "published" };
-    format!(
-        "{change}{by}{} is pending approval. This is the {adopted} version.",
-        authors.join(", ")
-    )
+    let authors = Vec::from_iter(authors.iter().map(user)).join(", ");
+    format!("{change}{by}{authors} is pending approval. This is the {} version.", record.stage())
+}
+
+fn successor_note(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> Option<String> {
+    let timeline = record.shown_timeline();
+    let superseded = timeline.superseded_from(office, record.today)?;
+    let successor = timeline.successor(office, superseded)?;
+
+    // A successor that covers this policy's first day may have started earlier.
+    let from = if superseded == timeline.first { successor.timeline.first } else { superseded };
+    if successor.title.is_empty() || successor.title == successor.id {
+        Some(format!("Superseded by {} from {from}.", successor.id))
+    } else {
+        Some(format!("Superseded by {} ({}) from {from}.", successor.title, successor.id))
+    }
 }
 
 fn user(signature: &SignatureView) -> String {
@@ -207,12 +267,83 @@ fn user(signature: &SignatureView) -> String {
     }
 }
 
-/// Sets `updated` to a decision's time. With `keeps_later`, a later edit's time stays.
-fn stamp(event: &mut Object, time: Option<i64>, keeps_later: bool) {
-    let text = |name: &str| event.get(name).and_then(|value| value.as_str());
-    let edited = text("updated").and_then(|time| time.parse::<jiff::Timestamp>().ok());
-    let edited = edited.filter(|_| keeps_later).map(|time| time.as_millisecond());
-    let (uid, created) =
-        (text("uid").unwrap_or_default().to_owned(), event.get("created").cloned());
-    add_derived(event, &uid, created, time.max(edited).unwrap_or_default());
+/// See [`Effective::validity`].
+fn validity(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> Option<Range<Date>> {
+    let timeline = record.shown_timeline();
+    let days = days_of_change(record, office);
+    if days.is_empty() && timeline.cancellations.is_empty() && timeline.successors.is_empty() {
+        return None;
+    }
+
+    let start = days.range(..=record.today).next_back().copied().unwrap_or(Date::MIN);
+    let end = days.iter().copied().find(|day| *day > record.today).unwrap_or(Date::MAX);
+    Some(start..end)
+}
+
+/// The days on which a version changes without a new entry.
+fn days_of_change(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> BTreeSet<Date> {
+    let shown = record.shown_timeline();
+    let later_periods = shown.periods(office).into_iter().skip(1);
+    let mut days: BTreeSet<Date> = later_periods
+        .filter(|period| period.standing != Standing::Ended)
+        .map(|period| period.from)
+        .filter(|day| !shown.cancellations.contains_key(day))
+        .collect();
+
+    // Subscribers to the working copy also follow its amendments.
+    for timeline in [shown, record.working_timeline()] {
+        days.extend(timeline.amendments.iter().filter(|day| **day > timeline.first));
+    }
+    days
+}
+
+/// A write with the resulting ETag is refused if either version has changed.
+fn with_joint_etag(working: &WorkingCopy, effective: Object) -> WorkingCopy {
+    let both = Object::from_iter([(working.etag.clone(), json!(event::etag(&effective)))]);
+    WorkingCopy {
+        uid: working.uid.clone(),
+        etag: event::etag(&both),
+        creator: working.creator,
+        event: Event::new(effective),
+    }
+}
+
+/// Makes `updated` follow proposals and decisions, which change these events without an edit.
+fn stamp_decisions(
+    record: &PolicyRecord<'_>,
+    event: Option<&mut Object>,
+    parts: &mut [(String, Object)],
+) {
+    let time_of = |at| record.scope.log.graph().node(at).time;
+    let Some(last_statement) = record.statements.said.keys().copied().map(time_of).max() else {
+        return;
+    };
+    if let Some(event) = event {
+        advance_updated(event, last_statement);
+    }
+
+    let is_approved = record.view().state == PolicyState::Approved;
+    let last_approval = record.statements.approvals().map(time_of).max().unwrap_or_default();
+    for (_, part) in parts {
+        if is_approved {
+            // A pending edit changes the policy's note, but not its parts.
+            set_updated(part, last_approval);
+        } else {
+            advance_updated(part, last_statement);
+        }
+    }
+}
+
+/// Like [`set_updated`], but a later edit's time stays.
+fn advance_updated(event: &mut Object, time: i64) {
+    let updated = event.get("updated").and_then(Value::as_str);
+    let edited = updated.and_then(|text| text.parse::<jiff::Timestamp>().ok());
+    set_updated(event, edited.map_or(time, |edited| edited.as_millisecond().max(time)));
+}
+
+/// `time` is a Unix time in milliseconds.
+fn set_updated(event: &mut Object, time: i64) {
+    let uid = event.get("uid").and_then(Value::as_str).unwrap_or_default().to_owned();
+    let created = event.get("created").cloned();
+    add_derived(event, &uid, created, time);
 }

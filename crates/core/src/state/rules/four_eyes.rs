@@ -8,7 +8,7 @@ use fasti_events::address;
 use fasti_policy::selection;
 use fasti_replication::log::graph::Index;
 
-use super::adoption::{Basis, Scope, matching};
+use super::adoption::{Scope, matching};
 use super::meetings;
 use super::record::pending::{self, Change, Pending};
 use super::record::{PolicyRecord, discards};
@@ -67,7 +67,7 @@ fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTr
         };
         let proposals = record.statements.proposals.iter().filter(|at| !is_obsolete(at));
         found.extend(proposals.chain(&edits).copied().filter(is_open));
-    } else if record.basis == Basis::Published {
+    } else if record.lifecycle.was_only_published() {
         // A first approval also signs the published terms.
         found.extend(record.published_edits().into_iter().filter(is_open));
     }
@@ -85,7 +85,11 @@ fn contributions(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTr
 /// Whether an edit belongs to the rejection of a change to a published policy. It has no new content.
 fn restores(record: &PolicyRecord<'_>, edit: Index) -> bool {
     let mut rejections = matching(&record.statements, |what| matches!(what, What::Rejected { .. }));
-    record.basis == Basis::Published
+    record.lifecycle.was_only_published()
         && rejections.any(|at| record.scope.is_written_with(edit, at))
-        && record.awaiting.iter().any(|other| *other != edit && record.scope.precedes(*other, edit))
+        && record
+            .lifecycle
+            .held_back()
+            .iter()
+            .any(|other| *other != edit && record.scope.precedes(*other, edit))
 }

@@ -10,6 +10,7 @@ use fasti_policy::{self as policy, parts};
 use fasti_replication::replica::Replica;
 
 use super::adoption::Scope;
+use super::succession::all_successors;
 use crate::state::CalendarState;
 
 /// The base UID, given the UID of a policy or of one of its parts.
@@ -47,7 +48,7 @@ pub(crate) fn succession(
     calendars: &CalendarState,
     policy: &str,
 ) -> BTreeSet<String> {
-    let mut uids = Scope::now(log, calendars).all_successors(policy);
+    let mut uids = all_successors(Scope::now(log, calendars), policy);
     uids.insert(policy.to_owned());
     uids.extend(calendars.approvals().all_predecessors(&uids));
     uids.iter().map(|uid| base_uid(uid)).collect()

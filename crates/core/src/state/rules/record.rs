@@ -1,7 +1,11 @@
 //! A policy's record: its versions, its pending change, and each office's periods, meetings, deadlines and sign-off marks.
 //!
 //! It is a function of the entries in a scope and of the day. Rules and outputs read it instead of the log. Only the
-//! adopted content is selected at once. Every other part is computed on first use.
+//! [lifecycle](super::lifecycle) is worked out at once. Every other part is computed on first use.
+//!
+//! The *working copy* has all edits. The *adopted version* is the last one that was published or approved, so a draft or a
+//! first proposal has none. The difference between the two is the *pending change*. An output gets its version from
+//! [`PolicyRecord::version`].
 
 pub(crate) mod adopted;
 pub(crate) mod approval;
@@ -15,34 +19,34 @@ pub(crate) mod versions;
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
-use fasti_calendar::Kind;
 use fasti_events::event;
 use fasti_events::status::Status;
-use fasti_policy::duties::{Request, renews_request};
+use fasti_policy::duties::Request;
 use fasti_policy::fields::TITLE;
 use fasti_policy::timeline::Timeline;
-use fasti_policy::{self as policy, amendments, parts};
+use fasti_policy::{self as policy, amendments};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
-use serde_json::json;
 
 use self::adopted::Adopted;
 use self::pending::Pending;
 use self::sign_offs::Signed;
-use self::versions::PolicyVersions;
-use super::adoption::{Basis, Scope, approvals_in, last_approval, matching};
+use self::versions::{PolicyVersions, VersionEntries};
+use super::adoption::{Scope, approvals_in, withdrawals_in};
+use super::lifecycle::{Lifecycle, released};
 use super::{history, policies};
-use crate::model::{DutyView, PolicyState, PolicyView};
+use crate::model::{DutyView, PolicyStage, PolicyView, StageView};
 use crate::state::CalendarState;
-use crate::state::approvals::{Policy, What};
+use crate::state::approvals::Policy;
 use crate::state::calendars::conflicts::Contest;
 use crate::state::calendars::dated::Notable;
 use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::present::{Audience, VersionKind};
 
 /// Any event has a record, because any event can be approved.
 pub(crate) struct PolicyRecord<'a> {
@@ -52,15 +56,10 @@ pub(crate) struct PolicyRecord<'a> {
     pub(crate) today: Date,
     /// The proposals and decisions.
     pub(crate) statements: Cow<'a, Policy>,
-    pub(crate) basis: Basis,
-    /// `None` if the working copy is adopted, or nothing is.
-    pub(crate) adopted: Option<Object>,
-    /// Approvers withdrew it or rejected its first proposal.
-    pub(crate) is_revoked: bool,
-    /// The edits that took no effect without an approval, even before the first one.
-    pub(crate) awaiting: BTreeSet<Index>,
+    pub(crate) lifecycle: Lifecycle,
     /// Whether [`Self::versions`] may list only the newest one.
     pub(crate) is_brief: bool,
+    /// Whether an edit canceled or reinstated the policy.
     has_status_edits: bool,
     /// Whether the scope has all entries, so that the stored working copy applies.
     is_current: bool,
@@ -71,53 +70,41 @@ pub(crate) struct PolicyRecord<'a> {
 
 #[derive(Default)]
 struct Cache {
-    /// With whether the event exists.
-    working: OnceCell<(WorkingCopy, bool)>,
+    working: OnceCell<Loaded>,
     view: OnceCell<PolicyView>,
     pending: OnceCell<Pending>,
     timeline: OnceCell<Timeline>,
     working_timeline: OnceCell<Timeline>,
     proposed_timeline: OnceCell<Timeline>,
-    entries: OnceCell<[Vec<Index>; 2]>,
+    entries: OnceCell<VersionEntries>,
     versions: OnceCell<PolicyVersions>,
     sign_offs: OnceCell<Vec<Signed>>,
     audiences: OnceCell<Vec<audience::Version>>,
 }
 
+#[derive(Clone)]
+struct Loaded {
+    /// Empty if the event does not exist.
+    copy: WorkingCopy,
+    exists: bool,
+}
+
 impl<'a> PolicyRecord<'a> {
+    /// The record of the entries in a scope, on a day.
     pub(crate) fn at(scope: Scope<'a>, uid: &str, today: Date) -> Self {
-        let Scope { log, calendars, .. } = scope;
-        let policy = scope.statements(uid);
-        let mut notable =
-            policy::candidate_id(uid).map(|_| calendars.dated().notable(uid)).unwrap_or_default();
+        let statements = scope.statements(uid);
+        let mut notable = match policy::candidate_id(uid) {
+            Some(_) => scope.calendars.dated().notable(uid),
+            None => BTreeMap::new(),
+        };
         notable.retain(|at, _| scope.counts(*at));
-        let (mut basis, awaiting) = scope.review(uid, &notable);
-        let (mut adopted, is_revoked);
-        if let Some((_, content)) = last_approval(log, &policy) {
-            let withdrawals =
-                Vec::from_iter(matching(&policy, |what| matches!(what, What::Withdrawn)));
-            is_revoked = approvals_in(&policy).all(|at| log.graph().is_ancestor(at, &withdrawals));
-            (basis, adopted) = (Basis::Approved, Some(content.object(log.graph())));
-        } else {
-            let first_proposals = scope.first_proposals(uid, &policy, &awaiting);
-            (adopted, is_revoked) = (None, scope.is_refused(&policy, basis, &first_proposals));
-            let is_proposed =
-                !first_proposals.is_empty() && (is_revoked || !policy.proposals.is_empty());
-            if basis == Basis::Published && is_proposed {
-                basis = Basis::Proposal;
-            } else if basis == Basis::Published && !awaiting.is_empty() {
-                adopted = scope.published(uid, &awaiting).map(|fields| event::unflatten(&fields));
-            }
-        }
+
         Self {
             scope,
             uid: uid.to_owned(),
             today,
-            statements: policy,
-            basis,
-            adopted,
-            is_revoked,
-            awaiting,
+            lifecycle: Lifecycle::of(scope, uid, &statements, &notable),
+            statements,
             is_brief: false,
             has_status_edits: notable.values().any(|edit| *edit == Notable::Status),
             is_current: false,
@@ -143,12 +130,13 @@ impl<'a> PolicyRecord<'a> {
         copy: &WorkingCopy,
     ) -> Option<Self> {
         let is_policy = copy.event.policy().is_some() || policy::id_of(&copy.uid).is_some();
-        (is_policy || policies::has_approvals(calendars, &copy.uid))
-            .then(|| Self::of(log, calendars, copy.clone()))
+        let has_record = is_policy || policies::has_approvals(calendars, &copy.uid);
+        has_record.then(|| Self::of(log, calendars, copy.clone()))
     }
 
     pub(crate) fn with_working(self, copy: WorkingCopy) -> Self {
-        Self { cache: Cache { working: (copy, true).into(), ..Cache::default() }, ..self }
+        let working = Loaded { copy, exists: true }.into();
+        Self { cache: Cache { working, ..Cache::default() }, ..self }
     }
 
     /// Takes former offices out of the audience from the days on which they closed.
@@ -163,118 +151,112 @@ impl<'a> PolicyRecord<'a> {
 
     /// `None` if the event does not exist in the scope.
     pub(crate) fn existing(self) -> Option<Self> {
-        Some(self).filter(|record| record.load().1)
+        self.load().exists.then_some(self)
     }
 
     /// The terms, periods and duties that approving the working copy today would leave. It has no entry for that
     /// approval, so its `view` and `versions` are not those of an approved policy.
     pub(crate) fn if_approved(&self) -> Self {
-        let (content, old) = (self.working().event.object(), self.timeline());
-        let mut timeline = self.working_timeline().clone();
-        timeline.successors.clone_from(&old.successors);
-        timeline.has_stay_grace = old.has_stay_grace;
-        if self.basis.is_adopted() {
-            timeline.cancellations.clone_from(&old.cancellations);
-        }
-        if timeline.is_canceled(self.today) != Status::has_cancellation(content) {
-            timeline.cancellations.insert(self.today, Status::has_cancellation(content));
-        }
-        let mut sign_offs = self.all_sign_offs().to_vec();
-        for signed in sign_offs.iter_mut().filter(|signed| signed.requests.is_none()) {
-            let mut requests = Request::all(content);
-            let is_renewed = renews_request(self.content(), content);
-            requests.retain(|request| !is_renewed && self.answers(signed, request));
-            signed.requests = Some(requests.into_iter().map(|request| request.id).collect());
-        }
+        let content = self.working().event.object();
+        let cache = Cache {
+            working: self.cache.working.clone(),
+            timeline: timelines::after_approval(self).into(),
+            sign_offs: sign_offs::after_approval(self).into(),
+            ..Cache::default()
+        };
+
         Self {
             uid: self.uid.clone(),
             statements: self.statements.clone(),
-            basis: Basis::Approved,
-            adopted: Some(content.clone()),
-            is_revoked: false,
-            awaiting: self.awaiting.clone(),
+            lifecycle: self.lifecycle.after_approval(content.clone()),
             is_assumed: true,
-            cache: Cache {
-                working: self.cache.working.clone(),
-                timeline: timeline.into(),
-                sign_offs: sign_offs.into(),
-                ..Cache::default()
-            },
+            cache,
             ..*self
+        }
+    }
+
+    /// What approvers have decided.
+    pub(crate) fn stage(&self) -> PolicyStage {
+        released::stage(&self.lifecycle)
+    }
+
+    /// The stage, and the decisions that the policy still needs.
+    pub(crate) fn stage_view(&self) -> StageView {
+        let view = self.reviewed();
+        let is_changed = view.is_some_and(|view| view.changed);
+        StageView {
+            stage: self.stage(),
+            pending: is_changed || self.lifecycle.awaits_readoption(),
+            disputed: view.is_some_and(|view| view.disputed),
+        }
+    }
+
+    /// The content that an audience gets, before amendments, labels and a revocation are applied. `None` if it gets nothing.
+    pub(crate) fn version(&self, audience: Audience) -> Option<&Object> {
+        match audience.version() {
+            VersionKind::Working => Some(self.working().event.object()),
+            VersionKind::Effective => match self.adopted() {
+                Some(adopted) => Some(adopted.content()),
+                None if self.lifecycle.is_hidden() => None,
+                // Calendars show a first proposal, labeled as one.
+                None => Some(self.working().event.object()),
+            },
+            VersionKind::Approved if self.lifecycle.was_approved() => {
+                self.adopted().map(Adopted::content)
+            }
+            VersionKind::Approved => None,
         }
     }
 
     /// The version with all edits. It is empty if the event does not exist.
     pub(crate) fn working(&self) -> &WorkingCopy {
-        &self.load().0
+        &self.load().copy
     }
 
-    fn load(&self) -> &(WorkingCopy, bool) {
-        let (Scope { log, calendars, .. }, uid) = (self.scope, &self.uid);
-        let copy = |event| WorkingCopy::new(uid, None, event);
-        self.cache.working.get_or_init(|| {
-            let found = match self.is_current {
-                true => calendars.event(log, uid),
-                false => {
-                    self.scope.fields(uid, |_| true).map(|fields| copy(event::unflatten(&fields)))
-                }
-            };
-            found.map_or_else(|| (copy(Object::new()), false), |found| (found, true))
+    fn load(&self) -> &Loaded {
+        self.cache.working.get_or_init(|| match self.read_working_copy() {
+            Some(copy) => Loaded { copy, exists: true },
+            None => {
+                Loaded { copy: WorkingCopy::new(&self.uid, None, Object::new()), exists: false }
+            }
         })
     }
 
-    /// The adopted version, or the working copy if nothing is adopted.
-    pub(crate) fn content(&self) -> &Object {
-        self.adopted.as_ref().unwrap_or_else(|| self.working().event.object())
+    fn read_working_copy(&self) -> Option<WorkingCopy> {
+        if self.is_current {
+            return self.scope.calendars.event(self.scope.log, &self.uid);
+        }
+        let fields = self.scope.fields(&self.uid, |_| true)?;
+        Some(WorkingCopy::new(&self.uid, None, event::unflatten(&fields)))
     }
 
-    /// The adopted version, if only an approval can replace it with the working copy.
+    /// The adopted version, even if it is superseded or revoked. `None` for a draft or a first proposal.
+    pub(crate) fn adopted(&self) -> Option<Adopted<'_, 'a>> {
+        self.lifecycle.was_adopted().then_some(Adopted { record: self })
+    }
+
+    /// The adopted version, if only an approval can replace it with the working copy. A rejection or a discard restores it.
     pub(crate) fn protected(&self) -> Option<&Object> {
-        self.adopted.as_ref().filter(|_| !self.is_revoked)
+        if self.stage().is_adopted() { self.lifecycle.separate_content() } else { None }
     }
 
     /// Whether the working copy's terms differ from the adopted ones, even after a revocation.
     pub(crate) fn is_edited(&self) -> bool {
-        let differs =
-            |adopted: &Object| policy::effects::differs(adopted, self.working().event.object());
-        self.adopted.as_ref().is_some_and(differs)
+        let Some(adopted) = self.lifecycle.separate_content() else { return false };
+        policy::effects::differs(adopted, self.working().event.object())
     }
 
     /// Whether a plain edit takes effect without an approval.
     pub(crate) fn applies_edits_at_once(&self) -> bool {
         let Scope { log, calendars, .. } = self.scope;
-        self.basis == Basis::Published
-            && !self.is_revoked
+        self.stage() == PolicyStage::Published
             && !calendars.settings().requires_approval(log.graph(), &|_| true)
     }
 
-    /// The version that calendars show, before dates, labels and notes are applied. See [`super::effective`].
-    pub(crate) fn shown(&self) -> Cow<'_, Object> {
-        let working = &self.working().event;
-        let mut shown = Cow::Borrowed(working.object());
-        if let Some(adopted) = Adopted::of(self) {
-            // An unchanged working copy also has the attendees' latest responses.
-            let differs = |view: &PolicyView| {
-                view.changed
-                    || view.approved.first().is_some_and(|first| first.version != view.version)
-            };
-            if self.is_revoked || self.reviewed().is_some_and(differs) {
-                shown = Cow::Owned(adopted.event());
-            }
-        } else if self.is_proposal() {
-            if !working.is_canceled() && working.kind() == Kind::Event {
-                shown.to_mut().insert("status".into(), json!("tentative"));
-            }
-        } else if self.is_revoked {
-            Status::cancel(shown.to_mut());
-        }
-        shown
-    }
-
-    /// The adopted title on a day.
-    pub(crate) fn title(&self, day: Date) -> Option<&str> {
-        let titles = amendments::values(self.content(), &TITLE);
-        let begun = titles.filter(|(from, _)| *from <= day.max(self.timeline().first));
+    /// A version's title on a day. Before the policy starts, it has the title of its first day.
+    pub(crate) fn title_in<'c>(&self, content: &'c Object, day: Date) -> Option<&'c str> {
+        let day = day.max(self.timeline().first);
+        let begun = amendments::values(content, &TITLE).filter(|(from, _)| *from <= day);
         begun.filter_map(|(_, title)| title.as_str()).last()
     }
 
@@ -300,51 +282,44 @@ impl<'a> PolicyRecord<'a> {
 
     /// Like [`Self::view`], but `None` if the policy was simply published.
     pub(crate) fn reviewed(&self) -> Option<&PolicyView> {
-        (!self.statements.said.is_empty() || !self.awaiting.is_empty()).then(|| self.view())
-    }
-
-    /// Whether calendars show the working copy as a proposal.
-    pub(crate) fn is_proposal(&self) -> bool {
-        self.basis == Basis::Proposal && !self.is_withdrawn()
-    }
-
-    /// Whether it is revoked, and has not been proposed again.
-    pub(crate) fn is_withdrawn(&self) -> bool {
-        self.is_revoked
-            && (self.basis == Basis::Draft || self.view().state != PolicyState::Proposed)
-    }
-
-    /// Whether calendars show it as revoked. If it was adopted, only an approval ends that.
-    pub(crate) fn shows_revocation(&self) -> bool {
-        self.is_revoked && !self.is_proposal()
+        let is_simply_published =
+            self.statements.said.is_empty() && self.lifecycle.held_back().is_empty();
+        if is_simply_published { None } else { Some(self.view()) }
     }
 
     /// The withdrawals that ended the last version, oldest first. Empty unless it is revoked.
     pub(crate) fn revocations(&self) -> Vec<Index> {
-        if !self.shows_revocation() {
+        if !self.lifecycle.shows_revocation() {
             return Vec::new();
         }
-        let approval = Adopted::of(self).and_then(Adopted::approval);
-        let mut all =
-            Vec::from_iter(matching(&self.statements, |what| matches!(what, What::Withdrawn)));
-        all.retain(|at| approval.is_none_or(|approval| self.scope.precedes(approval, *at)));
-        all.sort_by_key(|at| (self.scope.log.graph().node(*at).time, self.scope.rank(*at)));
-        all
+
+        let mut withdrawals = Vec::from_iter(withdrawals_in(&self.statements));
+        if let Some(approval) = self.adopted().and_then(Adopted::approval) {
+            withdrawals.retain(|at| self.scope.precedes(approval, *at));
+        }
+        withdrawals.sort_by_key(|at| (self.scope.log.graph().node(*at).time, self.scope.rank(*at)));
+        withdrawals
     }
 
     /// Whether the working copy has terms that only an approval can put in force.
     pub(crate) fn awaits_approval(&self) -> bool {
-        if self.protected().is_some() {
-            return self.view().changed;
-        }
+        let has_open_work = match self.stage() {
+            PolicyStage::Published | PolicyStage::Approved => {
+                return self.protected().is_some() && self.view().changed;
+            }
+            PolicyStage::Draft | PolicyStage::Proposed => true,
+            PolicyStage::Rejected | PolicyStage::Revoked => self.has_work_since_refusal(),
+        };
+
+        // An author discards a draft by canceling it.
+        has_open_work && !Status::has_cancellation(self.working().event.object())
+    }
+
+    fn has_work_since_refusal(&self) -> bool {
         let Policy { proposals, decisions, rejections, .. } = &*self.statements;
         let refusals = Vec::from_iter(decisions | rejections);
         let is_later = |at: &Index| !self.scope.log.graph().is_ancestor(*at, &refusals);
-        let is_open = match self.is_revoked {
-            true => !proposals.is_empty() || self.scope.edits(&self.uid).iter().any(is_later),
-            false => !self.basis.is_adopted(),
-        };
-        is_open && !Status::has_cancellation(self.working().event.object())
+        !proposals.is_empty() || self.scope.edits(&self.uid).iter().any(is_later)
     }
 
     /// `None` unless approvers disagree, or a change is pending.
@@ -355,56 +330,41 @@ impl<'a> PolicyRecord<'a> {
 
     /// The edits that took effect without an approval.
     pub(crate) fn published_edits(&self) -> Vec<Index> {
-        let (scope, approvals) = (self.scope, Vec::from_iter(approvals_in(&self.statements)));
-        let mut edits = scope.edits(&self.uid);
-        edits.retain(|at| {
-            !self.awaiting.contains(at) && !approvals.iter().any(|old| scope.precedes(*old, *at))
-        });
+        let approvals = Vec::from_iter(approvals_in(&self.statements));
+        let follows_approval =
+            |edit: Index| approvals.iter().any(|approval| self.scope.precedes(*approval, edit));
+
+        let mut edits = self.scope.edits(&self.uid);
+        edits.retain(|edit| !self.lifecycle.holds_back(*edit) && !follows_approval(*edit));
         edits
     }
 
-    /// The approvals or last edits of the protected version, and those entries that have the working copy's content.
-    pub(crate) fn entries(&self) -> &[Vec<Index>; 2] {
+    /// The entries that a system's confirmation names.
+    pub(crate) fn entries(&self) -> &VersionEntries {
         self.cache.entries.get_or_init(|| versions::entries(self))
     }
 
+    /// The versions that offices can receive and sign off.
     pub(crate) fn versions(&self) -> &PolicyVersions {
         self.cache.versions.get_or_init(|| PolicyVersions::of(self))
     }
 
-    /// The adopted version's periods at each office.
+    /// The policy's standing at each office on each day. Unless a version was adopted, it binds on no day.
     pub(crate) fn timeline(&self) -> &Timeline {
         self.cache.timeline.get_or_init(|| timelines::adopted(self))
     }
 
-    /// The working copy's, without cancellations and successors.
+    /// The working copy's timeline, without cancellations and successors.
     pub(crate) fn working_timeline(&self) -> &Timeline {
         self.cache.working_timeline.get_or_init(|| Timeline::of(self.working().event.object()))
     }
 
-    /// That of [`Self::shown`].
+    /// The effective version's timeline. For a first proposal, it has the days on which the policy would bind.
     pub(crate) fn shown_timeline(&self) -> &Timeline {
-        if !self.is_proposal() {
+        if !self.lifecycle.shows_proposal() {
             return self.timeline();
         }
-        self.cache.proposed_timeline.get_or_init(|| {
-            let (mut timeline, working) = (self.working_timeline().clone(), &self.working().event);
-            timeline.cancellations.extend(working.is_canceled().then_some((Date::MIN, true)));
-            timeline
-        })
-    }
-
-    /// An office's meetings, deadlines and markers, as events by UID.
-    pub(crate) fn parts(&self, office: &OfficeIdentity) -> Vec<(String, Object)> {
-        let mut content = self.shown();
-        if policy::id_in(&self.uid, &content).is_none() {
-            return Vec::new();
-        }
-        // Past meetings keep the terms that were adopted.
-        if self.shows_revocation() {
-            content = Cow::Owned(self.working().with_content(self.content()));
-        }
-        parts::of(&self.uid, &content, self.shown_timeline(), office)
+        self.cache.proposed_timeline.get_or_init(|| timelines::proposed(self))
     }
 
     /// Oldest first, including those that a removal cut off.
@@ -418,10 +378,13 @@ impl<'a> PolicyRecord<'a> {
         office: OfficeIdentity,
         day: Date,
     ) -> impl Iterator<Item = &Signed> {
-        self.all_sign_offs().iter().filter(move |signed| {
-            signed.office == Some(office)
-                && (day >= self.today || self.scope.day_of(signed.at) <= day)
-        })
+        // A sign-off from an office whose clock is ahead counts from today.
+        let is_known =
+            move |signed: &&Signed| day >= self.today || self.scope.day_of(signed.at) <= day;
+        self.all_sign_offs()
+            .iter()
+            .filter(move |signed| signed.office == Some(office))
+            .filter(is_known)
     }
 
     /// Whether a sign-off answers a request, even if it was retracted.
@@ -434,7 +397,8 @@ impl<'a> PolicyRecord<'a> {
 
     /// The day on which an office first joined or entered the audience, if that was after the first publication.
     pub(crate) fn added(&self, office: &OfficeIdentity) -> Option<Date> {
-        audience::added(self, self.cache.audiences.get_or_init(|| audience::versions(self)), office)
+        let versions = self.cache.audiences.get_or_init(|| audience::versions(self));
+        audience::added(self, versions, office)
     }
 
     /// An office's mark for a sign-off request on a day.
@@ -444,6 +408,7 @@ impl<'a> PolicyRecord<'a> {
             .find(|signed| signed.retraction.is_none() && self.answers(signed, request))
             .map(|signed| self.scope.day_of(signed.at));
         let request = request.for_office(self.timeline(), &office, self.added(&office));
+
         DutyView {
             request: request.name(),
             due: request.due.to_string(),
@@ -455,14 +420,18 @@ impl<'a> PolicyRecord<'a> {
 
 /// A predecessor that erasing this policy would put in force on some day, past or future.
 pub(crate) fn superseded_by(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<String> {
-    let would_return = |old: &String| {
-        let erased = history::entries(calendars, uid);
-        let scope = Scope { includes: &|at| !erased.contains(&at), ..Scope::now(log, calendars) };
-        let after = PolicyRecord::at(scope, old, calendars.today());
-        PolicyRecord::now(log, calendars, old).existing().is_some_and(|before| {
-            after.timeline().exceeds(before.timeline(), &log.roster().identities())
-        })
-    };
-    let predecessors = calendars.approvals().all_predecessors(&[uid.to_owned()].into());
-    predecessors.into_iter().filter(|old| old != uid).find(would_return)
+    let mut predecessors = calendars.approvals().all_predecessors(&[uid.to_owned()].into());
+    predecessors.remove(uid);
+    predecessors.into_iter().find(|predecessor| returns_without(log, calendars, predecessor, uid))
+}
+
+/// Whether a policy would bind on more days without its successor's entries.
+fn returns_without(log: &Replica, calendars: &CalendarState, uid: &str, successor: &str) -> bool {
+    let Some(before) = PolicyRecord::now(log, calendars, uid).existing() else { return false };
+
+    let erased = history::entries(calendars, successor);
+    let scope = Scope { includes: &|at| !erased.contains(&at), ..Scope::now(log, calendars) };
+    let after = PolicyRecord::at(scope, uid, calendars.today());
+
+    after.timeline().exceeds(before.timeline(), &log.roster().identities())
 }

@@ -45,7 +45,7 @@ pub(crate) fn resolve(
         !is_choice && choosing::edits_policy(scope, &conflict, choice) && is_under_four_eyes(tx);
     tx.set_resolution(Resolution { conflict: conflict.clone(), is_choice });
     let mut written = apply(tx, &conflict, choice)?;
-    if bars_approval && (written.pending || !tx.policy(&written.uid).basis.is_adopted()) {
+    if bars_approval && (written.pending || !tx.policy(&written.uid).lifecycle.was_adopted()) {
         written.warnings.push(MAKES_AUTHOR.into());
     }
     Ok(written)

@@ -22,8 +22,8 @@ use super::adoption::repeats::sent_value;
 use super::adoption::{carry, publisher, submission};
 use super::ended_conflicts;
 use super::rooms::claims;
+use crate::model::PolicyStage;
 use crate::model::command::{Respond, Save};
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{effective, history, holds, meetings, names, office_names, policies};
 use crate::write::interpret::{Change, Effect, Interpretation, Reply, STAYS_PRIVATE};
@@ -79,9 +79,9 @@ pub(super) fn publish_as(
         // A publisher also changes the adopted version.
         if !advice.is_empty()
             && publisher::adopts(tx, publication)
-            && let Some(adopted) = tx.policy(&uid).adopted
+            && let Some(adopted) = tx.policy(&uid).lifecycle.separate_content()
         {
-            let other = advice::on_publication(publication, &adopted);
+            let other = advice::on_publication(publication, adopted);
             advice.retain(|warning| other.contains(warning));
         }
         warnings.extend(advice);
@@ -338,8 +338,8 @@ fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>)
     let record = tx.policy(&written.uid);
     let Some(effect) = pending_effect(&record) else { return written };
     let id = policies::label(tx.log(), tx.calendars(), &written.uid);
-    let is_published = record.basis == Basis::Published && !record.is_revoked;
-    written.pending = !is_published || edit.is_none_or(|at| record.awaiting.contains(&at));
+    let is_published = record.stage() == PolicyStage::Published;
+    written.pending = !is_published || edit.is_none_or(|at| record.lifecycle.holds_back(at));
     written.warnings.push(match written.pending {
         true => format!("this change to {id:?} is pending; {effect} until it is approved"),
         false => format!("this change applies; other changes to {id:?} still await approval"),
@@ -349,17 +349,24 @@ fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>)
 
 /// What holds until the working copy is approved. `None` if it is in effect.
 fn pending_effect(record: &PolicyRecord<'_>) -> Option<&'static str> {
-    let is_changed = || record.view().changed;
-    Some(match record.basis {
-        Basis::Draft => "the policy is a draft, which reaches no calendar or subscriber",
-        _ if record.is_revoked => {
-            "an approver has withdrawn or rejected the policy, so it binds no office"
+    let lifecycle = &record.lifecycle;
+    if lifecycle.is_hidden() {
+        return Some("the policy is a draft, which reaches no calendar or subscriber");
+    }
+    if lifecycle.is_refused() {
+        return Some("an approver has withdrawn or rejected the policy, so it binds no office");
+    }
+
+    match record.stage() {
+        PolicyStage::Draft | PolicyStage::Proposed if !lifecycle.held_back().is_empty() => {
+            Some("calendars show the policy as a proposal")
         }
-        Basis::Proposal if !record.awaiting.is_empty() => "calendars show the policy as a proposal",
-        Basis::Approved if is_changed() => "calendars show the approved version",
-        Basis::Published if record.adopted.is_some() && is_changed() => {
-            "calendars show the published version"
+        PolicyStage::Approved if record.awaits_approval() => {
+            Some("calendars show the approved version")
         }
-        _ => return None,
-    })
+        PolicyStage::Published if record.awaits_approval() => {
+            Some("calendars show the published version")
+        }
+        _ => None,
+    }
 }

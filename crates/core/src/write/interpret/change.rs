@@ -26,7 +26,6 @@ use super::{import, publication, seen, terms, write_back};
 use crate::model::{ImportEdit, Observation};
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
 
 /// A change to an event, in the form that its input provides.
@@ -295,7 +294,7 @@ pub(super) fn resolve(
             wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
             let mut edits = event::replace(fields, &wanted);
             // Restoring a published policy is no second start.
-            if PolicyRecord::now(log, calendars, uid).basis == Basis::Published
+            if PolicyRecord::now(log, calendars, uid).lifecycle.was_only_published()
                 && edits.contains_key(Policy::KIND_PATH)
             {
                 edits.insert(

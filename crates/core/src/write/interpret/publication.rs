@@ -16,7 +16,6 @@ use serde_json::json;
 use super::target::Target;
 use super::terms;
 use crate::state::CalendarState;
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{office_names, policies};
 
@@ -129,7 +128,7 @@ fn edits_in(
         }
         edits.insert(path, leaf);
     }
-    let is_draft = || PolicyRecord::now(log, calendars, target.uid()).basis == Basis::Draft;
+    let is_draft = || PolicyRecord::now(log, calendars, target.uid()).lifecycle.is_hidden();
     if review == Some(DRAFT) && present.is_some() && !is_draft() {
         return Err(invalid(
             REVIEW.name,
@@ -148,7 +147,10 @@ fn edits_in(
     if edits.keys().any(|path| is_substantive(path)) {
         // A return to the approved value must end the pending change, in any spelling.
         let record = || PolicyRecord::now(log, calendars, target.uid());
-        let approved = calendars.approvals().knows(target.uid()).then(|| record().adopted);
+        let approved = calendars
+            .approvals()
+            .knows(target.uid())
+            .then(|| record().lifecycle.separate_content().cloned());
         for (path, old) in event::flatten(&approved.flatten().unwrap_or_default())? {
             if let Some(Some(new)) = edits.get_mut(&path)
                 && new.means(&old)

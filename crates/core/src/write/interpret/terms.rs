@@ -130,7 +130,8 @@ pub(super) fn keep_choice_pending(
     edits: &mut FieldEdits,
 ) {
     let record = PolicyRecord::now(log, calendars, uid);
-    if record.basis != adoption::Basis::Published || record.awaiting.is_empty() {
+    let Some(adopted) = record.adopted() else { return };
+    if record.lifecycle.was_approved() || record.lifecycle.held_back().is_empty() {
         return;
     }
     let (chosen, offered) =
@@ -138,8 +139,8 @@ pub(super) fn keep_choice_pending(
     let mut authors =
         offered.iter().map(|(at, _)| *at).chain(sides::writers(record.scope, uid, path));
     if offered.iter().any(|(_, leaf)| leaf.as_ref() == chosen)
-        && authors.any(|at| record.awaiting.contains(&at))
-        && event::flatten(record.content()).is_ok_and(|adopted| adopted.get(path) != chosen)
+        && authors.any(|at| record.lifecycle.holds_back(at))
+        && event::flatten(adopted.content()).is_ok_and(|adopted| adopted.get(path) != chosen)
     {
         edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
     }
@@ -176,7 +177,7 @@ pub(super) fn keep_branch_pending(
     edits: &mut FieldEdits,
 ) {
     let record = PolicyRecord::now(log, calendars, uid);
-    let is_unpublished = record.scope.edits(uid).iter().all(|at| record.awaiting.contains(at));
+    let is_unpublished = record.scope.edits(uid).iter().all(|at| record.lifecycle.holds_back(*at));
     if is_unpublished || calendars.settings().requires_approval(log.graph(), &|_| true) {
         edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
     } else {
@@ -194,8 +195,7 @@ pub(super) fn keep_revoked_past(
     if calendars.approvals().knows(uid)
         && log.levels().active() >= TIMELINES.level
         && edits.keys().any(|path| amendments::is_substantive(path))
-        && let PolicyRecord { is_revoked: true, basis: adoption::Basis::Published, .. } =
-            PolicyRecord::now(log, calendars, uid)
+        && is_revoked_publication(&PolicyRecord::now(log, calendars, uid))
     {
         edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
     }
@@ -211,9 +211,13 @@ pub(super) fn keep_days_pending(
     let record = PolicyRecord::now(log, calendars, uid);
     let [adopted, working] =
         [record.timeline(), record.working_timeline()].map(|days| (days.first, days.last));
-    if record.basis == adoption::Basis::Published && adopted != working {
+    if record.lifecycle.was_only_published() && adopted != working {
         edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
     }
+}
+
+fn is_revoked_publication(record: &PolicyRecord<'_>) -> bool {
+    record.lifecycle.was_only_published() && record.lifecycle.is_refused()
 }
 
 /// The stored form of a stay.

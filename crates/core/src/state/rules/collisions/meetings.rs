@@ -11,6 +11,7 @@ use fasti_replication::replica::Replica;
 
 use crate::state::CalendarState;
 use crate::state::calendars::required::MeetingSeries;
+use crate::state::present::Audience;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 
@@ -22,7 +23,8 @@ pub(super) fn has_meeting(terms: &Object) -> bool {
 /// The series that take place, each with its UID and the sorted offices that attend it.
 pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<(String, Event, Vec<OfficeIdentity>)> {
     let timeline = record.shown_timeline();
-    if timeline.is_draft || !has_meeting(record.content()) && !record.is_proposal() {
+    let Some(content) = record.version(Audience::Agenda) else { return Vec::new() };
+    if !has_meeting(content) && !record.lifecycle.shows_proposal() {
         return Vec::new();
     }
     // Offices with the same periods have the same series.
@@ -36,7 +38,9 @@ pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<(String, Event, Vec<OfficeIde
     }
     let mut all = Vec::new();
     for (_, offices) in groups {
-        for (uid, part) in offices.first().map(|office| record.parts(office)).unwrap_or_default() {
+        for (uid, part) in
+            offices.first().map(|office| effective::parts_at(record, office)).unwrap_or_default()
+        {
             let event = Event::new(part);
             if parts::is_meeting(&uid) && !event.is_canceled() {
                 all.push((uid, event, offices.clone()));
@@ -70,7 +74,7 @@ fn required(
 ) -> Option<Vec<MeetingSeries>> {
     let policy_id = policy::candidate_id(uid).filter(|_| !calendars.private().contains(uid))?;
     let record = PolicyRecord::now(log, calendars, uid).existing();
-    let record = record.filter(|record| record.basis.is_adopted())?;
+    let record = record.filter(|record| record.lifecycle.was_adopted())?;
     let upcoming = |(uid, event, offices): (String, Event, Vec<OfficeIdentity>)| {
         let series = event.series().ok()?;
         series.last_second().is_none_or(|last| last >= now.div_euclid(1000)).then(|| {

@@ -145,7 +145,7 @@ fn of_version(finder: &mut Finder<'_>, record: &PolicyRecord<'_>) -> Found {
     if record.shown_timeline().is_draft {
         return Found::new();
     }
-    let mut found = of_event(finder, uid, &Event::new(record.shown().into_owned()));
+    let mut found = of_event(finder, uid, &Event::new(effective::unlabeled(record).into_owned()));
     let all = meetings::of(record);
     if !all.is_empty() {
         let mut related = meeting_rooms::succession(log, calendars, uid);

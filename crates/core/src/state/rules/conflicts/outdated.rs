@@ -20,7 +20,7 @@ use crate::state::CalendarState;
 use crate::state::calendars::conflicts::Mark;
 use crate::state::calendars::documents::ranking::Authorship;
 use crate::state::calendars::documents::undecided;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 
@@ -164,8 +164,8 @@ impl Outdated {
     /// Whether a plain edit that resolves it would publish a proposal's content.
     pub(crate) fn awaits_approval(&self, scope: Scope<'_>, uid: &str) -> bool {
         let record = PolicyRecord::at(scope, uid, scope.calendars.today());
-        record.basis == Basis::Published
-            && self.unseen.iter().chain([&self.writer]).any(|at| record.awaiting.contains(at))
+        record.lifecycle.was_only_published()
+            && self.unseen.iter().chain([&self.writer]).any(|at| record.lifecycle.holds_back(*at))
     }
 
     fn lacks_change(&self) -> bool {

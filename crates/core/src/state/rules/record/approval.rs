@@ -9,108 +9,169 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 use super::{PolicyRecord, discards, pending};
-use crate::model::{ApprovalView, PolicyState, PolicyView, RejectionView, SignatureView};
-use crate::state::approvals::{self, What, content, object, version};
+use crate::model::{ApprovalView, PolicyView, RejectionView, SignatureView};
+use crate::state::approvals::{self, What, object, version};
 use crate::state::calendars::working_copy::WorkingCopy;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::{self, signature};
+use crate::state::rules::lifecycle::released::{self, LastAct, Succession};
 use crate::state::rules::policies::label;
+use crate::state::rules::succession;
 
+/// See [`PolicyRecord::view`].
 pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
-    let (scope, policy, ignoring) =
-        (record.scope, &*record.statements, record.scope.rules.ignoring);
-    let Scope { log, calendars, .. } = scope;
+    let Scope { log, calendars, .. } = record.scope;
     let WorkingCopy { uid, event, etag, .. } = record.working();
-    let mut approved = by_content(log, policy, &policy.decisions, |what| match what {
-        What::Approved(content) => Some(content),
-        _ => None,
-    });
-    approved.sort_by(|a, b| a.version.cmp(&b.version));
-    let decisions = || policy.decisions.iter().map(|at| (*at, &policy.said[at].what));
-    let successors = decisions().filter_map(|(at, what)| match what {
-        What::Superseded(successor) => Some((log.graph().node(at), successor)),
-        _ => None,
-    });
-    // Concurrent successors arrive in any order, so the earliest timestamp wins.
-    let superseded_by = successors
-        .min_by_key(|(node, _)| (node.time, node.hash))
-        .map(|(_, successor)| label(log, calendars, successor).to_owned());
-    let is_contested = !approved.is_empty() && superseded_by.is_some();
-    // An approved correction replaces the successor's decision, but not its effect.
-    let lasting = || Some(label(log, calendars, scope.successors(uid).first()?).to_owned());
-    let superseded_by = superseded_by.or_else(|| lasting().filter(|_| !approved.is_empty()));
-    let is_withdrawn = decisions().any(|(_, what)| matches!(what, What::Withdrawn));
-    let is_taken_back = policy.decisions.is_empty()
-        && policy.said.values().any(|statement| matches!(statement.what, What::TakenBack));
-    let follows_decisions = |rejection: &Index| {
-        policy.decisions.iter().all(|at| log.graph().is_ancestor(*at, &[*rejection]))
-    };
-    let mut content = content(event.object());
-    let mut version = version(&content);
-    // A response, a default reminder or an unchanged publication does not make a new version.
-    let fields = LazyCell::new(|| approvals::substance(event.object(), ignoring));
-    let is_same =
-        |other: &Object| fields.is_some() && *fields == approvals::substance(other, ignoring);
-    if approved.iter().all(|other| other.version != version)
-        && let Some(same) = approved.iter().find(|other| is_same(&other.content))
-    {
-        content = approvals::content(&same.content);
-        version = approvals::version(&content);
-    }
     let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
-    let changed = match &record.adopted {
-        _ if !approved.is_empty() => approved.iter().all(|other| other.version != version),
-        Some(adopted) if scope.rules.has_timelines && !record.is_revoked => {
-            approvals::content(adopted) != content && !is_same(adopted)
-        }
-        _ => false,
-    };
-    let none = BTreeSet::new();
-    let has_discards = changed && scope.rules.has_timelines;
-    let discarded = if has_discards { &record.pending().discarded } else { &none };
-    let mut open = policy.proposals.clone();
-    if scope.rules.has_timelines {
-        open = &open - &discards::proposals(record, changed.then_some(discarded));
-    }
-    let proposed = proposed_versions(log, policy, &open);
-    let state = if !approved.is_empty() && superseded_by.is_none() || is_contested {
-        PolicyState::Approved
-    } else if superseded_by.is_some() {
-        PolicyState::Superseded
-    } else if !proposed.is_empty() {
-        PolicyState::Proposed
-    } else if policy.rejections.iter().any(follows_decisions) {
-        PolicyState::Rejected
-    } else if is_withdrawn || is_taken_back {
-        PolicyState::Withdrawn
-    } else {
-        PolicyState::Draft
-    };
-    let changed_by = if changed { pending_authors(record, discarded) } else { Vec::new() };
-    let differ = |pair: &[ApprovalView]| {
-        !scope.rules.has_timelines
-            || policy::comparable(&pair[0].content) != policy::comparable(&pair[1].content)
-    };
+
+    let approved = approved_versions(log, &record.statements);
+    let Comparison { content, version, changed } = compare_working_copy(record, &approved);
+    let proposed = proposed_versions(log, &record.statements, &open_proposals(record, changed));
+
+    let successor = successor(record);
+    let succession = successor.as_ref().map_or(Succession::None, |found| found.succession);
+    let last_act = if proposed.is_empty() { last_ending(record) } else { LastAct::Proposal };
+
     PolicyView {
         policy: id.to_owned(),
         uid: uid.to_owned(),
         title: event.title().to_owned(),
         etag: etag.to_owned(),
         content: object(&content),
-        state,
-        changed,
-        changed_by,
-        rejected: rejections(log, policy),
-        disputed: approved.windows(2).any(differ)
-            || is_approved_and_rejected(log, policy)
-            || is_contested
-            || !approved.is_empty() && is_withdrawn,
         version,
+        state: released::state(&record.lifecycle, succession, last_act),
+        changed,
+        changed_by: if changed { pending_authors(record) } else { Vec::new() },
+        rejected: rejections(log, &record.statements),
+        disputed: is_disputed(record, &approved, succession),
         approved,
         proposed,
-        superseded_by,
+        superseded_by: successor.map(|found| label(log, calendars, &found.uid).to_owned()),
         may: None,
     }
+}
+
+/// The working copy, compared with the adopted version.
+struct Comparison {
+    /// Canonical JSON.
+    content: Vec<u8>,
+    version: String,
+    changed: bool,
+}
+
+fn compare_working_copy(record: &PolicyRecord<'_>, approved: &[ApprovalView]) -> Comparison {
+    let rules = record.scope.rules;
+    let working = record.working().event.object();
+    let content = approvals::content(working);
+    let digest = version(&content);
+    if approved.iter().any(|approval| approval.version == digest) {
+        return Comparison { content, version: digest, changed: false };
+    }
+
+    // A guest's response, a default reminder or an unchanged publication makes no new version.
+    let substance = LazyCell::new(|| approvals::substance(working, rules.ignoring));
+    let is_same = |other: &Object| {
+        substance.is_some() && *substance == approvals::substance(other, rules.ignoring)
+    };
+    if let Some(same) = approved.iter().find(|approval| is_same(&approval.content)) {
+        let content = approvals::content(&same.content);
+        let version = version(&content);
+        let changed = approved.iter().all(|approval| approval.version != version);
+        return Comparison { content, version, changed };
+    }
+
+    let changed = match record.protected() {
+        _ if !approved.is_empty() => true,
+        Some(adopted) if rules.has_timelines => {
+            approvals::content(adopted) != content && !is_same(adopted)
+        }
+        _ => false,
+    };
+    Comparison { content, version: digest, changed }
+}
+
+/// The proposals that have been neither decided, retracted nor discarded.
+fn open_proposals(record: &PolicyRecord<'_>, is_changed: bool) -> BTreeSet<Index> {
+    let undecided = &record.statements.proposals;
+    if !record.scope.rules.has_timelines {
+        return undecided.clone();
+    }
+    let discarded_edits = is_changed.then(|| &record.pending().discarded);
+    undecided - &discards::proposals(record, discarded_edits)
+}
+
+struct Successor {
+    uid: String,
+    succession: Succession,
+}
+
+fn successor(record: &PolicyRecord<'_>) -> Option<Successor> {
+    let statements = &*record.statements;
+    let has_approval = statements.approvals().next().is_some();
+    let supersessions =
+        statements.decisions.iter().filter_map(|at| match &statements.said[at].what {
+            What::Superseded(uid) => Some((*at, uid)),
+            _ => None,
+        });
+
+    // Concurrent successors arrive in any order, so the earliest timestamp wins.
+    if let Some((_, uid)) = supersessions.min_by_key(|(at, _)| record.scope.time_order(*at)) {
+        let succession = if has_approval { Succession::Contested } else { Succession::Superseded };
+        return Some(Successor { uid: uid.clone(), succession });
+    }
+    if !has_approval {
+        return None;
+    }
+
+    // An approved correction replaces the successor's decision, but not its effect.
+    let uid = succession::successors(record.scope, &record.uid).into_iter().next()?;
+    Some(Successor { uid, succession: Succession::Superseded })
+}
+
+/// The last act on a policy that has no open proposal.
+fn last_ending(record: &PolicyRecord<'_>) -> LastAct {
+    let approvals::Policy { said, decisions, rejections, .. } = &*record.statements;
+    let follows_decisions = |rejection: &Index| {
+        decisions.iter().all(|decision| record.scope.precedes(*decision, *rejection))
+    };
+    if rejections.iter().any(follows_decisions) {
+        return LastAct::Rejection;
+    }
+
+    let is_retracted = decisions.is_empty()
+        && said.values().any(|statement| matches!(statement.what, What::TakenBack));
+    if is_retracted || has_current_withdrawal(&record.statements) {
+        LastAct::Withdrawal
+    } else {
+        LastAct::None
+    }
+}
+
+fn has_current_withdrawal(policy: &approvals::Policy) -> bool {
+    policy.decisions.iter().any(|at| matches!(policy.said[at].what, What::Withdrawn))
+}
+
+/// Whether a current approval is concurrent with a decision that contradicts it.
+fn is_disputed(
+    record: &PolicyRecord<'_>,
+    approved: &[ApprovalView],
+    succession: Succession,
+) -> bool {
+    if approved.is_empty() {
+        return false;
+    }
+
+    let has_rival_approvals = if record.scope.rules.has_timelines {
+        approved.windows(2).any(|pair| {
+            policy::comparable(&pair[0].content) != policy::comparable(&pair[1].content)
+        })
+    } else {
+        approved.len() > 1
+    };
+    has_rival_approvals
+        || succession == Succession::Contested
+        || has_current_withdrawal(&record.statements)
+        || is_approved_and_rejected(record.scope.log, &record.statements)
 }
 
 /// The proposed changes that were discarded without a decision. Empty while another change is pending.
@@ -122,21 +183,22 @@ pub(crate) fn discarded(record: &PolicyRecord<'_>) -> Vec<ApprovalView> {
 }
 
 /// The authors of the unreviewed edits.
-fn pending_authors(record: &PolicyRecord<'_>, discarded: &BTreeSet<Index>) -> Vec<SignatureView> {
-    let (log, pending) = (record.scope.log, record.pending());
+fn pending_authors(record: &PolicyRecord<'_>) -> Vec<SignatureView> {
+    let scope = record.scope;
+    let pending = record.pending();
     let decisions = pending.last_decisions(record);
-    let has_no_author = |at: Index| {
-        record.scope.has_no_author(&record.uid, at)
-            || record.scope.rules.has_timelines && history::only_sets_type(log, at)
-    };
-    let is_change = |at: &Index| {
-        !log.graph().is_ancestor(*at, &decisions)
-            && !discarded.contains(at)
-            && (record.basis == Basis::Approved || record.awaiting.contains(at))
-            && !has_no_author(*at)
-    };
-    let edits = record.scope.edits(&record.uid).into_iter().filter(is_change);
-    authors(log, edits.chain(pending.left_over.iter().copied()))
+
+    let mut edits = scope.edits(&record.uid);
+    edits.retain(|at| !scope.log.graph().is_ancestor(*at, &decisions));
+    edits.retain(|at| record.lifecycle.needs_approval(*at));
+    edits.retain(|at| !scope.has_no_author(&record.uid, *at));
+    if scope.rules.has_timelines {
+        edits.retain(|at| !pending.discarded.contains(at));
+        edits.retain(|at| !history::only_sets_type(scope.log, *at));
+    }
+
+    edits.extend(&pending.left_over);
+    authors(scope.log, edits.into_iter())
 }
 
 /// The changes that a rejection refused.
@@ -149,26 +211,36 @@ pub(crate) struct Refused {
 }
 
 pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
-    let (scope, graph) = (record.scope, record.scope.log.graph());
+    let scope = record.scope;
+    let What::Rejected { content, .. } = &record.statements.said[&rejection].what else {
+        return Refused::default();
+    };
+
+    // The policy as the approver saw it, without the edit that reverted the rejected changes.
     let includes = |at| {
         at != rejection && scope.precedes(at, rejection) && !scope.is_written_with(at, rejection)
     };
     let before =
         PolicyRecord::at(Scope { includes: &includes, ..scope }, &record.uid, record.today);
-    let (What::Rejected { content, .. }, Some(adopted)) =
-        (&record.statements.said[&rejection].what, before.protected())
-    else {
-        return Refused::default();
-    };
-    let [old, new] = [adopted, &content.object(graph)].map(|version| {
-        approvals::substance(version, record.scope.rules.ignoring).unwrap_or_default()
-    });
-    let refused = selection::differences(&old, &new);
-    let (changes, others): (Vec<_>, Vec<_>) =
-        before.pending().changes.iter().partition(|change| refused.contains_key(&change.key));
-    let edits = changes.into_iter().flat_map(|change| &change.edits - &change.carried).collect();
+    let Some(adopted) = before.protected() else { return Refused::default() };
+
+    let substance =
+        |version: &Object| approvals::substance(version, scope.rules.ignoring).unwrap_or_default();
+    let rejected = content.object(scope.log.graph());
+    let rejected_parts = selection::differences(&substance(adopted), &substance(&rejected));
+
+    let mut edits = BTreeSet::new();
+    let mut is_partial = false;
+    for change in &before.pending().changes {
+        if rejected_parts.contains_key(&change.key) {
+            edits.extend(&change.edits - &change.carried);
+        } else {
+            is_partial = true;
+        }
+    }
+
     let entries = pending::first_proposals(&before, &edits).into_iter().chain(edits);
-    Refused { authors: authors(scope.log, entries), is_partial: !others.is_empty() }
+    Refused { authors: authors(scope.log, entries), is_partial }
 }
 
 /// The last of these entries by each user, oldest first.
@@ -207,6 +279,16 @@ fn is_approved_and_rejected(log: &Replica, policy: &approvals::Policy) -> bool {
     policy.rejections.iter().any(|at| policy.approvals().any(|approval| conflicts(approval, *at)))
 }
 
+/// The versions with a current approval, by digest.
+fn approved_versions(log: &Replica, policy: &approvals::Policy) -> Vec<ApprovalView> {
+    let mut versions = by_content(log, policy, &policy.decisions, |what| match what {
+        What::Approved(content) => Some(content),
+        _ => None,
+    });
+    versions.sort_by(|a, b| a.version.cmp(&b.version));
+    versions
+}
+
 fn proposed_versions(
     log: &Replica,
     policy: &approvals::Policy,
@@ -231,6 +313,7 @@ fn by_content<'a>(
             groups.entry(content.bytes(log.graph()).into_owned()).or_default().push(*at);
         }
     }
+
     let view = |(content, entries): (Vec<u8>, Vec<Index>)| {
         let mut by: Vec<_> = entries.into_iter().map(|at| signature(log, at)).collect();
         by.sort_by_key(|signer| (signer.time, signer.entry));

@@ -14,82 +14,105 @@ use jiff::civil::Date;
 use super::PolicyRecord;
 use crate::state::approvals::What;
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::approvals_in;
+use crate::state::rules::adoption::{Scope, approvals_in};
 
-/// An entry, and the timeline that it left. An approval's is read on first use, because there can be hundreds.
-pub(super) type Version = (Index, OnceCell<Timeline>);
+/// An adopted version, as far as it concerns the audience.
+pub(super) struct Version {
+    entry: Index,
+    /// An approval's is read on first use, because there can be hundreds.
+    timeline: OnceCell<Timeline>,
+}
+
+impl Version {
+    fn timeline(&self, record: &PolicyRecord<'_>) -> &Timeline {
+        self.timeline.get_or_init(|| match &record.statements.said[&self.entry].what {
+            What::Approved(content) => Timeline::of(&content.object(record.scope.log.graph())),
+            _ => record.timeline().clone(),
+        })
+    }
+}
 
 /// See [`PolicyRecord::added`].
 pub(super) fn added(
     record: &PolicyRecord<'_>,
     versions: &[Version],
-    origin: &OfficeIdentity,
+    office: &OfficeIdentity,
 ) -> Option<Date> {
     let scope = record.scope;
-    let pending = record.is_assumed.then(|| record.timeline());
-    let Some(&(first, _)) = versions.first() else {
-        return first_covered(pending?, origin, None).filter(|day| *day > Date::MIN);
+    let assumed = record.is_assumed.then(|| record.timeline());
+    let Some(first) = versions.first() else {
+        return first_covered(assumed?, office, None).filter(|day| *day > Date::MIN);
     };
-    let admissions = scope
-        .log
-        .roster()
-        .known(&origin.first_key())?
-        .admissions()
-        .filter(|at| (scope.includes)(*at));
-    let joined =
-        admissions.min_by_key(|at| scope.rank(*at)).filter(|at| !scope.precedes(*at, first));
-    // An audience from before the office joined does not count.
-    let current =
-        joined.and_then(|joined| versions.iter().rposition(|(at, _)| scope.precedes(*at, joined)));
-    let joined = joined.map(|at| scope.day_of(at));
-    let entered = versions[current.unwrap_or(0)..].iter().find_map(|(at, timeline)| {
-        let timeline = timeline.get_or_init(|| match &record.statements.said[at].what {
-            What::Approved(content) => Timeline::of(&content.object(scope.log.graph())),
-            _ => record.timeline().clone(),
-        });
-        let adopted = if *at == first { Date::MIN } else { scope.day_of(*at) };
-        Some(first_covered(timeline, origin, joined)?.max(adopted))
+
+    let member = scope.log.roster().known(&office.first_key())?;
+    let admissions = member.admissions().filter(|at| (scope.includes)(*at));
+    let admission = admissions.min_by_key(|at| scope.rank(*at));
+    let late_admission = admission.filter(|at| !scope.precedes(*at, first.entry));
+    let joined = late_admission.map(|at| scope.day_of(at));
+
+    // An audience that was replaced before the office joined does not count.
+    let at_admission = late_admission.and_then(|admission| {
+        versions.iter().rposition(|version| scope.precedes(version.entry, admission))
     });
-    let entered =
-        entered.or_else(|| Some(first_covered(pending?, origin, joined)?.max(record.today)));
+    let mut entered = versions[at_admission.unwrap_or(0)..].iter().find_map(|version| {
+        let covered = first_covered(version.timeline(record), office, joined)?;
+        // A version from June that adds Denver as of January gives it 30 days from June.
+        let adopted =
+            if version.entry == first.entry { Date::MIN } else { scope.day_of(version.entry) };
+        Some(covered.max(adopted))
+    });
+    if entered.is_none()
+        && let Some(assumed) = assumed
+    {
+        entered = first_covered(assumed, office, joined).map(|day| day.max(record.today));
+    }
+
     joined.max(entered.filter(|day| *day > Date::MIN))
 }
 
 /// The first adopted version, and each later one that may have another audience.
 pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<Version> {
-    let (scope, mut fields, mut versions) = (record.scope, Flat::new(), Vec::<Version>::new());
-    let is_audience =
-        |path: &str| amendments::locate(path).is_some_and(|(_, name)| name == OFFICES.name);
-    for at in record.published_edits() {
-        let mut edits = edit_of(scope.log.graph(), at).map(|edit| edit.fields).unwrap_or_default();
-        edits.retain(|(path, _)| {
-            is_audience(path)
-                || marks::is_mark(path)
-                || Term::at(path).is_some_and(|term| term.name == START.name)
-        });
-        let is_relevant = versions.is_empty() || edits.iter().any(|(path, _)| is_audience(path));
+    let scope = record.scope;
+    let mut fields = Flat::new();
+    let mut versions = Vec::<Version>::new();
+
+    for entry in record.published_edits() {
+        let mut edits =
+            edit_of(scope.log.graph(), entry).map(|edit| edit.fields).unwrap_or_default();
+        edits.retain(|(path, _)| is_audience(path) || marks::is_mark(path) || is_first_day(path));
+        let changes_audience = edits.iter().any(|(path, _)| is_audience(path));
         fields = event::edited(fields, &edits.into_iter().collect());
-        if is_relevant {
+
+        if versions.is_empty() || changes_audience {
             let timeline = Timeline::of(&event::unflatten(&marks::visible(fields.clone())));
-            versions.push((at, timeline.into()));
+            versions.push(Version { entry, timeline: timeline.into() });
         }
-        // Every office has been in the audience now.
-        let last = versions.last().and_then(|(_, timeline)| timeline.get());
-        if last.is_some_and(|timeline| timeline.some_office().is_none())
-            && scope
-                .log
-                .roster()
-                .members()
-                .values()
-                .flat_map(|member| member.admissions())
-                .all(|admission| scope.precedes(admission, at))
-        {
+
+        // Once every office has been in the audience, no later version can add one.
+        let covers_all =
+            versions.last().is_some_and(|last| last.timeline(record).some_office().is_none());
+        if covers_all && follows_all_admissions(scope, entry) {
             return versions;
         }
     }
-    versions.extend(approvals_in(&record.statements).map(|at| (at, OnceCell::new())));
-    versions.sort_by_key(|(at, _)| scope.rank(*at));
+
+    let approvals = approvals_in(&record.statements);
+    versions.extend(approvals.map(|entry| Version { entry, timeline: OnceCell::new() }));
+    versions.sort_by_key(|version| scope.rank(version.entry));
     versions
+}
+
+fn is_audience(path: &str) -> bool {
+    amendments::locate(path).is_some_and(|(_, name)| name == OFFICES.name)
+}
+
+fn is_first_day(path: &str) -> bool {
+    Term::at(path).is_some_and(|term| term.name == START.name)
+}
+
+fn follows_all_admissions(scope: Scope<'_>, entry: Index) -> bool {
+    let members = scope.log.roster().members().values();
+    members.flat_map(|member| member.admissions()).all(|admission| scope.precedes(admission, entry))
 }
 
 /// The day on which an office enters a version's audience. `Date::MIN` if it is there from the policy's first day.

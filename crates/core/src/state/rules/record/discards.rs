@@ -13,7 +13,7 @@ use fasti_replication::log::graph::Index;
 use super::PolicyRecord;
 use crate::state::approvals::{Ignoring, What, content, is_same_substance};
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Basis, Scope, approvals_in};
+use crate::state::rules::adoption::{Scope, approvals_in};
 use crate::state::rules::history;
 
 /// The limit on the possible discards that are examined. Beyond it, users remain authors.
@@ -21,16 +21,16 @@ const CANDIDATES_MAX: usize = 16;
 
 /// The discarded edits and those that discarded them, apart from the ancestors of `reviews`.
 pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<Index> {
-    let (scope, uid) = (record.scope, &record.uid);
+    let scope = record.scope;
+    let uid = &record.uid;
     let Some(adopted) = record.protected() else { return BTreeSet::new() };
     let all = scope.edits(uid);
     let published = BTreeSet::from_iter(record.published_edits());
     let is_pending =
         |at: &Index| !published.contains(at) && !scope.log.graph().is_ancestor(*at, reviews);
-    let first = all.iter().position(is_pending);
-    let Some(last) = first.and_then(|first| last_return(scope, uid, adopted, &all, first)) else {
-        return BTreeSet::new();
-    };
+
+    let Some(first) = all.iter().position(is_pending) else { return BTreeSet::new() };
+    let Some(last) = last_return(scope, uid, adopted, &all, first) else { return BTreeSet::new() };
     let earlier = &all[..=last];
 
     // Without an approved version, the discard is itself a published edit, which changes no published term.
@@ -38,41 +38,50 @@ pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<In
         let previous = earlier.iter().rfind(|at| *at != edit && scope.precedes(**at, *edit));
         previous.is_some_and(is_pending)
     };
-    let changes_nothing = |edit: &Index| {
-        let is_known = |at: Index| published.contains(&at) && scope.precedes(at, *edit);
-        let before = content_at(scope, uid, |at| at != *edit && is_known(at));
-        is_same(&before, &content_at(scope, uid, is_known))
-    };
     let discards = earlier.iter().rev().copied().filter(|at| published.contains(at));
-    let discards = discards.filter(follows_pending).take(CANDIDATES_MAX).filter(changes_nothing);
+    let discards = discards
+        .filter(follows_pending)
+        .take(CANDIDATES_MAX)
+        .filter(|edit| changes_nothing(record, &published, *edit));
+
     earlier.iter().copied().filter(is_pending).chain(discards).collect()
 }
 
-/// The discarded edits of each part that has a discarded value again, as after an undo, with that part's key.
+/// Whether a published edit left the published terms as they were.
+fn changes_nothing(record: &PolicyRecord<'_>, published: &BTreeSet<Index>, edit: Index) -> bool {
+    let is_known = |at: Index| published.contains(&at) && record.scope.precedes(at, edit);
+    let before = content_at(record.scope, &record.uid, |at| at != edit && is_known(at));
+    let after = content_at(record.scope, &record.uid, is_known);
+    is_same(&before, &after)
+}
+
+/// The discarded edits of each part that has a discarded value again, with that part's key.
+///
+/// If Ben discards Ana's limit of $60 and then undoes that, she is its author again, and four eyes bars her approval.
 pub(crate) fn returned(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
     let discarded = &record.pending().discarded;
-    let Some(adopted) = record.protected().filter(|_| !discarded.is_empty()) else {
+    let Some(adopted) = record.protected() else { return Vec::new() };
+    if discarded.is_empty() {
         return Vec::new();
-    };
-    let [adopted, working] = [adopted, record.working().event.object()]
-        .map(|object| (object, event::flatten(object).unwrap_or_default()));
-    let has = |(object, fields): &(&Object, Flat), path: &String, leaf: &Option<Leaf>| {
-        fields.get(path) == leaf.as_ref()
-            || matches!(leaf, Some(Leaf::Text(written)) if text::of(object) == Some(written.as_str()))
-    };
-    let (mut writes, mut keys) = (Vec::new(), BTreeSet::new());
+    }
+    let adopted = Values::of(adopted);
+    let working = Values::of(record.working().event.object());
+
+    let mut writes = Vec::new();
+    let mut returned_keys = BTreeSet::new();
     for at in discarded {
         let fields =
             edit_of(record.scope.log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
-        for (path, leaf) in fields.filter(|(path, leaf)| !has(&adopted, path, leaf)) {
+        for (path, leaf) in fields.filter(|(path, leaf)| !adopted.has(path, leaf.as_ref())) {
             let Some(key) = selection::key_of(&path) else { continue };
-            if has(&working, &path, &leaf) {
-                keys.insert(key.clone());
+            if working.has(&path, leaf.as_ref()) {
+                returned_keys.insert(key.clone());
             }
             writes.push((*at, key));
         }
     }
-    writes.retain(|(_, key)| keys.contains(key));
+
+    writes.retain(|(_, key)| returned_keys.contains(key));
     writes
 }
 
@@ -83,32 +92,39 @@ pub(super) fn proposals(
     record: &PolicyRecord<'_>,
     discarded: Option<&BTreeSet<Index>>,
 ) -> BTreeSet<Index> {
-    let (scope, uid, policy) = (record.scope, &record.uid, &*record.statements);
     if record.protected().is_none() {
         return BTreeSet::new();
     }
-    let has_ended = |proposal: Index| {
-        discarded.is_none_or(|discarded| {
-            let last = scope.edits(uid).into_iter().rfind(|at| scope.precedes(*at, proposal));
-            last.is_some_and(|at| discarded.contains(&at))
-        })
-    };
-    // A request to approve the published terms outlasts edits of them.
-    let was_change = |proposal: Index, proposed: &Object| {
-        if record.basis == Basis::Approved {
-            return approvals_in(policy).any(|at| scope.precedes(at, proposal));
-        }
-        let was_adopted = |at| !record.awaiting.contains(&at) && scope.precedes(at, proposal);
-        !is_same(&content_at(scope, uid, was_adopted), proposed)
-    };
-    let is_discarded = |at: &Index| match &policy.said[at].what {
-        What::Proposed(quoted) if has_ended(*at) => {
-            let proposed = quoted.object(scope.log.graph());
-            !is_same(&proposed, record.working().event.object()) && was_change(*at, &proposed)
-        }
-        _ => false,
-    };
-    policy.proposals.iter().copied().filter(is_discarded).collect()
+
+    let mut ended = record.statements.proposals.clone();
+    if let Some(discarded) = discarded {
+        ended.retain(|proposal| {
+            last_edit_before(record, *proposal).is_some_and(|edit| discarded.contains(&edit))
+        });
+    }
+    ended.retain(|proposal| proposed_lost_change(record, *proposal));
+    ended
+}
+
+fn last_edit_before(record: &PolicyRecord<'_>, entry: Index) -> Option<Index> {
+    record.scope.edits(&record.uid).into_iter().rfind(|edit| record.scope.precedes(*edit, entry))
+}
+
+/// Whether a proposal was for a change, and the working copy no longer has its content.
+fn proposed_lost_change(record: &PolicyRecord<'_>, proposal: Index) -> bool {
+    let scope = record.scope;
+    let What::Proposed(quoted) = &record.statements.said[&proposal].what else { return false };
+    let proposed = quoted.object(scope.log.graph());
+    if is_same(&proposed, record.working().event.object()) {
+        return false;
+    }
+    if record.lifecycle.was_approved() {
+        return approvals_in(&record.statements).any(|at| scope.precedes(at, proposal));
+    }
+
+    // A request to approve the published terms is no change, so it outlasts edits of them.
+    let was_published = |at| !record.lifecycle.holds_back(at) && scope.precedes(at, proposal);
+    !is_same(&content_at(scope, &record.uid, was_published), &proposed)
 }
 
 /// The last position, from `first` on, up to which the edits merge to the adopted content.
@@ -119,34 +135,67 @@ fn last_return(
     edits: &[Index],
     first: usize,
 ) -> Option<usize> {
-    let fields = event::flatten(adopted).ok()?;
-    let differs = |(path, leaf): &(String, Option<Leaf>)| match leaf {
-        Some(Leaf::Text(written)) if text::of(adopted) == Some(written.as_str()) => false,
-        Some(leaf) => {
-            fields.get(path) != Some(leaf)
-                && amendments::is_substantive(path)
-                && !marks::is_mark(path)
-                && !responses::is_response(path)
-        }
-        None => false,
-    };
-    // This spares most edits a merge of the history.
-    let may_restore = |last: &usize| {
-        edit_of(scope.log.graph(), edits[*last])
-            .is_some_and(|edit| !edit.fields.iter().any(differs))
-    };
-    (first..edits.len()).rev().filter(may_restore).take(CANDIDATES_MAX).find(|last| {
-        let (earlier, later) = edits.split_at(last + 1);
-        let includes = |at: Index| earlier.contains(&at);
-        let is_settled =
-            |path: &String| !amendments::is_substantive(path) || marks::is_bookkeeping(path);
-        // A concurrent edit or an open conflict can bring discarded content back.
-        is_same(&content_at(scope, uid, includes), adopted)
-            && later.iter().all(|new| earlier.iter().all(|old| scope.precedes(*old, *new)))
-            && history::contested_at(scope.log, scope.calendars, uid, includes)
-                .iter()
-                .all(is_settled)
-    })
+    let values = Values { text: text::of(adopted), fields: event::flatten(adopted).ok()? };
+    let positions = (first..edits.len()).rev();
+    let candidates = positions.filter(|last| may_restore(scope, edits[*last], &values));
+    candidates
+        .take(CANDIDATES_MAX)
+        .find(|last| restores(scope, uid, adopted, &edits[..=*last], &edits[last + 1..]))
+}
+
+/// Whether an edit writes no term that the adopted version lacks. This spares most edits a merge of the history.
+fn may_restore(scope: Scope<'_>, edit: Index, adopted: &Values<'_>) -> bool {
+    let Some(edit) = edit_of(scope.log.graph(), edit) else { return false };
+    let mut terms = edit.fields.iter().filter(|(path, leaf)| leaf.is_some() && is_term(path));
+    terms.all(|(path, leaf)| adopted.has(path, leaf.as_ref()))
+}
+
+fn is_term(path: &str) -> bool {
+    amendments::is_substantive(path) && !marks::is_mark(path) && !responses::is_response(path)
+}
+
+/// Whether the earlier edits merge to the adopted content, and leave nothing else behind.
+fn restores(
+    scope: Scope<'_>,
+    uid: &str,
+    adopted: &Object,
+    earlier: &[Index],
+    later: &[Index],
+) -> bool {
+    let includes = |at: Index| earlier.contains(&at);
+    if !is_same(&content_at(scope, uid, includes), adopted) {
+        return false;
+    }
+
+    // Boston discards a paragraph while Denver edits the text. Denver's edit still has the paragraph.
+    let is_seen_by_later_edits =
+        later.iter().all(|new| earlier.iter().all(|old| scope.precedes(*old, *new)));
+    if !is_seen_by_later_edits {
+        return false;
+    }
+
+    // So may the other side of an open conflict.
+    let contested = history::contested_at(scope.log, scope.calendars, uid, includes);
+    contested.iter().all(|path| !amendments::is_substantive(path) || marks::is_bookkeeping(path))
+}
+
+/// A version's values, for comparison with those that an edit wrote.
+struct Values<'a> {
+    text: Option<&'a str>,
+    fields: Flat,
+}
+
+impl<'a> Values<'a> {
+    fn of(version: &'a Object) -> Self {
+        Self { text: text::of(version), fields: event::flatten(version).unwrap_or_default() }
+    }
+
+    fn has(&self, path: &str, leaf: Option<&Leaf>) -> bool {
+        // A policy's text can be stored under two paths.
+        let is_text =
+            matches!(leaf, Some(Leaf::Text(written)) if self.text == Some(written.as_str()));
+        is_text || self.fields.get(path) == leaf
+    }
 }
 
 fn content_at(scope: Scope<'_>, uid: &str, includes: impl Fn(Index) -> bool) -> Object {

@@ -138,7 +138,7 @@ impl Loss {
         if !loss.proposals.is_empty() && !proposals(after).is_empty() {
             loss.proposals.clear();
         }
-        if !before.basis.is_adopted() {
+        if !before.lifecycle.was_adopted() {
             let is_canceled = |record: &PolicyRecord<'_>| record.working().event.is_canceled();
             if is_canceled(after) && !is_canceled(before) {
                 loss.parts.insert(STATUS.into(), draft_edits(before));

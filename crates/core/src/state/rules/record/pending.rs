@@ -13,7 +13,7 @@ use fasti_replication::log::graph::Index;
 use super::{PolicyRecord, discards};
 use crate::state::approvals::{Ignoring, What, substance};
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Basis, last_approval, matching};
+use crate::state::rules::adoption::{last_approval, matching};
 use crate::state::rules::history;
 
 /// The limit on the edits of one part that are examined. Beyond it, all its authors remain authors.
@@ -83,7 +83,7 @@ impl Pending {
         }
         let mut settled = self.last_decisions(record);
         settled.extend(&self.discarded);
-        let awaits = |at: &Index| record.basis == Basis::Approved || record.awaiting.contains(at);
+        let awaits = |at: &Index| record.lifecycle.needs_approval(*at);
         let (writes, mut merged) = (writes(record), BTreeMap::<Vec<Index>, Flat>::new());
         for (key, paths) in parts {
             let group = writes.get(group_of(&key)).map_or(&[][..], Vec::as_slice);

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::ids::OfficeIdentity;
+use fasti_base::ids::{EntryHash, OfficeIdentity};
+use fasti_policy::duties::{Request, renews_request};
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::{Rejection, Verdict};
 use fasti_replication::statement::{Statement, is_sign_off};
 
+use super::PolicyRecord;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 
@@ -24,41 +26,94 @@ pub(crate) struct Signed {
     pub(crate) retraction: Option<(Index, Option<String>)>,
 }
 
+/// See [`PolicyRecord::all_sign_offs`].
 pub(super) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
-    let (log, graph) = (scope.log, scope.log.graph());
+    let log = scope.log;
+    let mut sign_offs = Vec::new();
+    let mut retractions = BTreeMap::new();
+
+    for at in entries(scope, uid) {
+        match log.statement(at) {
+            Some(Statement::SignOff(body)) => {
+                sign_offs.extend(read(scope, at, &body.entries, body.note, None))
+            }
+            Some(Statement::SignOffRequests(body, requests)) => {
+                sign_offs.extend(read(scope, at, &body.entries, body.note, Some(requests)));
+            }
+            Some(Statement::RetractSignOff(body)) if log.is_accepted(at) => {
+                let reason = Some(body.note).filter(|note| !note.is_empty());
+                let mut retracted = named_ancestors(scope, at, &body.entries).unwrap_or_default();
+                // An office can retract only its own sign-offs.
+                retracted.retain(|signed| log.origin_of(*signed) == log.origin_of(at));
+                retractions
+                    .extend(retracted.into_iter().map(|signed| (signed, (at, reason.clone()))));
+            }
+            _ => {}
+        }
+    }
+
+    for signed in &mut sign_offs {
+        signed.retraction = retractions.remove(&signed.at);
+    }
+    sign_offs
+}
+
+/// The sign-offs, with the requests that each would answer once the working copy is approved.
+pub(super) fn after_approval(record: &PolicyRecord<'_>) -> Vec<Signed> {
+    let working = record.working().event.object();
+    let mut sign_offs = record.all_sign_offs().to_vec();
+
+    // Below feature level 3, a sign-off names no requests. They follow from the versions, which lack the assumed approval.
+    for signed in sign_offs.iter_mut().filter(|signed| signed.requests.is_none()) {
+        let is_renewed =
+            record.adopted().is_some_and(|adopted| renews_request(adopted.content(), working));
+        let mut requests = if is_renewed { Vec::new() } else { Request::all(working) };
+        requests.retain(|request| record.answers(signed, request));
+        signed.requests = Some(requests.into_iter().map(|request| request.id).collect());
+    }
+    sign_offs
+}
+
+/// The entries of sign-offs and their retractions, ancestors first.
+fn entries(scope: Scope<'_>, uid: &str) -> Vec<Index> {
     let mut entries = history::entries(scope.calendars, uid);
     entries.retain(|at| {
-        let node = graph.node(*at);
+        let node = scope.log.graph().node(*at);
         let counts =
             matches!(node.verdict, Verdict::Accepted | Verdict::Rejected(Rejection::Removed));
         is_sign_off(node.kind) && counts && (scope.includes)(*at)
     });
     entries.sort_by_key(|at| scope.rank(*at));
-    let (mut all, mut retractions) = (Vec::new(), BTreeMap::new());
-    for at in entries {
-        let (body, requests, retracts) = match log.statement(at) {
-            Some(Statement::SignOff(body)) => (body, None, false),
-            Some(Statement::SignOffRequests(body, requests)) => (body, Some(requests), false),
-            Some(Statement::RetractSignOff(body)) if log.is_accepted(at) => (body, None, true),
-            _ => continue,
-        };
-        let named = body
-            .entries
-            .iter()
-            .map(|hash| graph.index(hash).filter(|entry| scope.precedes(*entry, at)));
-        let Some(mut source) = named.collect::<Option<Vec<Index>>>() else { continue };
-        source.sort_unstable();
-        let note = Some(body.note).filter(|note| !note.is_empty());
-        if retracts {
-            source.retain(|signed| log.origin_of(*signed) == log.origin_of(at));
-            retractions.extend(source.into_iter().map(|signed| (signed, (at, note.clone()))));
-        } else {
-            let office = log.is_accepted(at).then(|| log.origin_of(at));
-            all.push(Signed { at, office, source, note, requests, retraction: None });
+    entries
+}
+
+fn read(
+    scope: Scope<'_>,
+    at: Index,
+    version: &[EntryHash],
+    note: String,
+    requests: Option<Vec<String>>,
+) -> Option<Signed> {
+    Some(Signed {
+        at,
+        source: named_ancestors(scope, at, version)?,
+        office: scope.log.is_accepted(at).then(|| scope.log.origin_of(at)),
+        note: Some(note).filter(|note| !note.is_empty()),
+        requests,
+        retraction: None,
+    })
+}
+
+/// The entries that a statement names, sorted. `None` if its author cannot have had one of them.
+fn named_ancestors(scope: Scope<'_>, statement: Index, hashes: &[EntryHash]) -> Option<Vec<Index>> {
+    let mut entries = Vec::new();
+    for hash in hashes {
+        let entry = scope.log.graph().index(hash)?;
+        if !scope.precedes(entry, statement) {
+            return None;
         }
+        entries.push(entry);
     }
-    for signed in &mut all {
-        signed.retraction = retractions.remove(&signed.at);
-    }
-    all
+    entries.sort_unstable();
+    Some(entries)
 }

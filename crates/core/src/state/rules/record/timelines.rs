@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::Object;
 use fasti_events::event::Leaf;
 use fasti_events::status::Status;
 use fasti_policy::timeline::{Successor, Timeline};
@@ -11,104 +12,176 @@ use serde_json::Value;
 
 use super::PolicyRecord;
 use crate::state::approvals::What;
-use crate::state::rules::adoption::{Basis, Scope, approvals_in};
+use crate::state::rules::adoption::{Scope, approvals_in, withdrawals_in};
 use crate::state::rules::history::surviving_edit;
+use crate::state::rules::lifecycle::released;
+use crate::state::rules::succession;
 
+/// An entry that cancels the policy or reinstates it.
+struct StatusChange {
+    entry: Index,
+    cancels: bool,
+}
+
+/// See [`PolicyRecord::timeline`].
 pub(super) fn adopted(record: &PolicyRecord<'_>) -> Timeline {
-    let PolicyRecord { scope, today, basis, is_revoked, .. } = *record;
-    let mut timeline = Timeline::of(record.content());
-    timeline.is_draft = basis == Basis::Draft || basis == Basis::Proposal && !is_revoked;
-    timeline.has_stay_grace = scope.rules.has_stay_grace;
-    let mut changes = Vec::new();
-    if basis.is_adopted() {
-        changes = decisions(record);
-        if is_canceled(record) || record.has_status_edits {
-            changes.extend(status_edits(record));
-        }
-    }
-    timeline.cancellations = by_day(scope, changes, is_canceled(record), today);
-    let successors = scope.all_successors(&record.uid);
+    let scope = record.scope;
+    let mut timeline = match record.adopted() {
+        Some(adopted) => of_adopted(record, adopted.content()),
+        None => of_unadopted(record),
+    };
+
+    let successors = succession::all_successors(scope, &record.uid);
     timeline.successors =
-        successors.iter().filter_map(|uid| successor(scope, uid, today)).collect();
+        successors.iter().filter_map(|uid| successor(scope, uid, record.today)).collect();
+    timeline.has_stay_grace = scope.rules.has_stay_grace;
     timeline
 }
 
-fn is_canceled(record: &PolicyRecord<'_>) -> bool {
-    record.is_revoked || Status::has_cancellation(record.content())
+/// The days on which a first proposal would bind.
+pub(super) fn proposed(record: &PolicyRecord<'_>) -> Timeline {
+    let mut timeline = record.working_timeline().clone();
+    if record.working().event.is_canceled() {
+        timeline.cancellations.insert(Date::MIN, true);
+    }
+    timeline
+}
+
+/// The timeline that approving the working copy today would leave.
+pub(super) fn after_approval(record: &PolicyRecord<'_>) -> Timeline {
+    let before = record.timeline();
+    let mut after = record.working_timeline().clone();
+    after.successors.clone_from(&before.successors);
+    after.has_stay_grace = before.has_stay_grace;
+
+    // A policy that was revoked in March and is approved again in May keeps that gap. A refused proposal leaves none.
+    if record.lifecycle.was_adopted() {
+        after.cancellations.clone_from(&before.cancellations);
+    }
+    let cancels = Status::has_cancellation(record.working().event.object());
+    if after.is_canceled(record.today) != cancels {
+        after.cancellations.insert(record.today, cancels);
+    }
+    after
+}
+
+fn of_adopted(record: &PolicyRecord<'_>, content: &Object) -> Timeline {
+    let is_canceled = is_canceled(record, content);
+    let mut changes = decisions(record);
+    if is_canceled || record.has_status_edits {
+        changes.extend(status_edits(record));
+    }
+
+    let mut timeline = Timeline::of(content);
+    timeline.cancellations = by_day(record, changes, is_canceled);
+    timeline
+}
+
+/// A policy that was never adopted has the days that its authors intend, and is a draft or canceled on all of them.
+fn of_unadopted(record: &PolicyRecord<'_>) -> Timeline {
+    let working = record.working().event.object();
+    let mut timeline = Timeline::of(working);
+    timeline.is_draft = released::has_draft_standing(&record.lifecycle);
+    timeline.cancellations = by_day(record, Vec::new(), is_canceled(record, working));
+    timeline
+}
+
+fn is_canceled(record: &PolicyRecord<'_>, content: &Object) -> bool {
+    record.lifecycle.is_refused() || Status::has_cancellation(content)
 }
 
 /// Reads only decisions, because a predecessor's bundle lacks the successor's edits.
 fn successor(scope: Scope<'_>, uid: &str, today: Date) -> Option<Successor> {
     let record = PolicyRecord::at(scope, uid, today);
-    let content = record.adopted.as_ref()?;
-    let (mut timeline, mut changes) = (Timeline::of(content), decisions(&record));
-    changes.retain(|(at, _)| approvals_in(&record.statements).any(|old| scope.precedes(old, *at)));
-    timeline.cancellations = by_day(scope, changes, is_canceled(&record), today);
-    let title = content.get("title").and_then(Value::as_str).unwrap_or_default().to_owned();
+    let content = record.lifecycle.separate_content()?;
+
+    let mut changes = decisions(&record);
+    changes.retain(|change| was_approved_at(&record, change.entry));
+    let mut timeline = Timeline::of(content);
+    timeline.cancellations = by_day(&record, changes, is_canceled(&record, content));
+
     Some(Successor {
         id: fasti_policy::id_in(uid, content).unwrap_or(uid).to_owned(),
-        title,
+        title: content.get("title").and_then(Value::as_str).unwrap_or_default().to_owned(),
         timeline,
     })
 }
 
-/// The approvals and withdrawals, and whether each leaves the policy canceled.
-fn decisions(record: &PolicyRecord<'_>) -> Vec<(Index, bool)> {
-    let (scope, policy) = (record.scope, &*record.statements);
-    let was_adopted = |at: Index| {
-        approvals_in(policy).any(|approval| scope.precedes(approval, at))
-            || !record.published_edits().is_empty()
-                && !scope
-                    .first_proposals(&record.uid, policy, &record.awaiting)
-                    .iter()
-                    .any(|proposal| scope.precedes(*proposal, at))
-    };
-    let changes = policy.said.iter().filter_map(|(at, statement)| match &statement.what {
-        What::Approved(content) => Some((*at, content.is_canceled(scope.log.graph()))),
-        What::Withdrawn if was_adopted(*at) => Some((*at, true)),
-        _ => None,
-    });
-    changes.collect()
-}
-
-/// The published edits that cancel or reinstate the policy.
-fn status_edits(record: &PolicyRecord<'_>) -> Vec<(Index, bool)> {
-    let (scope, policy, mut changes) = (record.scope, &record.statements, Vec::new());
-    let is_withdrawn = |edit| {
-        policy
-            .said
-            .iter()
-            .any(|(at, said)| matches!(said.what, What::Withdrawn) && scope.precedes(*at, edit))
-    };
-    for at in record.published_edits().into_iter().filter(|at| !is_withdrawn(*at)) {
-        let mut fields = surviving_edit(scope.log, at).into_iter().flat_map(|edit| edit.fields);
-        let Some((_, status)) = fields.find(|(path, _)| path == "status") else { continue };
-        let cancels = status.as_ref().and_then(Leaf::as_str) == Some(Status::CANCELED);
-        // Earlier releases did not index their reinstatements, and left no gap for them.
-        if !cancels && !scope.has_timelines(at) {
-            changes.clear();
-        }
-        changes.push((at, cancels));
+/// The approvals, and the revocations of an adopted version.
+fn decisions(record: &PolicyRecord<'_>) -> Vec<StatusChange> {
+    let mut changes = Vec::new();
+    for (&entry, statement) in &record.statements.said {
+        let cancels = match &statement.what {
+            What::Approved(content) => content.is_canceled(record.scope.log.graph()),
+            What::Withdrawn
+                if was_approved_at(record, entry) || was_published_at(record, entry) =>
+            {
+                true
+            }
+            _ => continue,
+        };
+        changes.push(StatusChange { entry, cancels });
     }
     changes
 }
 
-/// The days on which the policy became canceled or was reinstated. The last change results in `is_canceled`, which merging decides.
-fn by_day(
-    scope: Scope<'_>,
-    mut changes: Vec<(Index, bool)>,
-    is_canceled: bool,
-    today: Date,
-) -> BTreeMap<Date, bool> {
-    let (mut days, mut day) = (BTreeMap::new(), Date::MIN);
-    changes.sort_by_key(|(at, _)| scope.rank(*at));
-    changes.dedup_by_key(|(_, cancels)| *cancels);
-    for (at, cancels) in changes.into_iter().skip_while(|(_, cancels)| !cancels) {
-        day = scope.day_of(at).clamp(day, today);
-        days.insert(day, cancels);
+fn was_approved_at(record: &PolicyRecord<'_>, entry: Index) -> bool {
+    approvals_in(&record.statements).any(|approval| record.scope.precedes(approval, entry))
+}
+
+fn was_published_at(record: &PolicyRecord<'_>, entry: Index) -> bool {
+    if record.published_edits().is_empty() {
+        return false;
     }
-    if is_canceled || !days.is_empty() {
-        days.insert(day, is_canceled);
+    let first_proposals =
+        record.lifecycle.first_proposals(record.scope, &record.uid, &record.statements);
+    !first_proposals.iter().any(|proposal| record.scope.precedes(*proposal, entry))
+}
+
+/// The published edits that cancel or reinstate the policy.
+fn status_edits(record: &PolicyRecord<'_>) -> Vec<StatusChange> {
+    let scope = record.scope;
+    let mut changes = Vec::new();
+
+    for entry in record.published_edits() {
+        // A publisher cannot reinstate a policy that an approver revoked.
+        if withdrawals_in(&record.statements).any(|withdrawal| scope.precedes(withdrawal, entry)) {
+            continue;
+        }
+
+        let mut fields = surviving_edit(scope.log, entry).into_iter().flat_map(|edit| edit.fields);
+        let Some((_, status)) = fields.find(|(path, _)| path == "status") else { continue };
+        let cancels = status.as_ref().and_then(Leaf::as_str) == Some(Status::CANCELED);
+
+        // Earlier releases did not index their reinstatements, and left no gap for them.
+        if !cancels && !scope.has_timelines(entry) {
+            changes.clear();
+        }
+        changes.push(StatusChange { entry, cancels });
+    }
+    changes
+}
+
+/// The days on which the policy became canceled (`true`) or was reinstated (`false`).
+fn by_day(
+    record: &PolicyRecord<'_>,
+    mut changes: Vec<StatusChange>,
+    is_canceled_now: bool,
+) -> BTreeMap<Date, bool> {
+    changes.sort_by_key(|change| record.scope.rank(change.entry));
+    changes.dedup_by_key(|change| change.cancels);
+
+    let mut days = BTreeMap::new();
+    let mut day = Date::MIN;
+    for change in changes.into_iter().skip_while(|change| !change.cancels) {
+        // A wrong clock can neither reorder the changes nor put one in the future.
+        day = record.scope.day_of(change.entry).clamp(day, record.today);
+        days.insert(day, change.cancels);
+    }
+
+    // Among concurrent changes, the merge decides the result, and not the order above.
+    if is_canceled_now || !days.is_empty() {
+        days.insert(day, is_canceled_now);
     }
     days
 }

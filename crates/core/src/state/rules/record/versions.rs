@@ -16,9 +16,10 @@ use fasti_replication::log::graph::{Graph, Index};
 
 use super::PolicyRecord;
 use super::sign_offs::Signed;
+use crate::model::ApprovalView;
 use crate::state::approvals::{self, What};
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::{Scope, approvals_in, last_approval};
+use crate::state::rules::adoption::{Scope, approvals_in, last_approval, matching};
 use crate::state::rules::history;
 
 /// The number of recent unapproved versions that are listed, and of older ones with a sign-off.
@@ -30,8 +31,12 @@ const EDIT_READS_MAX: usize = 4000;
 /// Entries that together make up a version: one approval, or concurrent edits. Sorted.
 pub(crate) type Source = Vec<Index>;
 
-/// A source, its content, and whether it is an approval.
-type Candidate = (Source, Content, bool);
+/// A source with its content. Consecutive candidates with equal content make up one version.
+struct Candidate {
+    source: Source,
+    content: Content,
+    is_approval: bool,
+}
 
 /// Canonical JSON. Two are equal if they are the same version.
 struct Content {
@@ -40,8 +45,11 @@ struct Content {
 }
 
 impl Content {
-    fn new(stored: Vec<u8>, is_0_2: bool) -> Self {
-        Self { comparable: if is_0_2 { stored.clone().into() } else { OnceCell::new() }, stored }
+    fn new(stored: Vec<u8>, scope: Scope<'_>) -> Self {
+        // Release 0.2 compared the stored bytes.
+        let comparable =
+            if scope.rules.has_timelines { OnceCell::new() } else { stored.clone().into() };
+        Self { stored, comparable }
     }
 
     fn comparable(&self) -> &[u8] {
@@ -86,112 +94,29 @@ pub(crate) struct PolicyVersions {
     pub(crate) adopted: Option<usize>,
 }
 
+/// The entries that a system's confirmation names. Both lists are empty for a policy that was simply published.
+#[derive(Default)]
+pub(crate) struct VersionEntries {
+    /// The approvals or last edits of the [protected](PolicyRecord::protected) version.
+    pub(crate) adopted: Vec<Index>,
+    /// Those entries of an adopted version that have the working copy's content.
+    pub(crate) working: Vec<Index>,
+}
+
 impl PolicyVersions {
     pub(super) fn of(record: &PolicyRecord<'_>) -> Self {
-        let (scope, uid) = (record.scope, &record.uid);
-        let (Scope { log, calendars, .. }, graph) = (scope, scope.log.graph());
-        let (statements, sign_offs) = (&*record.statements, record.all_sign_offs());
-        let is_0_2 = !scope.rules.has_timelines;
-        let mut edits =
-            if record.basis.is_adopted() { record.published_edits() } else { scope.edits(uid) };
-        edits.sort_unstable();
-        let approval = last_approval(log, statements).map(|(at, _)| vec![at]);
-        let last_of = |edits: &[Index]| approval.clone().unwrap_or_else(|| heads(graph, edits));
-        let newest = last_of(&edits);
-        let sources_of = |changes: &[Index]| {
-            let mut sources = BTreeSet::from([last_of(changes), newest.clone()]);
-            sources.extend(recent(graph, changes, listed_max(changes)));
-            sources.extend(signed_sources(graph, &edits, sign_offs));
-            sources.extend(approvals_in(statements).map(|at| vec![at]));
-            oldest_first(graph, sources)
-        };
-        let (mut sources, mut changes, mut known) = (sources_of(&edits), edits.clone(), None);
-        // Older sign-offs store no requests, so they need the versions in between.
-        if record.is_brief
-            && !is_0_2
-            && sign_offs.iter().all(|signed| signed.requests.is_some())
-            && let [.., previous, last] = &sources[..]
-            && *last == newest
-            && is_new_version(scope, statements, previous, last)
-        {
-            known = Some(record.content());
-            sources = vec![newest.clone()];
-        } else if scope.rules.has_adopted_facts {
-            let is_repeat = |at: &mut Index| *at != edits[0] && history::only_sets_type(log, *at);
-            let repeats = Vec::from_iter(changes.extract_if(.., is_repeat));
-            if !repeats.is_empty() {
-                sources = sources_of(&changes);
-                insert_repeats(graph, &mut sources, &changes, &repeats);
-            }
-        }
-        let candidate =
-            |source: Source| match statements.said.get(&source[0]).map(|said| &said.what) {
-                Some(What::Approved(content)) => {
-                    (source, Content::new(content.bytes(graph).into_owned(), is_0_2), true)
-                }
-                _ => {
-                    let content = known.map(approvals::content).unwrap_or_else(|| {
-                        let includes =
-                            |at| edits.binary_search(&at).is_ok() && graph.is_ancestor(at, &source);
-                        let fields = history::fields_at(log, calendars, uid, includes);
-                        approvals::content(&event::unflatten(&fields.unwrap_or_default()))
-                    });
-                    (source, Content::new(content, is_0_2), false)
-                }
-            };
-        let candidates: Vec<Candidate> = sources.into_iter().map(candidate).collect();
-        let is_unlisted = |at: &Index| candidates.iter().all(|(source, ..)| source[..] != [*at]);
-        let unlisted = Vec::from_iter(changes.into_iter().filter(is_unlisted));
+        let history = History::of(record);
+        let Selection { candidates, mut changes } = history.select();
+        changes.retain(|at| candidates.iter().all(|candidate| candidate.source[..] != [*at]));
+        let unlisted = changes;
 
-        let version = |equal: &[Candidate]| {
-            let approval = equal.iter().rfind(|(.., is_approval)| *is_approval);
-            let (is_approved, content) =
-                (approval.is_some(), &approval.unwrap_or(&equal[0]).1.stored);
-            // Receiving a draft is no evidence of receiving its approval, but a sign-off is for the content.
-            let sources = equal.iter().filter(|(.., is_approval)| *is_approval == is_approved);
-            let repeats = repeated_sources(graph, &candidates, equal);
-            let is_for_it = |signed: &Source| {
-                equal.iter().any(|(source, ..)| source == signed) || repeats.contains(&signed)
-            };
-            let all = sign_offs.iter().filter(|signed| is_for_it(&signed.source));
-            let sign_offs = all.clone().filter(|signed| signed.retraction.is_none());
-            PolicyVersion {
-                digest: approvals::version(content),
-                digests: equal
-                    .iter()
-                    .map(|(_, other, _)| approvals::version(&other.stored))
-                    .collect(),
-                content: approvals::object(content),
-                is_approved,
-                sources: sources.map(|(source, ..)| source.clone()).collect(),
-                signed_entries: sign_offs
-                    .clone()
-                    .flat_map(|signed| &signed.source)
-                    .copied()
-                    .collect(),
-                sign_offs: sign_offs.map(|signed| signed.at).collect(),
-                all_sign_offs: all.map(|signed| signed.at).collect(),
-            }
-        };
-        // Systems drop a policy that ends, so its next approval needs new evidence.
-        let endings = |source: &Source| {
-            statements
-                .said
-                .iter()
-                .filter(|(at, statement)| {
-                    matches!(statement.what, What::Withdrawn | What::Superseded(_))
-                        && graph.is_ancestor(**at, source)
-                })
-                .count()
-        };
-        let is_continuous =
-            |a: &Candidate, b: &Candidate| is_0_2 || !a.2 || endings(&a.0) == endings(&b.0);
-        let listed: Vec<_> =
-            candidates.chunk_by(|a, b| a.1 == b.1 && is_continuous(a, b)).map(version).collect();
-        let is_adopted = record.basis.is_adopted() && !record.is_revoked;
-        let latest = listed.iter().position(|version| version.sources.contains(&newest));
-        let adopted =
-            latest.filter(|at| is_adopted && !Status::has_cancellation(&listed[*at].content));
+        let runs = candidates.chunk_by(|earlier, later| is_one_version(record, earlier, later));
+        let listed = Vec::from_iter(runs.map(|equal| version_of(record, equal, &candidates)));
+
+        let latest = listed.iter().position(|version| version.sources.contains(&history.newest));
+        let is_canceled =
+            latest.is_some_and(|position| Status::has_cancellation(&listed[position].content));
+        let adopted = if record.stage().is_adopted() && !is_canceled { latest } else { None };
         Self { listed, omitted: unlisted.len() as u64, unlisted, latest, adopted }
     }
 
@@ -212,53 +137,228 @@ impl PolicyVersions {
 
     /// A sign-off that stores no requests answers that of its version, until a later version renews it.
     pub(super) fn implies(&self, signed: &Signed, request: &Request) -> bool {
-        self.signed(signed).map(|position| &self.listed[position..]).is_some_and(|since| {
-            Request::all(&since[0].content).iter().any(|old| old.id == request.id)
-                && !since.windows(2).any(|pair| renews_request(&pair[0].content, &pair[1].content))
-        })
+        let Some(position) = self.signed(signed) else { return false };
+        let since = &self.listed[position..];
+
+        let had_request = Request::all(&since[0].content).iter().any(|old| old.id == request.id);
+        had_request
+            && !since.windows(2).any(|pair| renews_request(&pair[0].content, &pair[1].content))
     }
 }
 
-/// See [`PolicyRecord::entries`]. In a dispute, any of the approvals may have the working copy's content.
-pub(super) fn entries(record: &PolicyRecord<'_>) -> [Vec<Index>; 2] {
-    let (log, graph) = (record.scope.log, record.scope.log.graph());
-    let Some(view) = record.reviewed() else { return Default::default() };
+/// See [`PolicyRecord::entries`].
+pub(super) fn entries(record: &PolicyRecord<'_>) -> VersionEntries {
+    let log = record.scope.log;
+    let Some(view) = record.reviewed() else { return VersionEntries::default() };
+
+    // A published or superseded policy has no current approval.
     if view.approved.is_empty() && record.protected().is_some() {
-        let entries = last_approval(log, &record.statements)
-            .map_or_else(|| heads(graph, &record.published_edits()), |(at, _)| vec![at]);
-        return [entries.clone(), if view.changed { Vec::new() } else { entries }];
+        let adopted = match last_approval(log, &record.statements) {
+            Some((approval, _)) => vec![approval],
+            None => heads(log.graph(), &record.published_edits()),
+        };
+        let working = if view.changed { Vec::new() } else { adopted.clone() };
+        return VersionEntries { adopted, working };
     }
-    let same = view.approved.iter().find(|approval| approval.version == view.version);
-    [view.approved.first(), same].map(|approval| {
-        let signatures = approval.into_iter().flat_map(|approval| &approval.by);
-        signatures.filter_map(|by| graph.index(&by.entry)).collect()
-    })
+
+    // In a dispute, any of the approvals may have the working copy's content.
+    let of_working_copy = view.approved.iter().find(|approval| approval.version == view.version);
+    VersionEntries {
+        adopted: signed_entries(log.graph(), view.approved.first()),
+        working: signed_entries(log.graph(), of_working_copy),
+    }
+}
+
+fn signed_entries(graph: &Graph, approval: Option<&ApprovalView>) -> Vec<Index> {
+    let signatures = approval.into_iter().flat_map(|approval| &approval.by);
+    signatures.filter_map(|by| graph.index(&by.entry)).collect()
+}
+
+/// The entries that can make a version.
+struct History<'r, 'a> {
+    record: &'r PolicyRecord<'a>,
+    /// The published edits, or all edits of a policy that was never adopted. Sorted.
+    edits: Vec<Index>,
+    /// The last approval, or else the last edits.
+    newest: Source,
+}
+
+/// The sources to list.
+struct Selection {
+    /// Oldest first.
+    candidates: Vec<Candidate>,
+    /// The edits that count as versions, listed or not.
+    changes: Vec<Index>,
+}
+
+impl<'r, 'a> History<'r, 'a> {
+    fn of(record: &'r PolicyRecord<'a>) -> Self {
+        let scope = record.scope;
+        let mut edits = if record.lifecycle.was_adopted() {
+            record.published_edits()
+        } else {
+            scope.edits(&record.uid)
+        };
+        edits.sort_unstable();
+
+        let newest = match last_approval(scope.log, &record.statements) {
+            Some((approval, _)) => vec![approval],
+            None => heads(scope.log.graph(), &edits),
+        };
+        Self { record, edits, newest }
+    }
+
+    fn select(&self) -> Selection {
+        let scope = self.record.scope;
+        let mut changes = self.edits.clone();
+        let mut sources = self.sources(&changes);
+        if self.needs_only_newest(&sources) {
+            return Selection { candidates: vec![self.newest_candidate()], changes };
+        }
+
+        // An HR system that publishes the same terms every night must not push the real versions out of the list.
+        if scope.rules.has_adopted_facts {
+            let is_repeat =
+                |at: &mut Index| *at != self.edits[0] && history::only_sets_type(scope.log, *at);
+            let repeats = Vec::from_iter(changes.extract_if(.., is_repeat));
+            if !repeats.is_empty() {
+                sources = self.sources(&changes);
+                insert_repeats(scope.log.graph(), &mut sources, &changes, &repeats);
+            }
+        }
+
+        let candidates = sources.into_iter().map(|source| self.candidate(source)).collect();
+        Selection { candidates, changes }
+    }
+
+    /// Every approval, the recent changes, and older edits with a sign-off. Oldest first.
+    fn sources(&self, changes: &[Index]) -> Vec<Source> {
+        let graph = self.record.scope.log.graph();
+        let mut sources =
+            BTreeSet::from_iter(approvals_in(&self.record.statements).map(|at| vec![at]));
+        if sources.is_empty() {
+            sources.insert(heads(graph, changes));
+        }
+
+        sources.insert(self.newest.clone());
+        sources.extend(recent(graph, changes, listed_max(changes)));
+        sources.extend(signed_sources(graph, &self.edits, self.record.all_sign_offs()));
+        oldest_first(graph, sources)
+    }
+
+    fn needs_only_newest(&self, sources: &[Source]) -> bool {
+        let record = self.record;
+        if !record.is_brief || !record.scope.rules.has_timelines {
+            return false;
+        }
+        // Older sign-offs store no requests, so they need the versions in between.
+        if record.all_sign_offs().iter().any(|signed| signed.requests.is_none()) {
+            return false;
+        }
+
+        let [.., previous, last] = sources else { return false };
+        *last == self.newest && is_new_version(record, previous, last)
+    }
+
+    /// Like [`Self::candidate`], without merging the edits again.
+    fn newest_candidate(&self) -> Candidate {
+        let source = self.newest.clone();
+        let merged = match self.record.adopted() {
+            Some(adopted) if adopted.approval().is_some() => return self.candidate(source),
+            Some(published) => published.content(),
+            None => self.record.working().event.object(),
+        };
+        let content = Content::new(approvals::content(merged), self.record.scope);
+        Candidate { source, content, is_approval: false }
+    }
+
+    fn candidate(&self, source: Source) -> Candidate {
+        let scope = self.record.scope;
+        if let Some(content) = approved_content(self.record, source[0]) {
+            return Candidate { source, content, is_approval: true };
+        }
+
+        let includes = |at| {
+            self.edits.binary_search(&at).is_ok() && scope.log.graph().is_ancestor(at, &source)
+        };
+        let fields = history::fields_at(scope.log, scope.calendars, &self.record.uid, includes);
+        let merged = event::unflatten(&fields.unwrap_or_default());
+        let content = Content::new(approvals::content(&merged), scope);
+        Candidate { source, content, is_approval: false }
+    }
+}
+
+/// `None` unless the entry is an approval.
+fn approved_content(record: &PolicyRecord<'_>, entry: Index) -> Option<Content> {
+    let What::Approved(content) = &record.statements.said.get(&entry)?.what else { return None };
+    Some(Content::new(content.bytes(record.scope.log.graph()).into_owned(), record.scope))
 }
 
 /// Whether a source is known to differ from the previous one, without merging either.
-fn is_new_version(
-    scope: Scope<'_>,
-    statements: &approvals::Policy,
-    previous: &Source,
-    last: &Source,
-) -> bool {
-    let ([previous], [last]) = (&previous[..], &last[..]) else { return false };
-    let what = |at| statements.said.get(at).map(|said| &said.what);
-    scope.precedes(*previous, *last)
-        && match (what(previous), what(last)) {
-            (Some(What::Approved(old)), Some(What::Approved(new))) => {
-                let read = |content: &approvals::Quoted| {
-                    Content::new(content.bytes(scope.log.graph()).into_owned(), false)
-                };
-                read(old) != read(new)
-            }
-            (None, None) => edit_of(scope.log.graph(), *last).is_some_and(|edit| {
-                edit.fields
-                    .iter()
-                    .any(|(path, _)| path.starts_with(event::AMENDMENTS) && !marks::is_mark(path))
-            }),
-            _ => false,
-        }
+fn is_new_version(record: &PolicyRecord<'_>, previous: &Source, last: &Source) -> bool {
+    let [previous] = previous[..] else { return false };
+    let [last] = last[..] else { return false };
+    if !record.scope.precedes(previous, last) {
+        return false;
+    }
+
+    match (approved_content(record, previous), approved_content(record, last)) {
+        (Some(old), Some(new)) => old != new,
+        (None, None) => writes_amendment(record.scope.log.graph(), last),
+        _ => false,
+    }
+}
+
+fn writes_amendment(graph: &Graph, edit: Index) -> bool {
+    let Some(edit) = edit_of(graph, edit) else { return false };
+    edit.fields.iter().any(|(path, _)| path.starts_with(event::AMENDMENTS) && !marks::is_mark(path))
+}
+
+/// Whether two consecutive candidates count as one version.
+fn is_one_version(record: &PolicyRecord<'_>, earlier: &Candidate, later: &Candidate) -> bool {
+    if earlier.content != later.content {
+        return false;
+    }
+    if !earlier.is_approval || !record.scope.rules.has_timelines {
+        return true;
+    }
+
+    // Systems drop a policy that is revoked. If the same text is approved again, they must confirm it again.
+    endings_before(record, &earlier.source) == endings_before(record, &later.source)
+}
+
+/// The number of revocations and supersessions among a source's ancestors.
+fn endings_before(record: &PolicyRecord<'_>, source: &Source) -> usize {
+    let endings =
+        matching(&record.statements, |what| matches!(what, What::Withdrawn | What::Superseded(_)));
+    endings.filter(|at| record.scope.log.graph().is_ancestor(*at, source)).count()
+}
+
+/// The version that a run of equal candidates makes up.
+fn version_of(record: &PolicyRecord<'_>, equal: &[Candidate], all: &[Candidate]) -> PolicyVersion {
+    let approval = equal.iter().rfind(|candidate| candidate.is_approval);
+    let is_approved = approval.is_some();
+    let content = &approval.unwrap_or(&equal[0]).content.stored;
+
+    // Receiving a draft is no evidence of receiving its approval, but a sign-off is for the content.
+    let received = equal.iter().filter(|candidate| candidate.is_approval == is_approved);
+    let mut signable = repeated_sources(record.scope.log.graph(), all, equal);
+    signable.extend(equal.iter().map(|candidate| &candidate.source));
+
+    let all_sign_offs =
+        record.all_sign_offs().iter().filter(|signed| signable.contains(&&signed.source));
+    let sign_offs = all_sign_offs.clone().filter(|signed| signed.retraction.is_none());
+
+    PolicyVersion {
+        digest: approvals::version(content),
+        digests: equal.iter().map(|other| approvals::version(&other.content.stored)).collect(),
+        content: approvals::object(content),
+        is_approved,
+        sources: received.map(|candidate| candidate.source.clone()).collect(),
+        signed_entries: sign_offs.clone().flat_map(|signed| &signed.source).copied().collect(),
+        sign_offs: sign_offs.map(|signed| signed.at).collect(),
+        all_sign_offs: all_sign_offs.map(|signed| signed.at).collect(),
+    }
 }
 
 /// The sources with an approved version's content, unless another version was approved in between.
@@ -269,20 +369,29 @@ fn repeated_sources<'a>(
     all: &'a [Candidate],
     version: &[Candidate],
 ) -> Vec<&'a Source> {
-    let content = &version[0].1;
-    let precedes = |a: &Source, b: &Source| a.iter().all(|at| graph.is_ancestor(*at, b));
-    let is_replaced = |old: &Source, new: &Source| {
-        all.iter().any(|(between, other, is_approval)| {
-            *is_approval && other != content && precedes(old, between) && precedes(between, new)
-        })
-    };
-    let is_repeated = |source: &&Source| {
-        version.iter().any(|(approval, _, is_approval)| {
-            *is_approval && !is_replaced(source, approval) && !is_replaced(approval, source)
-        })
-    };
-    let equal = all.iter().filter(|(_, other, _)| other == content);
-    equal.map(|(source, ..)| source).filter(is_repeated).collect()
+    let mut repeated = Vec::new();
+    for equal in all.iter().filter(|other| other.content == version[0].content) {
+        let mut approvals = version.iter().filter(|candidate| candidate.is_approval);
+        let is_repeated = approvals.any(|approval| {
+            !is_replaced_between(graph, all, equal, approval)
+                && !is_replaced_between(graph, all, approval, equal)
+        });
+        if is_repeated {
+            repeated.push(&equal.source);
+        }
+    }
+    repeated
+}
+
+/// Whether other content was approved after one candidate and before an equal one.
+fn is_replaced_between(graph: &Graph, all: &[Candidate], old: &Candidate, new: &Candidate) -> bool {
+    all.iter().filter(|other| other.is_approval && other.content != old.content).any(|other| {
+        precedes(graph, &old.source, &other.source) && precedes(graph, &other.source, &new.source)
+    })
+}
+
+fn precedes(graph: &Graph, earlier: &Source, later: &Source) -> bool {
+    earlier.iter().all(|at| graph.is_ancestor(*at, later))
 }
 
 /// Inserts each recent repeat after the last source that its author had.
@@ -292,10 +401,11 @@ fn insert_repeats(graph: &Graph, sources: &mut Vec<Source>, changes: &[Index], r
     let count = listed_max(changes);
     let oldest = recent(graph, changes, count).first().map(|source| causal_rank(graph, source));
     for repeat in recent(graph, repeats, count) {
-        let precedes = |source: &Source| source.iter().all(|at| graph.is_ancestor(*at, &repeat));
-        if oldest < Some(causal_rank(graph, &repeat))
+        let is_recent = oldest < Some(causal_rank(graph, &repeat));
+        if is_recent
             && !sources.contains(&repeat)
-            && let Some(position) = sources.iter().rposition(precedes)
+            && let Some(position) =
+                sources.iter().rposition(|source| precedes(graph, source, &repeat))
         {
             sources.insert(position + 1, repeat);
         }
@@ -342,8 +452,8 @@ fn heads(graph: &Graph, edits: &[Index]) -> Source {
 
 /// Sorts ancestors first, in the same order on every node.
 fn causal_rank(graph: &Graph, source: &Source) -> impl Ord + use<> {
-    let nodes = source.iter().map(|at| graph.node(*at));
-    let (depths, mut hashes): (Vec<_>, Vec<_>) = nodes.map(|node| (node.depth, node.hash)).unzip();
+    let depth = source.iter().map(|at| graph.node(*at).depth).max();
+    let mut hashes = Vec::from_iter(source.iter().map(|at| graph.node(*at).hash));
     hashes.sort_unstable();
-    (depths.into_iter().max(), source.len(), hashes)
+    (depth, source.len(), hashes)
 }

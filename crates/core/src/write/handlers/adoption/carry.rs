@@ -15,7 +15,7 @@ use jiff::civil::Date;
 use serde_json::Value;
 
 use crate::state::calendars::conflicts::Mark;
-use crate::state::rules::adoption::{Basis, Scope};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, Outdated};
 use crate::state::rules::history;
 use crate::write::interpret::{Change, Edit, Effect, Interpretation};
@@ -107,9 +107,9 @@ impl Carried {
             return None;
         }
         let record = tx.policy(uid);
-        let adopted = match record.basis.is_adopted() {
-            true => event::flatten(record.content()).ok()?,
-            false => Flat::new(),
+        let adopted = match record.adopted() {
+            Some(adopted) => event::flatten(adopted.content()).ok()?,
+            None => Flat::new(),
         };
         let withdrawal =
             Withdrawal { tx, uid, before, after, adopted, cause: effect.cause, clashes, outdated };
@@ -118,7 +118,7 @@ impl Carried {
             withdrawal.carry(&name, shape, &mut carried);
         }
         // Without the mark, an edit of a published policy would put the pending amendments in force.
-        if record.basis == Basis::Published && !carried.edits.is_empty() {
+        if record.lifecycle.was_only_published() && !carried.edits.is_empty() {
             carried
                 .edits
                 .insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));

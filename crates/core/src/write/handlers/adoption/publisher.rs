@@ -11,7 +11,6 @@ use serde_json::Value;
 use super::carry;
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
 use crate::state::approvals::{Ignoring, content, is_same_substance, object};
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::{check_admin, check_public};
 use crate::state::rules::{effective, history};
 use crate::write::interpret::{Change, Interpretation};
@@ -30,8 +29,9 @@ pub(crate) fn adopts(tx: &Transaction<'_>, publication: &PolicyEvent) -> bool {
     }
     let record = tx.policy(&publication.uid());
     let is_own = |at| log.origin_of(at) == log.origin() && log.person_of(at).as_deref() == name;
-    !record.is_revoked
-        && (record.basis.is_adopted() || record.scope.edits(&record.uid).into_iter().all(is_own))
+    !record.lifecycle.is_refused()
+        && (record.lifecycle.was_adopted()
+            || record.scope.edits(&record.uid).into_iter().all(is_own))
 }
 
 /// Applies a change to the working copy, and approves the result of applying it to the adopted content.
@@ -49,7 +49,7 @@ pub(crate) fn adopt<'a>(
 
     let record = tx.policy(&uid);
     let working = tx.event(&uid).ok().map(|copy| content(copy.event.object()));
-    let without_pending = record.adopted.as_ref().filter(|previous| {
+    let without_pending = record.lifecycle.separate_content().filter(|previous| {
         working.as_ref().is_some_and(|working| !is_same(&content(previous), working))
     });
     let edit = match (change(), without_pending) {
@@ -72,8 +72,8 @@ pub(crate) fn adopt<'a>(
         return Err(CommandError::TooLarge { size, max });
     }
     // Approving the same version again would end its supersession.
-    let is_repeat = record.basis == Basis::Approved
-        && record.adopted.is_some_and(|previous| is_same(&content(&previous), &adopted));
+    let is_repeat = record.lifecycle.was_approved()
+        && record.adopted().is_some_and(|previous| is_same(&content(previous.content()), &adopted));
     let supersedes = predecessor(tx, &uid, &object(&adopted))?.into_iter().collect();
     let before = effective::scheduled(log, calendars, &uid);
 
@@ -113,11 +113,10 @@ pub(crate) fn adopt<'a>(
 /// Whether the adopted version already has a change.
 pub(crate) fn is_adopted(tx: &Transaction<'_>, uid: &str, change: Change<'_>) -> bool {
     let record = tx.policy(uid);
-    !record.is_revoked
-        && record.adopted.is_some_and(|adopted| {
-            let after = tx.predict(uid, change, &adopted).and_then(|edit| result(uid, &edit));
-            after.is_ok_and(|after| is_same(&content(&adopted), &after))
-        })
+    record.protected().is_some_and(|adopted| {
+        let after = tx.predict(uid, change, adopted).and_then(|edit| result(uid, &edit));
+        after.is_ok_and(|after| is_same(&content(adopted), &after))
+    })
 }
 
 /// The content that a change leaves.

@@ -31,12 +31,12 @@ pub(crate) struct Repeat {
 impl<'a, 't> Adopted<'a, 't> {
     pub(crate) fn of(tx: &'a Transaction<'t>, request: &PolicyEvent) -> Self {
         let policy = tx.policy(&request.uid());
-        if !policy.basis.is_adopted() {
+        let Some(adopted) = policy.adopted() else {
             return Self { tx, paths: Vec::new(), record: Value::Null };
-        }
-        let fields = record_of(&amendments::on(policy.content(), policy.today), policy.content());
+        };
+        let fields = record_of(&amendments::on(adopted.content(), policy.today), adopted.content());
         let mut record = unflatten(&fields);
-        record.insert(STATUS.into(), Status::has_cancellation(policy.content()).into());
+        record.insert(STATUS.into(), Status::has_cancellation(adopted.content()).into());
         Self { tx, paths: fields.into_keys().collect(), record: record.into() }
     }
 

@@ -7,7 +7,6 @@ use fasti_events::parsed::Event;
 use fasti_policy::fields::REPLACES;
 
 use crate::state::approvals::{Approval, Approve, Propose, content};
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::check_public;
 use crate::state::rules::policies;
 use crate::write::handlers::rooms::claims;
@@ -24,9 +23,10 @@ pub(crate) fn submit(
 ) -> Result<(), CommandError> {
     let Some(record) = tx.policy(uid).existing() else { return Ok(()) };
     let policy = record.view();
-    let awaits = match record.basis {
-        Basis::Draft => even_as_draft,
-        basis => basis == Basis::Proposal || record.is_revoked || policy.changed,
+    let awaits = if record.lifecycle.is_hidden() {
+        even_as_draft
+    } else {
+        !record.stage().is_adopted() || policy.changed
     };
     if awaits && !record.is_working_copy_proposed() {
         check_public(tx.calendars(), uid)?;
@@ -56,8 +56,9 @@ pub(crate) fn predecessor(
 ) -> Result<Option<String>, CommandError> {
     let Some(named) = REPLACES.value(content) else { return Ok(None) };
     let record = tx.policy(uid);
-    let is_repeat = record.basis == Basis::Approved
-        && record.adopted.as_ref().and_then(|approved| REPLACES.value(approved)) == Some(named);
+    let is_repeat = record.lifecycle.was_approved()
+        && record.lifecycle.separate_content().and_then(|approved| REPLACES.value(approved))
+            == Some(named);
     let Some(id) = named.as_str().filter(|_| !is_repeat) else { return Ok(None) };
     Ok(Some(policies::find(tx.log(), tx.calendars(), id)?.uid).filter(|other| other != uid))
 }

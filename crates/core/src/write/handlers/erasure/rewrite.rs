@@ -102,7 +102,7 @@ impl Rewrite {
         let (before, offices) = (record.timeline(), log.roster().identities());
         let is_canceled = before.is_canceled(record.today);
         let mut after = after_rewrite(record, is_canceled);
-        let obstacle = if !record.basis.is_adopted() || record.is_revoked {
+        let obstacle = if !record.stage().is_adopted() {
             Some("the erasure voids its revocation")
         } else if !is_policy {
             None
@@ -123,7 +123,7 @@ impl Rewrite {
         }
         let adopted = adopted_fields(record, &working);
         if is_policy && log.levels().active() >= TIMELINES.level {
-            let was_running = record.basis.is_adopted() && !is_canceled;
+            let was_running = record.lifecycle.was_adopted() && !is_canceled;
             let is_proposed = adopted.is_some() || after.is_draft && was_running;
             let versions = adopted.into_iter().chain([working]).collect();
             let blocked = conflicts::outdated::paths(record.scope, uid);
@@ -168,7 +168,10 @@ fn after_rewrite(record: &PolicyRecord<'_>, is_canceled: bool) -> Timeline {
     let includes = |at| !erased.contains(&at);
     let scope = Scope { includes: &includes, with_erased: false, ..record.scope };
     let rest = PolicyRecord::at(scope, &record.uid, record.today);
-    let mut timeline = Timeline::of(record.content());
+    let mut timeline = match record.adopted() {
+        Some(adopted) => Timeline::of(adopted.content()),
+        None => record.working_timeline().clone(),
+    };
     timeline.successors.clone_from(&rest.timeline().successors);
     timeline.cancellations.extend(is_canceled.then_some((record.today, true)));
     timeline

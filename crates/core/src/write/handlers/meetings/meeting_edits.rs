@@ -284,7 +284,8 @@ fn continue_with(
 fn load(tx: &Transaction<'_>, uid: &str) -> Result<MeetingSeries, CommandError> {
     let event = tx.event(uid)?.event.into_object();
     let record = tx.policy(&effective::source(tx.calendars(), uid));
-    let (shown, working) = (record.shown().into_owned(), record.working().event.object().clone());
+    let shown = effective::unlabeled(&record).into_owned();
+    let working = record.working().event.object().clone();
     let periods = record.shown_timeline().periods(&effective::office(&record));
     Ok(MeetingSeries { uid: uid.to_owned(), event, shown, working, periods, today: record.today })
 }

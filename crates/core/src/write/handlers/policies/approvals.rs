@@ -19,7 +19,6 @@ use crate::state::approvals::{
     content,
 };
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::permissions::{
     check_admin, check_approver, check_public, check_withdrawal, withdraws_as_proposer,
@@ -70,8 +69,9 @@ pub(crate) fn approve(
         )));
     }
     check_order(&record, selected.as_deref().unwrap_or_default())?;
-    let approved = match keys.filter(|keys| keys.len() < record.pending().changes.len()) {
-        Some(keys) => combine(record.content(), record.working().event.object(), &keys)?,
+    let partial = keys.filter(|keys| keys.len() < record.pending().changes.len());
+    let approved = match partial.zip(record.protected()) {
+        Some((keys, adopted)) => combine(adopted, record.working().event.object(), &keys)?,
         None => record.working().event.object().clone(),
     };
     let mut superseded = BTreeSet::from_iter(predecessor(tx, &uid, &approved)?);
@@ -118,10 +118,10 @@ pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandEr
     check_approver(tx.log(), tx.actor(), "withdraw policies")?;
     let uid = find_public(tx, id, &Condition::Always)?.uid;
     let record = tx.policy(&uid);
-    if record.is_revoked {
+    if record.lifecycle.is_refused() {
         return Err(CommandError::NotAllowed(format!("policy {id:?} is already withdrawn")));
     }
-    if record.basis != Basis::Approved {
+    if !record.lifecycle.was_approved() {
         tx.log().levels().require(
             tx.log().graph(),
             Feature { name: "withdrawing unapproved policies", ..TIMELINES },
@@ -153,15 +153,15 @@ pub(crate) fn reject(
             policy.policy
         )));
     }
-    let (adopted, working) = (record.content(), event.object());
-    let (content, restored) = match keys.filter(|keys| keys.len() < record.pending().changes.len())
-    {
+    let working = event.object();
+    let partial = keys.filter(|keys| keys.len() < record.pending().changes.len());
+    let (content, restored) = match partial.zip(record.protected()) {
         None => (content(working), record.protected().filter(|_| policy.changed).cloned()),
-        Some(keys) => {
+        Some((keys, adopted)) => {
             let mut rest = combine(working, adopted, &keys)?;
             remove_derived(&mut rest);
             // As a published edit, the revert could change the published terms of a partly rejected amendment.
-            if record.basis == Basis::Published {
+            if record.lifecycle.was_only_published() {
                 rest[Policy::FIELD][REVIEW.name] = marks::PROPOSAL.into();
             }
             (content(&combine(adopted, working, &keys)?), Some(rest))

@@ -10,7 +10,6 @@ use fasti_replication::log::graph::Index;
 
 use super::approvals::propose;
 use crate::state::calendars::working_copy::remove_derived;
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::permissions::check_public;
 use crate::state::rules::policies;
 use crate::state::rules::record::endings;
@@ -46,7 +45,7 @@ pub(crate) fn reinstate(tx: &mut Transaction<'_>, id: &str) -> Result<(), Comman
         let base = restored.as_ref().unwrap_or_else(|| record.working().event.object());
         restored = Some(selection::combine(base, &ending.content, &keys)?);
     }
-    let is_published = record.basis == Basis::Published;
+    let is_published = record.lifecycle.was_only_published();
     let was_proposed = chosen.iter().any(|ending| ending.was_proposed);
     if let Some(mut content) = restored {
         remove_derived(&mut content);

@@ -28,7 +28,7 @@ impl Selection<'_> {
         record: &'r PolicyRecord<'_>,
     ) -> Result<Vec<&'r Change>, CommandError> {
         self.check_support(record.scope.log)?;
-        if !record.basis.is_adopted() || record.is_revoked || record.view().disputed {
+        if !record.stage().is_adopted() || record.view().disputed {
             return Err(CommandError::NotAllowed(format!(
                 "policy {:?} has no adopted version, or a disputed one; decide on it as a whole",
                 record.view().policy

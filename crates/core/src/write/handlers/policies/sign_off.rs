@@ -60,8 +60,8 @@ pub(crate) fn sign_off(
     let duty = |request: &Request| record.duty(origin, request, today);
     let unnamed = Vec::from_iter(answered.iter().filter(|_| names.is_empty()).map(duty));
     let view = |DutyView { request, due, .. }| RequestView { request, due };
-    let others =
-        Request::all(record.content()).into_iter().filter(|other| !ids.contains(&other.id));
+    let requests = record.adopted().into_iter().flat_map(|adopted| Request::all(adopted.content()));
+    let others = requests.filter(|other| !ids.contains(&other.id));
     let open = others.map(|request| duty(&request));
     let open = open.filter(|duty| matches!(duty.state, DutyState::Open | DutyState::Overdue));
     let (open, answered) =

@@ -111,8 +111,13 @@ fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
         return;
     }
     let (record, graph) = (tx.policy(uid), tx.log().graph());
-    let [adopted, working] = [record.content(), record.working().event.object()]
-        .map(|version| event::flatten(version).unwrap_or_default());
+    let Some(adopted) = record.adopted() else {
+        writes.clear();
+        return;
+    };
+
+    let adopted = event::flatten(adopted.content()).unwrap_or_default();
+    let working = event::flatten(record.working().event.object()).unwrap_or_default();
     let is_adopted = |Write { at, path, leaf, .. }: &Write| {
         if let Some(day) = marks::removal(path) {
             return leaf.is_some()
@@ -124,7 +129,7 @@ fn retain_adopted(tx: &Transaction<'_>, uid: &str, writes: &mut Vec<Write>) {
         };
         adopted.get(path) == leaf.as_ref() || adopted.get(path) == working.get(path) && is_merged()
     };
-    writes.retain(|write| record.basis.is_adopted() && is_adopted(write));
+    writes.retain(is_adopted);
 }
 
 /// The paths that edits below level 4 changed later. Such an edit counts from its sender's time if this node knows that,

@@ -18,6 +18,7 @@ use serde_json::Value;
 use super::earlier_values::Earlier;
 use super::{sender, write_back};
 use crate::model::EditTerms;
+use crate::query::views::terms::stated;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;
@@ -78,7 +79,7 @@ fn add(
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
     let mut written = events::publish(tx, &publication)?;
     written.warnings.extend(sender::warning(tx, &publication));
-    written.pending |= !tx.policy(&written.uid).basis.is_adopted();
+    written.pending |= !tx.policy(&written.uid).lifecycle.was_adopted();
     sender::store(tx, &written.uid, sender, first_new);
     Ok((written, paths.iter().map(|path| Applied.of(path, None)).collect()))
 }
@@ -94,8 +95,8 @@ fn change(
     let sender = load_sender(tx, &mut publication, request);
     let (record, salt) = (tx.policy(&publication.uid()), Salt([0; 16]));
     let mut base =
-        Base::of_values(salt, &edited.base, record.content(), request.day.unwrap_or(record.today));
-    base.seen = shown_amendments(record.content(), &request.timeline);
+        Base::of_values(salt, &edited.base, stated(&record), request.day.unwrap_or(record.today));
+    base.seen = shown_amendments(stated(&record), &request.timeline);
     drop(record);
     (base.appends, base.is_typed) = (true, request.is_typed);
     base.seen.extend(seen_values(tx, &publication, request, edited));

@@ -11,7 +11,7 @@ use fasti_replication::statement::Role;
 use crate::state::approvals::{
     Approval, Approve, Policy, REJECTIONS, What, Withdraw, content, version,
 };
-use crate::state::rules::adoption::{Basis, Scope, approvals_in, matching};
+use crate::state::rules::adoption::{Scope, approvals_in, matching};
 use crate::state::rules::permissions::check_approver;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::endings::{self, Kind, Loss};
@@ -75,14 +75,14 @@ pub(super) fn reopening(
     is_selected: &dyn Fn(Index) -> bool,
 ) -> Reopening {
     let now = tx.policy(uid);
-    if now.statements.said.is_empty() && now.awaiting.is_empty() {
+    if now.statements.said.is_empty() && now.lifecycle.held_back().is_empty() {
         return Reopening::default();
     }
     let is_undone = |what: &What| matches!(what, What::Proposed(_) | What::TakenBack);
     let statements = matching(&now.statements, is_undone).filter(|at| is_selected(*at));
     let undone = Vec::from_iter(statements.chain(edits.iter().copied()));
     endings::without(&now, &undone, |before: &PolicyRecord<'_>| Reopening {
-        needs_review: now.basis == Basis::Published
+        needs_review: now.lifecycle.was_only_published()
             && Loss::between(before, &now).kind() == Kind::Content,
         needs_proposal: now.view().proposed.is_empty() && !before.view().proposed.is_empty(),
     })
@@ -157,8 +157,8 @@ fn published_before(
     let now = tx.policy(uid);
     let includes = |at: Index| at != approval && now.scope.precedes(at, approval);
     let before = PolicyRecord::at(Scope { includes: &includes, ..now.scope }, uid, now.today);
-    let is_intact =
-        before.basis == Basis::Published && !before.published_edits().into_iter().any(is_selected);
+    let is_intact = before.lifecycle.was_only_published()
+        && !before.published_edits().into_iter().any(is_selected);
     before.protected().filter(|_| is_intact).map(content)
 }
 

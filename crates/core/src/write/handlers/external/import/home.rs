@@ -18,7 +18,6 @@ use super::table::Home;
 use crate::model::{CopyOwner, ImportEdit, Observation, Provenance, Scheduling};
 use crate::state::calendars::copies::{self, RecordedHome};
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::Basis;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
 
@@ -33,7 +32,7 @@ pub(super) fn of(tx: &Transaction<'_>, edit: &ImportEdit, observed: &Observation
     }
     let Ok(current) = tx.event(uid) else { return (Home::Here, false) };
     if current.event.policy().is_some() {
-        let is_approved = tx.policy(uid).basis == Basis::Approved;
+        let is_approved = tx.policy(uid).lifecycle.was_approved();
         return (if is_approved { Home::ApprovedPolicy } else { Home::Policy }, false);
     }
     let event = current.event.object();

@@ -1,0 +1,178 @@
+//! A policy's lifecycle: its stage, with the data that belongs to that stage.
+//!
+//! [`transitions`] works out the stage from the entries, and [`released`] turns it into the enums and fields that outputs
+//! have. [`Stage`] is private, so all other code asks [`Lifecycle`] a question instead of combining flags.
+
+pub(crate) mod released;
+mod transitions;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::error::Object;
+use fasti_replication::log::graph::Index;
+
+use super::adoption::Scope;
+use crate::state::approvals::Policy;
+use crate::state::calendars::dated::Notable;
+
+/// The result of a policy's edits, proposals and decisions. It depends on neither the office nor the day.
+pub(crate) struct Lifecycle {
+    stage: Stage,
+    /// The edits that needed an approval for a reason other than an earlier approval. They stay here once they have one.
+    held_back: BTreeSet<Index>,
+}
+
+enum Stage {
+    /// Nothing is adopted, and no proposal awaits a decision.
+    Draft { visibility: Visibility },
+    /// Nothing is adopted, and the whole policy awaits a decision.
+    Proposed { visibility: Visibility, follows_refusal: bool },
+    /// An approver ended the policy before any version was adopted.
+    Refused { visibility: Visibility, refusal: Refusal },
+    /// A version was adopted. A revoked policy keeps it, because it applied on past days.
+    Adopted { basis: Basis, revocation: Option<Revocation> },
+}
+
+/// Whether calendars and systems get a policy that was never adopted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Visibility {
+    /// It began as a draft, which stays hidden until it is approved.
+    Hidden,
+    Shown,
+}
+
+#[derive(Clone, Copy)]
+enum Refusal {
+    Rejected,
+    Revoked,
+}
+
+/// How a version was adopted, and its content.
+enum Basis {
+    /// Every edit took effect at once, so the working copy is the adopted version.
+    Published,
+    /// The merge of the edits that were not held back.
+    PublishedInPart(Object),
+    /// The content that the last approval signed.
+    Approved(Object),
+}
+
+#[derive(Clone, Copy)]
+enum Revocation {
+    Unchallenged,
+    /// A proposal asks approvers to bring the policy back.
+    ProposedAgain,
+}
+
+impl Lifecycle {
+    /// `notable` has the edits in the scope that ask for a review or change the status.
+    pub(super) fn of(
+        scope: Scope<'_>,
+        uid: &str,
+        statements: &Policy,
+        notable: &BTreeMap<Index, Notable>,
+    ) -> Self {
+        transitions::lifecycle(scope, uid, statements, notable)
+    }
+
+    /// The lifecycle that an approval of this content would leave.
+    pub(super) fn after_approval(&self, content: Object) -> Self {
+        let stage = Stage::Adopted { basis: Basis::Approved(content), revocation: None };
+        Self { stage, held_back: self.held_back.clone() }
+    }
+
+    /// Whether a version was published or approved, even if it is revoked now.
+    pub(crate) fn was_adopted(&self) -> bool {
+        matches!(self.stage, Stage::Adopted { .. })
+    }
+
+    /// Whether a version was approved, even if it is revoked now.
+    pub(crate) fn was_approved(&self) -> bool {
+        matches!(self.stage, Stage::Adopted { basis: Basis::Approved(_), .. })
+    }
+
+    /// Whether it was adopted without any approval, even if it is revoked now.
+    pub(crate) fn was_only_published(&self) -> bool {
+        self.was_adopted() && !self.was_approved()
+    }
+
+    /// Whether it reaches no calendar and no system, because it began as a draft and has no approval.
+    pub(crate) fn is_hidden(&self) -> bool {
+        match self.stage {
+            Stage::Draft { visibility }
+            | Stage::Proposed { visibility, .. }
+            | Stage::Refused { visibility, .. } => visibility == Visibility::Hidden,
+            Stage::Adopted { .. } => false,
+        }
+    }
+
+    /// Whether calendars show the working copy, labeled as a proposal.
+    pub(crate) fn shows_proposal(&self) -> bool {
+        match self.stage {
+            Stage::Draft { visibility } | Stage::Proposed { visibility, .. } => {
+                visibility == Visibility::Shown
+            }
+            Stage::Refused { .. } | Stage::Adopted { .. } => false,
+        }
+    }
+
+    /// Whether an approver revoked it or rejected it as a whole. Only an approval ends that: a new proposal does not.
+    pub(crate) fn is_refused(&self) -> bool {
+        match self.stage {
+            Stage::Draft { .. } => false,
+            Stage::Proposed { follows_refusal, .. } => follows_refusal,
+            Stage::Refused { .. } => true,
+            Stage::Adopted { revocation, .. } => revocation.is_some(),
+        }
+    }
+
+    /// Whether a refusal cancels the effective version.
+    pub(crate) fn shows_revocation(&self) -> bool {
+        self.is_refused() && !self.shows_proposal()
+    }
+
+    /// Whether a refusal cancels the working copy too, because its subscribers have no new proposal to get.
+    pub(crate) fn is_withdrawn(&self) -> bool {
+        self.shows_revocation() && !self.awaits_readoption()
+    }
+
+    /// Whether it was adopted, revoked and then proposed again.
+    pub(crate) fn awaits_readoption(&self) -> bool {
+        matches!(self.stage, Stage::Adopted { revocation: Some(Revocation::ProposedAgain), .. })
+    }
+
+    /// The adopted content, if it is kept apart from the working copy. `None` if every edit is adopted, or none is.
+    pub(crate) fn separate_content(&self) -> Option<&Object> {
+        let Stage::Adopted { basis, .. } = &self.stage else { return None };
+        match basis {
+            Basis::Published => None,
+            Basis::PublishedInPart(content) | Basis::Approved(content) => Some(content),
+        }
+    }
+
+    /// Whether an edit could take no effect without an approval, even before the first one.
+    pub(crate) fn holds_back(&self, edit: Index) -> bool {
+        self.held_back.contains(&edit)
+    }
+
+    /// All edits for which [`Self::holds_back`] is true.
+    pub(crate) fn held_back(&self) -> &BTreeSet<Index> {
+        &self.held_back
+    }
+
+    /// Whether an edit is outside the adopted version unless an approval contains it.
+    pub(crate) fn needs_approval(&self, edit: Index) -> bool {
+        self.was_approved() || self.holds_back(edit)
+    }
+
+    /// The open or refused proposals that put the whole policy up for approval.
+    pub(super) fn first_proposals(
+        &self,
+        scope: Scope<'_>,
+        uid: &str,
+        statements: &Policy,
+    ) -> Vec<Index> {
+        transitions::Entries { scope, uid, statements, held_back: &self.held_back }
+            .first_proposals()
+    }
+}

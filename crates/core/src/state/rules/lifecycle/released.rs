@@ -1,0 +1,94 @@
+//! The public enums and fields that follow from the stage. Each match is exhaustive, so a new stage must get a value in all.
+
+use super::{Basis, Lifecycle, Refusal, Stage, Visibility};
+use crate::model::{AdoptionBasis, PolicyStage, PolicyState};
+
+/// Whether another policy was approved in this one's place.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Succession {
+    None,
+    Superseded,
+    /// The successor's approval is concurrent with an approval of this policy.
+    Contested,
+}
+
+/// The latest act on a policy, apart from edits and approvals.
+#[derive(Clone, Copy)]
+pub(crate) enum LastAct {
+    None,
+    /// It is still open.
+    Proposal,
+    Rejection,
+    /// A revocation or a retraction.
+    Withdrawal,
+}
+
+/// The field `stage`.
+pub(crate) fn stage(lifecycle: &Lifecycle) -> PolicyStage {
+    match &lifecycle.stage {
+        Stage::Draft { .. } => PolicyStage::Draft,
+        Stage::Proposed { .. } => PolicyStage::Proposed,
+        Stage::Refused { refusal: Refusal::Rejected, .. } => PolicyStage::Rejected,
+        Stage::Refused { refusal: Refusal::Revoked, .. } => PolicyStage::Revoked,
+        Stage::Adopted { revocation: Some(_), .. } => PolicyStage::Revoked,
+        Stage::Adopted { revocation: None, basis } => match basis {
+            Basis::Published | Basis::PublishedInPart(_) => PolicyStage::Published,
+            Basis::Approved(_) => PolicyStage::Approved,
+        },
+    }
+}
+
+/// The field `state`. It is older than the stage, and also tells of successors and of proposed changes.
+pub(crate) fn state(
+    lifecycle: &Lifecycle,
+    succession: Succession,
+    last_act: LastAct,
+) -> PolicyState {
+    match succession {
+        Succession::Superseded => return PolicyState::Superseded,
+        // Denver approved a correction while Boston approved a successor. Neither saw the other's decision, so the policy
+        // stays approved until the dispute is settled.
+        Succession::Contested | Succession::None => {}
+    }
+
+    match stage(lifecycle) {
+        PolicyStage::Approved => PolicyState::Approved,
+        PolicyStage::Rejected => PolicyState::Rejected,
+        PolicyStage::Draft
+        | PolicyStage::Proposed
+        | PolicyStage::Published
+        | PolicyStage::Revoked => match last_act {
+            // `state` has no word for a published policy: its `draft` means only that nothing is proposed or decided.
+            LastAct::None => PolicyState::Draft,
+            LastAct::Proposal => PolicyState::Proposed,
+            LastAct::Rejection => PolicyState::Rejected,
+            LastAct::Withdrawal => PolicyState::Withdrawn,
+        },
+    }
+}
+
+/// The report's field `basis`.
+pub(crate) fn basis(lifecycle: &Lifecycle) -> AdoptionBasis {
+    match &lifecycle.stage {
+        Stage::Draft { .. } | Stage::Proposed { .. } | Stage::Refused { .. } => {
+            AdoptionBasis::Proposed
+        }
+        Stage::Adopted { basis, .. } => match basis {
+            Basis::Published | Basis::PublishedInPart(_) => AdoptionBasis::Published,
+            Basis::Approved(_) => AdoptionBasis::Approved,
+        },
+    }
+}
+
+/// Whether the field `standing` is `draft`, at every office and on every day.
+pub(crate) fn has_draft_standing(lifecycle: &Lifecycle) -> bool {
+    match lifecycle.stage {
+        Stage::Draft { .. } => true,
+        Stage::Proposed { visibility: Visibility::Hidden, .. } => true,
+        Stage::Proposed { visibility: Visibility::Shown, follows_refusal } => !follows_refusal,
+        Stage::Refused { visibility: Visibility::Hidden, .. } => true,
+        // Calendars have shown the proposal, so they now show it as canceled.
+        Stage::Refused { visibility: Visibility::Shown, .. } => false,
+        Stage::Adopted { .. } => false,
+    }
+}

@@ -1,0 +1,89 @@
+//! The policies that supersede a policy, and the approvals that end a supersession.
+
+use std::collections::BTreeSet;
+
+use fasti_replication::log::graph::Index;
+
+use super::adoption::{Scope, approvals_in, withdrawals_in};
+use crate::state::approvals::{Ignoring, Policy, What, is_same_substance};
+
+/// The UIDs of the policies that were approved to supersede this one, oldest first.
+pub(crate) fn successors(scope: Scope<'_>, uid: &str) -> Vec<String> {
+    let predecessor = &*scope.statements(uid);
+
+    let mut lasting = Vec::new();
+    for (&entry, statement) in &predecessor.said {
+        let What::Superseded(successor) = &statement.what else { continue };
+        let supersession = Supersession { scope, predecessor, successor, entry };
+        if !approvals_in(predecessor).any(|approval| supersession.is_ended_by(approval)) {
+            lasting.push(supersession);
+        }
+    }
+
+    lasting.sort_by_key(|supersession| scope.time_order(supersession.entry));
+    lasting.iter().map(|supersession| supersession.successor.to_owned()).collect()
+}
+
+/// The successors, their successors, and so on.
+pub(crate) fn all_successors(scope: Scope<'_>, uid: &str) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let mut unvisited = successors(scope, uid);
+    while let Some(next) = unvisited.pop() {
+        if next != uid && !found.contains(&next) {
+            unvisited.extend(successors(scope, &next));
+            found.insert(next);
+        }
+    }
+    found
+}
+
+struct Supersession<'a> {
+    scope: Scope<'a>,
+    predecessor: &'a Policy,
+    successor: &'a str,
+    /// The successor's approval.
+    entry: Index,
+}
+
+impl Supersession<'_> {
+    /// Whether an approval of the predecessor brings it back.
+    ///
+    /// The 2025 travel policy supersedes that of 2024. Approving a corrected rate for 2024 only fixes the past, so the
+    /// successor stays. Approving the 2024 policy unchanged can have no purpose but to bring it back.
+    fn is_ended_by(&self, approval: Index) -> bool {
+        let scope = self.scope;
+        if !scope.precedes(self.entry, approval) {
+            return false;
+        }
+
+        let successor = scope.statements(self.successor);
+        let supersedes_successor = successor.said.contains_key(&approval);
+        if supersedes_successor || !scope.has_timelines(approval) {
+            return true;
+        }
+
+        let Some(previous) = self.approval_before(approval) else { return false };
+        if !self.have_same_content(previous, approval) {
+            return false;
+        }
+
+        // A second approver's signature on a correction also repeats the content, but is not meant to end a valid successor.
+        let repeats_correction = scope.precedes(self.entry, previous);
+        let is_successor_revoked =
+            withdrawals_in(&successor).any(|withdrawal| scope.precedes(withdrawal, approval));
+        !repeats_correction || is_successor_revoked
+    }
+
+    fn approval_before(&self, approval: Index) -> Option<Index> {
+        approvals_in(self.predecessor)
+            .filter(|other| *other != approval && self.scope.precedes(*other, approval))
+            .max_by_key(|other| self.scope.rank(*other))
+    }
+
+    fn have_same_content(&self, one: Index, other: Index) -> bool {
+        let graph = self.scope.log.graph();
+        let What::Approved(one) = &self.predecessor.said[&one].what else { return false };
+        let What::Approved(other) = &self.predecessor.said[&other].what else { return false };
+        is_same_substance(&one.bytes(graph), &other.bytes(graph), Ignoring::ResponsesAndForm)
+    }
+}
