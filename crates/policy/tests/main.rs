@@ -4,6 +4,7 @@
 mod amendments;
 mod duties;
 mod meetings;
+mod merge_shapes;
 mod publications;
 mod support;
 mod timelines;

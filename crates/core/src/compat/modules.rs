@@ -98,7 +98,7 @@ pub mod overlay {
 pub mod policy {
     #[doc(hidden)]
     pub use fasti_policy::{
-        CANCELED_MARK, TERMS, Term, UNADOPTED_MARK, cell_digests, part_family, path_label,
+        CANCELED_MARK, TERMS, Term, UNADOPTED_MARK, cell_digests, fields, part_family, path_label,
         published_amendments, published_fields, skip_meetings,
     };
     pub use fasti_policy::{

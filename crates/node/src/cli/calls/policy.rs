@@ -5,7 +5,7 @@ use fasti_core::command::{
     ConflictKind, ConflictView, DatedPolicy, Object, PolicySettingsView, PolicyState, PolicyView,
     SignatureView, TermsView,
 };
-use fasti_core::policy::Standing;
+use fasti_core::policy::{Standing, Term, fields};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -19,27 +19,31 @@ use crate::cli::print::{
     styled, table, time, warning, warnings, word, written,
 };
 
-/// The option of `fasti policy publish` that sets each payload field. The first match applies.
-const OPTIONS: &[(&str, &str)] = &[
-    ("policy_id", "--policy"),
-    ("start_date", "--start"),
-    ("end_date", "--end"),
-    ("title", "--title"),
-    ("fasti:offices", "--offices"),
-    ("fasti:implement_by", "--implement-by"),
-    ("fasti:deadlines", "--deadline"),
-    ("fasti:meeting/time", "--meeting-time"),
-    ("fasti:meeting/timeZone", "--meeting-zone"),
-    ("fasti:meeting/duration", "--meeting-length"),
-    ("fasti:meeting/title", "--meeting-title"),
-    ("fasti:meeting/room", "--meeting-room"),
-    ("fasti:meeting/except", "--meeting-except"),
-    ("fasti:meeting", "--meeting"),
-    ("fasti:moved_meetings", "--move-meeting"),
-    ("fasti:documents", "--document"),
-    ("fasti:from", "--from"),
-    ("fasti:suspended", "--suspend or --resume"),
-    ("fasti:review", "--draft or --propose"),
+/// The option of `fasti policy publish` that sets each term.
+const OPTIONS: &[(Term, &str)] = &[
+    (fields::ID, "--policy"),
+    (fields::START, "--start"),
+    (fields::END, "--end"),
+    (fields::TITLE, "--title"),
+    (fields::OFFICES, "--offices"),
+    (fields::DUE, "--implement-by"),
+    (fields::DEADLINES, "--deadline"),
+    (fields::MEETING, "--meeting"),
+    (fields::MOVES, "--move-meeting"),
+    (fields::DOCUMENTS, "--document"),
+    (fields::FROM, "--from"),
+    (fields::SUSPENDED, "--suspend or --resume"),
+    (fields::REVIEW, "--draft or --propose"),
+];
+
+/// The members of a meeting that have an option of their own.
+const MEETING_OPTIONS: &[(&str, &str)] = &[
+    ("time", "--meeting-time"),
+    ("timeZone", "--meeting-zone"),
+    ("duration", "--meeting-length"),
+    ("title", "--meeting-title"),
+    ("room", "--meeting-room"),
+    ("except", "--meeting-except"),
 ];
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
@@ -191,7 +195,12 @@ fn with_option(message: &str, data: &Object) -> Option<String> {
     if data.keys().any(|field| is_in(field)) {
         return None;
     }
-    let (_, option) = OPTIONS.iter().find(|(field, _)| is_in(field))?;
+
+    let is_in_meeting = |member: &str| is_in(&format!("{}/{member}", fields::MEETING.name));
+    let option = match MEETING_OPTIONS.iter().find(|(member, _)| is_in_meeting(member)) {
+        Some((_, option)) => option,
+        None => OPTIONS.iter().find_map(|(term, option)| is_in(term.name).then_some(option))?,
+    };
     Some(format!("{option}: {problem}"))
 }
 
