@@ -35,6 +35,7 @@ mod shrink;
 mod step;
 mod stored;
 mod systems;
+mod transcript;
 mod views;
 mod world;
 

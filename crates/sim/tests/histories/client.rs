@@ -90,6 +90,7 @@ impl Client {
             self.exchange(&mut connection, &mut state).await;
         });
         self.shown = self.content().json;
+        super::transcript::add_client_copy(self.by, &self.shown);
     }
 
     pub(crate) fn content(&self) -> Content {

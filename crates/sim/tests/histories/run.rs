@@ -299,6 +299,7 @@ impl Run {
         Office::ALL.into_iter().for_each(|office| self.reject_held_changes(office));
         self.world.wait(RECEIPT_SECONDS);
         self.settle();
+        super::transcript::read_remaining_outputs(&mut self.world);
         agreement::check(&mut self.world, &mut self.findings);
         filters::check(&mut self.world, &self.matches, &mut self.findings);
         times::check_deliveries(&self.world, &mut self.findings);

@@ -21,6 +21,7 @@ use super::step::{
     Actor, Connection, FIRST_DAY, Filter, Format, Office, ROOM, User, Version, ZONE,
 };
 use super::systems::{Systems, Webhook};
+use super::transcript;
 
 pub(crate) const CALENDARS: [&str; 2] = ["default", "policies"];
 /// The name of an office's subscription for its calendar server.
@@ -63,6 +64,7 @@ impl World {
         let systems = Rc::<RefCell<Systems>>::default();
         let shared = Rc::clone(&systems);
         fasti_delivery::testing::serve_on_this_thread(move |request| {
+            transcript::add_delivery(&request);
             shared.borrow_mut().respond(&request)
         });
         // In the evening, UTC is already on the next day.
@@ -301,6 +303,7 @@ impl World {
         let json = serde_json::from_slice(&bytes).unwrap_or_default();
         let response =
             Response { status: parts.status.as_u16(), headers: parts.headers, bytes, json };
+        transcript::add_response(by, line, &response);
         assert_ne!(response.status, 500, "{line} by {by}: {}", response.text());
         response
     }

@@ -1,0 +1,223 @@
+//! A history's outputs as text, which `.ci/compare` compares between two commits.
+//!
+//! A transcript has every HTTP response, every request to an office's systems, and every Automerge client's copy after a sync.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::io::Cursor;
+use std::path::Path;
+use std::sync::Mutex;
+
+use axum::http::{HeaderMap, Request};
+use calamine::{Reader as _, Xlsx};
+use jiff::ToSpan as _;
+use serde_json::Value;
+
+use super::client::Content;
+use super::generator::{CURRENT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
+use super::run::run;
+use super::step::{Actor, Office, POLICIES, Step, User, policy_uid};
+use super::world::{Response, World};
+use super::{history, sample, setting};
+
+/// Headers that come from the real clock or the system's random numbers.
+const UNREPEATABLE_HEADERS: [&str; 4] =
+    ["fasti-document", "if-match", "webhook-signature", "webhook-timestamp"];
+/// Requests whose responses are new secrets.
+const UNREPEATABLE_REQUESTS: [&str; 3] =
+    ["POST /v1/users", "POST /v1/feeds", "POST /v1/automerge/urls"];
+/// The text before each such value in a body or path, and the characters that can end the value.
+const UNREPEATABLE_VALUES: [(&str, &str); 5] = [
+    ("whsec_", "\""),
+    ("automerge:", "\" "),
+    ("/feeds/", "\" "),
+    // A seal has the real time, and a calendar's sync token is a digest of its sealed items.
+    ("X-FASTI-COPY;", ":"),
+    ("urn:token:", "<"),
+];
+
+thread_local! {
+    /// Present while this thread records a history.
+    static RECORDING: RefCell<Option<Transcript>> = const { RefCell::new(None) };
+}
+
+#[derive(Default)]
+struct Transcript {
+    text: String,
+    /// The last output under each heading. A repeated one is left out.
+    latest: BTreeMap<String, String>,
+}
+
+#[test]
+#[ignore = "needs a directory for its results; run .ci/compare"]
+fn record_this_commit() {
+    let directory = setting("FASTI_TRANSCRIPTS").expect("FASTI_TRANSCRIPTS must name a directory");
+    let seeds = Mutex::new(fixed_seeds());
+    let next_seed = || seeds.lock().unwrap().next();
+
+    std::thread::scope(|scope| {
+        for _ in 0..std::thread::available_parallelism().unwrap().get() {
+            scope.spawn(|| {
+                while let Some(seed) = next_seed() {
+                    let file = Path::new(&directory).join(format!("{seed}.txt"));
+                    std::fs::write(file, record(&history(seed))).unwrap();
+                }
+            });
+        }
+    });
+}
+
+#[test]
+fn a_transcript_is_repeatable_and_has_reports_and_deliveries() {
+    let history = [sample::webhook(), sample::start(), sample::approve()];
+    let first = record(&history);
+    let second = record(&history);
+
+    let difference = first.lines().zip(second.lines()).find(|(one, other)| one != other);
+    assert_eq!(difference, None);
+    for heading in
+        ["GET /v1/report?format=html", "GET /v1/export/policies", "POST http://webhook-0"]
+    {
+        let output = first.split("\n## ").find(|output| output.starts_with(heading)).unwrap();
+        assert!(output.contains("Travel"), "{output}");
+    }
+}
+
+pub(crate) fn add_response(by: Actor, line: &str, response: &Response) {
+    if !is_recording() || UNREPEATABLE_REQUESTS.iter().any(|start| line.starts_with(start)) {
+        return;
+    }
+    let headers = header_lines(&response.headers);
+    let body = readable_body(line, response);
+    add(&format!("{line} by {by}"), &format!("{}\n{headers}{body}", response.status));
+}
+
+pub(crate) fn add_delivery(request: &Request<String>) {
+    if is_recording() {
+        let heading = format!("{} {}", request.method(), request.uri());
+        add(&heading, &(header_lines(request.headers()) + request.body()));
+    }
+}
+
+pub(crate) fn add_client_copy(by: Actor, copy: &Value) {
+    if !is_recording() {
+        return;
+    }
+
+    // Outcomes are listed under the hashes of changes, which depend on the document's random ID.
+    let mut copy = copy.clone();
+    if let Some(edits) = copy["edits"].as_object() {
+        let mut outcomes = Vec::from_iter(edits.values().cloned());
+        outcomes.sort_by_cached_key(Value::to_string);
+        copy["edits"] = outcomes.into();
+    }
+    add(&format!("The Automerge client of {by}"), &copy.to_string());
+}
+
+/// While recording, requests the outputs that the oracles read rarely or never.
+pub(crate) fn read_remaining_outputs(world: &mut World) {
+    if !is_recording() {
+        return;
+    }
+    let last_week = world.today() - 7.days();
+    let mut paths = vec![
+        "report?format=text".to_owned(),
+        "report?format=html".to_owned(),
+        "report?format=text&schedule=true".to_owned(),
+        format!("report?format=csv&schedule=true&on={last_week}"),
+        format!("policy-spans?from={last_week}&to={}", last_week + 40.days()),
+        format!("report?as_of={last_week}"),
+    ];
+    let lists = ["report/overview", "policies", "duties", "conflicts", "bookings"];
+    paths.extend(lists.map(String::from));
+    paths.extend(["changes", "events", "search?words=policy"].map(String::from));
+    for policy in POLICIES {
+        paths.push(format!("policies/{policy}"));
+        paths.push(format!("policies/{policy}/review"));
+        paths.push(format!("policies/{policy}/versions/1"));
+        paths.push(format!("report?format=receipts&policy={policy}"));
+        paths.push(format!("events/{}/history", policy_uid(policy)));
+    }
+
+    for path in paths {
+        world.find(Actor(Office::Denver, User::Ann), &format!("/v1/{path}"));
+    }
+}
+
+/// Histories at each feature level that the generator covers, most of them with every input.
+fn fixed_seeds() -> impl Iterator<Item = u64> {
+    let level_3 = 0..10;
+    let level_4 = LEVEL_4_SEEDS..LEVEL_4_SEEDS + 15;
+    let text_urls = TEXT_SEEDS..TEXT_SEEDS + 10;
+    let every_input = CURRENT_SEEDS..CURRENT_SEEDS + 65;
+    every_input.chain(text_urls).chain(level_4).chain(level_3)
+}
+
+fn record(history: &[Step]) -> String {
+    RECORDING.set(Some(Transcript::default()));
+    for finding in run(history, None).findings.found {
+        add("A broken rule", &finding.fault.to_string());
+    }
+    RECORDING.take().unwrap().text
+}
+
+fn is_recording() -> bool {
+    RECORDING.with_borrow(Option::is_some)
+}
+
+fn add(heading: &str, output: &str) {
+    let heading = without_random_values(heading);
+    let output = without_random_values(output);
+    RECORDING.with_borrow_mut(|transcript| {
+        let transcript = transcript.as_mut().unwrap();
+        if transcript.latest.get(&heading) != Some(&output) {
+            writeln!(transcript.text, "## {heading}\n{output}").unwrap();
+            transcript.latest.insert(heading, output);
+        }
+    });
+}
+
+fn header_lines(headers: &HeaderMap) -> String {
+    let mut lines = String::new();
+    for (name, value) in headers {
+        // The length follows from the body.
+        if name != "content-length" && !UNREPEATABLE_HEADERS.contains(&name.as_str()) {
+            writeln!(lines, "{name}: {value:?}").unwrap();
+        }
+    }
+    lines
+}
+
+/// A workbook's bytes have the time of the export, and a document's have a random actor ID, so both are decoded.
+fn readable_body(line: &str, response: &Response) -> String {
+    match line {
+        "GET /v1/export/policies" if response.is_success() => {
+            let mut workbook = Xlsx::new(Cursor::new(&response.bytes)).unwrap();
+            let sheet = workbook.worksheet_range_at(0).unwrap().unwrap();
+            Vec::from_iter(sheet.rows().map(|row| format!("{row:?}"))).join("\n")
+        }
+        "GET /v1/automerge" if response.is_success() => {
+            let document = automerge::AutoCommit::load(&response.bytes).unwrap();
+            Content::of(&document).json.to_string()
+        }
+        _ => match str::from_utf8(&response.bytes) {
+            Ok(text) => text.to_owned(),
+            Err(_) => hex::encode(&response.bytes),
+        },
+    }
+}
+
+fn without_random_values(text: &str) -> String {
+    let mut text = text.to_owned();
+    for (start, ends) in UNREPEATABLE_VALUES {
+        let mut pieces = text.split(start);
+        let mut kept = pieces.next().unwrap().to_owned();
+        for piece in pieces {
+            kept += start;
+            kept += piece.trim_start_matches(|c| !ends.contains(c));
+        }
+        text = kept;
+    }
+    text
+}
