@@ -10,8 +10,7 @@ use fasti_core::command::{
     PlanRead, PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Request,
 };
 use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
-use fasti_core::{CommandError, Disk, Reply};
-use tokio::sync::oneshot;
+use fasti_core::{CommandError, Disk};
 use tokio::task::JoinSet;
 
 pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME, Rest};
@@ -44,22 +43,24 @@ impl Client {
 
     /// Sends a request to the engine, waiting for room in its queue.
     pub async fn ask<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        R::from_reply(answered(self.send(self.viewer.command(request.into())).await?).await)
+        let pending = self.queue.send(self.viewer.call(request.into_call())).await?;
+        R::from_response(pending.wait().await)
     }
 
-    /// Asks the core for all of it, in this order: what comes together shares a transaction.
+    /// Sends several requests in order before waiting for any, so that they can share a commit.
     pub(crate) async fn ask_all<R: Request>(
         &self,
         requests: Vec<R>,
     ) -> Vec<Result<R::Answer, CommandError>> {
-        let mut asked = Vec::with_capacity(requests.len());
+        let mut queued = Vec::with_capacity(requests.len());
         for request in requests {
-            asked.push(self.send(self.viewer.command(request.into())).await);
+            queued.push(self.queue.send(self.viewer.call(request.into_call())).await);
         }
-        let mut answers = Vec::with_capacity(asked.len());
-        for answer in asked {
-            answers.push(match answer {
-                Ok(answer) => R::from_reply(answered(answer).await),
+
+        let mut answers = Vec::with_capacity(queued.len());
+        for pending in queued {
+            answers.push(match pending {
+                Ok(pending) => R::from_response(pending.wait().await),
                 Err(error) => Err(error),
             });
         }
@@ -161,7 +162,8 @@ impl Client {
         pool: &Pool,
         read: impl FnOnce(Reader<'_>) -> Result<T, E> + Send + 'static,
     ) -> Result<T, E> {
-        let (storage, viewer) = (Arc::clone(&self.services().storage), self.viewer.clone());
+        let storage = Arc::clone(&self.services().storage);
+        let viewer = self.viewer.clone();
         let reading = pool.turn().await.run(move || {
             let disk = snapshot(&*storage)?;
             read(Snapshot::new(&*disk, &viewer).map_err(CommandError::from)?.reader())
@@ -211,12 +213,4 @@ pub(crate) fn snapshot(storage: &dyn Storage) -> Result<Arc<dyn Disk>, CommandEr
     let unavailable =
         |error| CommandError::Unavailable(format!("cannot read the database: {error}"));
     Ok(Arc::new(YieldingDisk::new(storage.snapshot().map_err(unavailable)?)))
-}
-
-async fn answered(answer: oneshot::Receiver<Reply>) -> Reply {
-    answer.await.unwrap_or_else(|_| {
-        Err(CommandError::Unavailable(
-            "it shut down before responding; a write may or may not have been stored".into(),
-        ))
-    })
 }

@@ -9,7 +9,8 @@ use fasti_core::{CommandError, Reader, command};
 
 pub use self::node::{Checked, Node, Tested};
 use crate::client::Client;
-use crate::handle::{CoreEnd, Handle};
+use crate::handle::Handle;
+use crate::handle::compat::CoreEnd;
 
 impl Handle {
     /// Like [`Self::with_services`], for a node that implements all services in one trait.

@@ -1,18 +1,23 @@
 //! The API's connection to the node. Reads use database snapshots, commands go to the core's thread, changes come back
 //! once they are durable, and [`Services`] provide the rest.
 
+pub(crate) mod compat;
+pub(crate) mod queue;
+
 use std::any::TypeId;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::command::ReportView;
+use fasti_core::CommandError;
+use fasti_core::command::{ReportView, Request};
 use fasti_core::proof::Evidence;
 use fasti_core::reader::{RecordsIndex, SearchIndex};
 use fasti_core::step::Appended;
-use fasti_core::{Command, CommandError, Reply};
-use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc, oneshot};
+use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc};
 
+use self::compat::CoreEnd;
+use self::queue::{Queue, QueuedCall};
 use crate::document::{self, PolicyDocument};
 use crate::inventory::DocumentInventory;
 use crate::readers::{Pool, ReaderThreads};
@@ -25,21 +30,12 @@ const REQUESTS_MAX: usize = 1024;
 /// Batches that a follower may lag before it has to read changes from the disk: a few seconds under load.
 const BATCHES_MAX: usize = 1024;
 
-/// A command on its way to the core.
+/// The engine's end of a [`Handle`]. When it is dropped, callers are told that the node is unavailable, and event streams
+/// end.
 #[derive(Debug)]
-pub struct Request {
-    /// The command to run.
-    pub command: Command,
-    /// The channel for the reply. The caller may have dropped its receiver.
-    pub reply: oneshot::Sender<Reply>,
-}
-
-/// The core's end of a [`Handle`]. When it is dropped, callers are told that the node is unavailable,
-/// and event streams end.
-#[derive(Debug)]
-pub struct CoreEnd {
+pub struct EngineEnd {
     /// The queue of requests, in order of arrival.
-    pub requests: mpsc::Receiver<Request>,
+    pub calls: mpsc::Receiver<QueuedCall>,
     /// The channel on which to broadcast changes, in order, as soon as they are durable.
     pub appended: broadcast::Sender<Arc<[Appended]>>,
 }
@@ -47,7 +43,7 @@ pub struct CoreEnd {
 /// The API's connection to a node. Cheap to clone. Reads and commands need a [`Client`](crate::Client).
 #[derive(Clone)]
 pub struct Handle {
-    requests: mpsc::Sender<Request>,
+    pub(crate) queue: Queue,
     appended: broadcast::WeakSender<Arc<[Appended]>>,
     pub(crate) short_reads: Pool,
     pub(crate) long_reads: Pool,
@@ -60,13 +56,27 @@ pub struct Handle {
 }
 
 impl Handle {
-    /// Creates a handle, and the [`CoreEnd`] on which the node receives its requests.
+    /// Creates a handle, and the [`EngineEnd`] on which Fasti's engine receives its requests.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn for_engine(services: Services) -> (Self, EngineEnd) {
+        let (sender, calls) = mpsc::channel(REQUESTS_MAX);
+        let (handle, appended) = Self::with_queue(services, Queue::Engine(sender));
+        (handle, EngineEnd { calls, appended })
+    }
+
+    /// Creates a handle, and the [`CoreEnd`] on which a program that drives its own core receives its requests.
     pub fn with_services(services: Services) -> (Self, CoreEnd) {
+        let (sender, requests) = mpsc::channel(REQUESTS_MAX);
+        let (handle, appended) = Self::with_queue(services, Queue::Released(sender));
+        (handle, CoreEnd { requests, appended })
+    }
+
+    fn with_queue(services: Services, queue: Queue) -> (Self, broadcast::Sender<Arc<[Appended]>>) {
         let services = Arc::new(services);
-        let (request_sender, requests) = mpsc::channel(REQUESTS_MAX);
         let appended = broadcast::Sender::new(BATCHES_MAX);
         let handle = Self {
-            requests: request_sender,
+            queue,
             appended: appended.downgrade(),
             short_reads: Pool::short(None),
             long_reads: Pool::long(None),
@@ -77,7 +87,7 @@ impl Handle {
             document: None,
             inventory: None,
         };
-        (handle, CoreEnd { requests, appended })
+        (handle, appended)
     }
 
     /// Reads on these threads instead of the blocking pool of the caller's runtime.
@@ -119,18 +129,8 @@ impl Handle {
     }
 
     /// Sends a request as the office, from a thread outside the runtime.
-    pub(crate) fn ask_blocking<R: fasti_core::command::Request>(
-        &self,
-        request: R,
-    ) -> Result<R::Answer, CommandError> {
-        let (reply, answer) = oneshot::channel();
-        // A refused request drops its reply channel.
-        let _ = self.requests.blocking_send(Request { command: request.into(), reply });
-        R::from_reply(
-            answer
-                .blocking_recv()
-                .map_err(|_| CommandError::Unavailable("it is shutting down".into()))?,
-        )
+    pub(crate) fn ask_blocking<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
+        R::from_response(self.queue.call_blocking(request.into_call())?)
     }
 
     /// Waits for the index that all searches share.
@@ -143,7 +143,7 @@ impl Handle {
         Arc::clone(&self.records_index).lock_owned().await
     }
 
-    /// Does what may take its time, such as putting a long answer into words, on a thread of its own.
+    /// Runs slow work, such as serializing a long response, on a reader thread.
     pub(crate) async fn aside<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -155,19 +155,6 @@ impl Handle {
     pub(crate) async fn list_turn<L: 'static>(&self) -> OwnedMutexGuard<()> {
         let turn = Arc::clone(self.list_turns.lock().await.entry(TypeId::of::<L>()).or_default());
         turn.lock_owned().await
-    }
-
-    pub(crate) async fn send(
-        &self,
-        command: Command,
-    ) -> Result<oneshot::Receiver<Reply>, CommandError> {
-        let (reply, answer) = oneshot::channel();
-        if self.requests.send(Request { command, reply }).await.is_err() {
-            return Err(CommandError::Unavailable(
-                "it is shutting down; nothing was changed".into(),
-            ));
-        }
-        Ok(answer)
     }
 
     /// Subscribes to later changes, which arrive in batches once they are durable. A receiver that lags loses batches,

@@ -76,7 +76,8 @@ pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
 pub use editing::{AppliedChanges, apply_automerge, save_automerge};
 pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
-pub use handle::{CoreEnd, Handle, Request};
+pub use handle::Handle;
+pub use handle::compat::{CoreEnd, Request};
 pub use http::entry_log::ENTRY_LOG;
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
@@ -88,3 +89,11 @@ pub use server::serve;
 pub use services::{Backups, Metric, MetricKind, Record};
 pub use state::Guard;
 pub use v1::report::{dated_text as dated_report_text, text as report_text};
+
+/// The channel to Fasti's own engine.
+///
+/// Internal: outside the compatibility promise.
+pub mod internal {
+    pub use crate::handle::EngineEnd;
+    pub use crate::handle::queue::QueuedCall;
+}

@@ -11,9 +11,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use fasti_core::command::{self, Condition, Object, Patch, ReportView};
+use fasti_core::command::{self, Condition, Object, Patch, ReportView, Request as _};
 use fasti_core::disk::Each;
 use fasti_core::entry::Signer;
+use fasti_core::internal::{Call, Output, Response};
 use fasti_core::message::Message;
 use fasti_core::outbox::Target;
 use fasti_core::proof::Evidence;
@@ -21,13 +22,14 @@ use fasti_core::query::Reader;
 use fasti_core::statement::{Admit, Invite, Role};
 use fasti_core::step::Appended;
 use fasti_core::{
-    Command, CommandError, Config, Core, Disk, DiskError, Effect, Input, Memory, NetworkId, Now,
-    OfficeId, Reply, Table, TicketId, Write,
+    CommandError, Config, Core, Disk, DiskError, Effect, Input, Memory, NetworkId, Now, OfficeId,
+    Table, TicketId, Write,
 };
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
 pub use self::in_memory::{AutomergeConnection, InMemoryServer};
+use crate::handle::queue::QueuedCall;
 use crate::{Backups, Guard, Handle, Metric, MetricKind, Node, Record, Request, SignOn};
 
 /// A running test node. Dropping it stops it.
@@ -121,8 +123,23 @@ impl TestNode {
     ///
     /// # Panics
     /// If this machine has no free port or no memory.
-    #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
     pub fn start_with(change: impl FnOnce(&mut Guard)) -> Self {
+        match std::env::var_os("FASTI_TEST_CORE_END") {
+            Some(_) => Self::start_with_core_end(change),
+            None => Self::launch(change, State::serve_engine_end),
+        }
+    }
+
+    /// Like [`Self::start_with`], but requests pass through the released [`CoreEnd`](crate::CoreEnd). If the environment
+    /// variable `FASTI_TEST_CORE_END` is set, every test node starts this way.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn start_with_core_end(change: impl FnOnce(&mut Guard)) -> Self {
+        Self::launch(change, State::serve_core_end)
+    }
+
+    #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
+    fn launch(change: impl FnOnce(&mut Guard), serve_core: fn(Arc<State>) -> Handle) -> Self {
         let mut guard = Guard {
             token: Self::TOKEN.into(),
             tls: None,
@@ -134,20 +151,14 @@ impl TestNode {
         };
         change(&mut guard);
         let state = Arc::new(State::found());
-        let (handle, mut core) = Handle::new(Arc::clone(&state) as Arc<dyn Node>);
-        locked(&state.engine).followers = Some(core.appended);
+        let handle = serve_core(Arc::clone(&state));
         let (keeper, document) = crate::DocumentKeeper::new(&handle, None);
         std::thread::spawn(|| keeper.run());
         let handle = handle.with_document(document);
         let dir = tempfile::tempdir().unwrap();
         let inventory = crate::DocumentInventory::open(dir.path().into()).unwrap();
         let handle = handle.with_inventory(Arc::new(inventory));
-        let answering = Arc::clone(&state);
-        std::thread::spawn(move || {
-            while let Some(Request { command, reply }) = core.requests.blocking_recv() {
-                let _ = reply.send(answering.ask(command));
-            }
-        });
+
         let listener = TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
@@ -178,7 +189,7 @@ impl TestNode {
     /// # Errors
     /// The core's error.
     pub fn ask<R: command::Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        R::from_reply(self.state.ask(request.into()))
+        self.state.ask(request)
     }
 
     /// Returns Boston with a copy of the current calendar. It receives no later changes, so its edits can conflict with
@@ -266,13 +277,13 @@ impl Boston<'_> {
     pub fn patch(&mut self, uid: &str, patch: &Value) {
         let patch = patch.as_object().cloned().unwrap_or_else(Object::new);
         let patch = Patch { uid: uid.into(), patch, condition: Condition::Always };
-        self.core.handle(now(), Input::Command(0, patch.into()));
+        self.core.call(now(), 0, patch.into_call());
         let boston = self.core.office();
         self.node.state.input(Input::Connected(boston));
-        for effect in step(&mut self.core, &self.disk) {
-            match effect {
-                Effect::Reply(_, reply) => drop(reply.unwrap()),
-                Effect::Push { frame, .. } => {
+        for output in step(&mut self.core, &self.disk) {
+            match output {
+                Output::Response(_, response) => drop(Patch::from_response(response).unwrap()),
+                Output::Effect(Effect::Push { frame, .. }) => {
                     if let Ok(Message::Push(_)) = Message::decode(&frame) {
                         self.node.state.input(Input::Received(boston, frame));
                     }
@@ -290,12 +301,12 @@ fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>) -> Core {
 }
 
 #[expect(clippy::unwrap_used, reason = "a test that can't go on has failed")]
-fn step(core: &mut Core, disk: &Memory) -> Vec<Effect> {
+fn step(core: &mut Core, disk: &Memory) -> Vec<Output> {
     let commit = |writes: &[Write]| {
         disk.commit(writes);
         Ok::<_, DiskError>(())
     };
-    core.step(now()).persist(commit).unwrap()
+    core.step(now()).commit(commit).unwrap()
 }
 
 impl State {
@@ -329,45 +340,78 @@ impl State {
             let key = signer(!seed);
             let (ticket, roles) = (TicketId(key.office().0), vec![Role::Office]);
             let invite = Invite { ticket, name: name.into(), roles, expires: i64::MAX };
-            state.ask(invite.into()).unwrap();
+            state.ask(invite).unwrap();
             let admit = Admit::new(&network, signer(seed).office(), &key);
-            state.ask(admit.into()).unwrap();
+            state.ask(admit).unwrap();
         }
         state.input(Input::Connected(signer(AUSTIN).office()));
         state
     }
 
-    fn ask(&self, command: Command) -> Reply {
-        // The server checks revocations in the background, which must not use up a failure that is meant for a request.
-        let is_background = || {
-            ["CheckAccess", "SetAccess"].iter().any(|name| format!("{command:?}").contains(name))
-        };
-        if let Some(Some(error)) = locked(&self.engine).failures.pop_front_if(|_| !is_background())
-        {
-            return Err(error);
-        }
-        if command.writes()
-            && let Some(Some(error)) = locked(&self.engine).write_failures.pop_front()
-        {
-            return Err(error);
-        }
-        let unanswered = || Err(CommandError::Unavailable("it waits for others".into()));
-        self.input(Input::Command(0, command)).unwrap_or_else(unanswered)
+    /// Answers the calls of a new handle on a thread.
+    fn serve_engine_end(self: Arc<Self>) -> Handle {
+        let node = Arc::clone(&self) as Arc<dyn Node>;
+        let (handle, mut end) = Handle::for_engine(node.into());
+        locked(&self.engine).followers = Some(end.appended);
+        std::thread::spawn(move || {
+            while let Some(QueuedCall { call, reply }) = end.calls.blocking_recv() {
+                let _ = reply.send(self.call(call));
+            }
+        });
+        handle
     }
 
-    /// Gives the core an input, and carries out what follows, as far as that is a reply or for followers.
-    fn input(&self, input: Input) -> Option<Reply> {
+    /// Like [`Self::serve_engine_end`], through the released `Command` and `Reply`.
+    fn serve_core_end(self: Arc<Self>) -> Handle {
+        let (handle, mut end) = Handle::new(Arc::clone(&self) as Arc<dyn Node>);
+        locked(&self.engine).followers = Some(end.appended);
+        std::thread::spawn(move || {
+            while let Some(Request { command, reply }) = end.requests.blocking_recv() {
+                let _ = reply.send(self.ask(command));
+            }
+        });
+        handle
+    }
+
+    fn ask<R: command::Request>(&self, request: R) -> Result<R::Answer, CommandError> {
+        R::from_response(self.call(request.into_call()))
+    }
+
+    fn call(&self, call: Call) -> Response {
+        // The server checks revocations in the background, which must not use up a failure that is meant for a request.
+        let is_background =
+            || ["CheckAccess", "SetAccess"].iter().any(|name| format!("{call:?}").contains(name));
+        if let Some(Some(error)) = locked(&self.engine).failures.pop_front_if(|_| !is_background())
+        {
+            return Response::error(error);
+        }
+        if call.writes()
+            && let Some(Some(error)) = locked(&self.engine).write_failures.pop_front()
+        {
+            return Response::error(error);
+        }
+        let unanswered =
+            || Response::error(CommandError::Unavailable("it waits for others".into()));
+        self.run_step(|core| core.call(now(), 0, call)).unwrap_or_else(unanswered)
+    }
+
+    fn input(&self, input: Input) {
+        self.run_step(|core| core.handle(now(), input));
+    }
+
+    /// Gives the core an input, commits its step and tells followers. Returns the step's response, and drops other effects.
+    fn run_step(&self, give_input: impl FnOnce(&mut Core)) -> Option<Response> {
         let mut engine = locked(&self.engine);
-        engine.core.handle(now(), input);
-        let effects = step(&mut engine.core, &self.disk);
+        give_input(&mut engine.core);
+        let outputs = step(&mut engine.core, &self.disk);
         let rows = self.counted.rows.swap(0, Ordering::Relaxed);
         engine.most_rows_read = engine.most_rows_read.max(rows);
         *locked(&self.snapshot) = None;
         let mut answer = None;
-        for effect in effects {
-            match effect {
-                Effect::Reply(_, reply) => answer = Some(reply),
-                Effect::Appended(changes) => {
+        for output in outputs {
+            match output {
+                Output::Response(_, response) => answer = Some(response),
+                Output::Effect(Effect::Appended(changes)) => {
                     if let Some(followers) = &engine.followers {
                         let _ = followers.send(changes.into());
                     }

@@ -51,7 +51,16 @@ impl Tour {
 
 #[test]
 fn every_operation_answers_as_it_is_described() {
-    let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("known".into()));
+    visit_every_operation(TestNode::start_with(|guard| guard.sign_on.proxy = Some("known".into())));
+}
+
+#[test]
+fn every_operation_works_through_the_released_channel() {
+    let node = TestNode::start_with_core_end(|guard| guard.sign_on.proxy = Some("known".into()));
+    visit_every_operation(node);
+}
+
+fn visit_every_operation(node: TestNode) {
     let mut tour = Tour { node, seen: BTreeSet::new() };
     events(&mut tour);
     policies(&mut tour);

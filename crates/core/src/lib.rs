@@ -10,10 +10,9 @@
 //!  ▲                                                                         │
 //!  └────── commands, frames, links, ticks ◄───────────────────────────────────┘
 //! ```
-//! Whoever drives a [`Core`] gives it all inputs that have come ([`Core::handle`]), takes one [`Step`],
-//! makes its writes durable in one transaction, and only thereby gets at its effects
-//! ([`Step::persist`]). Inputs that come while the disk is busy share the next step: that is the
-//! group commit. [`Core::next_due`] says when a [`Input::Tick`] is due if nothing else comes.
+//! The caller gives a [`Core`] all waiting inputs ([`Core::handle`]), and takes one [`Step`]. It gets the step's effects
+//! only by committing its writes in one transaction ([`Step::persist`]). Inputs that arrive while the disk is busy share
+//! the next step, which makes it a group commit. [`Core::next_due`] says when an idle core needs an [`Input::Tick`].
 //!
 //! # Code map
 //! The core joins the crates [`fasti_base`], [`fasti_replication`], [`fasti_events`], [`fasti_policy`] and
@@ -57,6 +56,14 @@ pub use machine::{Config, Core, Input, OpenError};
 pub use state::calendars::cleanup::destroyed;
 pub use state::rules::names;
 pub use write::handlers::network::found::{check_name, found, found_at_level};
+
+/// The way to the core for Fasti's own crates, and the requests that only they make.
+///
+/// Internal: outside the compatibility promise.
+pub mod internal {
+    pub use crate::machine::step::Output;
+    pub use crate::model::command::call::{Call, Response};
+}
 
 /// The requests that keep a restore from reviving access. Internal: outside the compatibility promise.
 pub mod access {

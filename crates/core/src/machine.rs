@@ -6,7 +6,7 @@ mod audit_queue;
 pub mod backup;
 mod config;
 mod directory;
-mod dispatch;
+pub(crate) mod dispatch;
 mod disputes;
 mod following;
 pub(crate) mod idempotency;
@@ -50,9 +50,9 @@ use self::revocations::RevocationLog;
 use self::topology::Topology;
 use self::upkeep::Upkeep;
 use self::write_gate::WriteGate;
-use crate::machine::step::{Effect, RequestId, Step};
-use crate::model::command::CommandError;
-use crate::model::command::compat::{Answer, Command, Reply};
+use crate::machine::step::{Effect, Output, RequestId, Step};
+use crate::model::command::call::{Call, Response};
+use crate::model::command::{CommandError, Request as _, compat};
 use crate::model::systems::{Attempt, Tried};
 use crate::model::{Appended, PrivateVisibility};
 use crate::outbox::{Outbox, StepContext, confirmations};
@@ -67,7 +67,7 @@ use crate::write::transaction::Notes;
 #[derive(Clone, Debug)]
 pub enum Input {
     /// A request. Its response is an [`Effect::Reply`] with the same ID.
-    Command(RequestId, Command),
+    Command(RequestId, compat::Command),
     /// A peer connected.
     Connected(OfficeId),
     /// A peer disconnected.
@@ -115,8 +115,8 @@ pub struct Core {
     audit: AuditQueue,
     directory: DirectorySync,
     /// Writes that wait for the gate to open.
-    parked: Vec<(RequestId, Command)>,
-    replies: Vec<(RequestId, Reply)>,
+    parked: Vec<(RequestId, Call)>,
+    responses: Vec<(RequestId, Response)>,
     notes: Notes,
     /// Whether an input since the last step was anything but evidence.
     has_urgent_input: bool,
@@ -184,7 +184,7 @@ impl Core {
             topology: Topology::new(bootstrap),
             announcer: Announcer::new(now.monotonic),
             parked: Vec::new(),
-            replies: Vec::new(),
+            responses: Vec::new(),
             notes: Notes::default(),
             has_urgent_input: true,
             notices_seen: None,
@@ -198,70 +198,44 @@ impl Core {
 
     /// Takes an input. Its results are in the next step, which several inputs may share.
     pub fn handle(&mut self, now: Now, input: Input) {
-        self.gate.start(now.monotonic);
-        let Self { log, calendars, gossip, .. } = self;
-        gossip.turn(log, now);
-        calendars.set_time(log.graph(), now.wall);
-        // A connector reads its receipt from the disk before its next import.
-        let is_result = matches!(&input, Input::Tried(tried) if !tried.outcome.has_receipt());
-        let first_new = log.graph().len();
+        let first_new = self.begin_input(now);
+        // A result with a receipt cannot wait, because its connector reads the receipt from the disk before its next import.
+        let is_plain_result = matches!(&input, Input::Tried(tried) if !tried.outcome.has_receipt());
+
+        let Self { log, gossip, .. } = self;
         match input {
-            Input::Command(request, command) if command.writes() => {
-                self.parked.push((request, command));
-            }
-            Input::Command(request, command) => self.execute(now, request, command),
+            Input::Command(request, command) => self.accept(now, request, command.into_call()),
             Input::Connected(peer) => {
                 self.topology.introductions.connected();
                 gossip.connected(log, now, peer);
             }
             Input::Disconnected(peer) => gossip.disconnected(log, now, peer),
-            Input::Received(peer, frame) => match Message::decode(&frame) {
-                Ok(message) => {
-                    if let Some(events) = gossip.received(log, calendars, now, peer, message) {
-                        preview::show(calendars, events);
-                    }
-                }
-                Err(error) => {
-                    gossip.complain(
-                        peer,
-                        &format!("a frame from {} was ignored: {error}", log.label(&peer)),
-                    );
-                }
-            },
+            Input::Received(peer, frame) => self.receive(now, peer, &frame),
             Input::Congested(peer) => gossip.congested(log, peer),
             Input::Listening(addresses) => gossip.listening(log, now, addresses),
             Input::Tried(tried) => self.outbox.tried(now, tried),
             Input::Tick => {}
         }
-        self.gossip.tick(&mut self.log, now);
-        self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
-        self.collect_alarms();
-        if !self.parked.is_empty() && self.gate.try_open(&mut self.log, &self.gossip, now) {
-            for (request, command) in std::mem::take(&mut self.parked) {
-                self.execute(now, request, command);
-            }
-        }
-        let Self { log, calendars, gossip, gate, notes, .. } = self;
-        derive::merge_queued(log, calendars);
-        preview::drop_unconfirmed(log, calendars);
-        calendars.bookings_mut().refresh(log.graph());
-        if self.recovery.allows_upkeep() {
-            self.upkeep.run(log, calendars, notes, gossip, gate, now);
-        }
-        self.write_receipt(now);
-        self.read_revocations(now);
-        self.write_revocations(now);
-        let graph = self.log.graph();
-        let is_evidence = (is_result || first_new < graph.len())
-            && (first_new..graph.len()).all(|at| graph.node(at).kind == RECEIPT);
-        self.has_urgent_input |= !is_evidence;
+
+        self.run_due_work(now);
+        self.note_urgency(first_new, is_plain_result);
+    }
+
+    /// Takes a request as an input. Its response is an [`Output::Response`] with the same ID.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn call(&mut self, now: Now, request: RequestId, call: Call) {
+        let first_new = self.begin_input(now);
+        self.accept(now, request, call);
+        self.run_due_work(now);
+        self.note_urgency(first_new, false);
     }
 
     /// Whether the next step can wait briefly for further inputs. That is so if the inputs since the last step were only
     /// evidence, which are the results of deliveries and offices' receipts, and no reply, frame or delivery waits.
     pub fn may_delay_step(&self, now: Now) -> bool {
         !self.has_urgent_input
-            && self.replies.is_empty()
+            && self.responses.is_empty()
             && !self.gossip.has_effects()
             && now.monotonic < self.next_due().0
     }
@@ -270,27 +244,23 @@ impl Core {
     pub fn step(&mut self, now: Now) -> Step {
         self.has_urgent_input = false;
         self.calendars.set_time(self.log.graph(), now.wall);
+
         let finished = derive::finish_step(&mut self.log, &mut self.calendars);
         derive::sign_offs::update(&self.log, &mut self.calendars, now.wall);
         self.collect_alarms();
         self.notes.alarms.extend(finished.alarms);
         self.gossip.publish(finished.runs);
+
         if self.recovery.has_caught_up(&self.log, &self.calendars, &self.gossip, now.monotonic)
             && !self.revocations.awaits_server()
         {
             self.dispatcher(now).end_catch_up();
         }
-        let is_routine = |change| announcer::is_routine(&self.log, &self.calendars, change);
-        if !self.gossip.overlay.mesh && !finished.appended.iter().all(is_routine) {
-            self.gossip.report_now(&self.log, now);
-        } else if !finished.appended.is_empty() {
-            self.gossip.note_progress(&self.log, now);
-        }
-        self.gossip.report_clocks();
-        let mut effects: Vec<_> =
-            self.gossip.take_effects().into_iter().map(Effect::send).collect();
-        effects
-            .extend(self.replies.drain(..).map(|(request, reply)| Effect::Reply(request, reply)));
+
+        self.report_to_peers(now, &finished.appended);
+        let frames = self.gossip.take_effects();
+
+        let mut effects = Vec::new();
         self.deliver(now, finished.appended, &finished.redisplayed, &mut effects);
         self.collect_evidence(now);
 
@@ -298,29 +268,30 @@ impl Core {
         self.topology.update(log, gossip, pages, now, &mut effects, &mut notes.alarms);
         self.announcer.warn_of_clock(log, gossip, &mut notes.alarms);
         self.announcer.warn_of_time_zones(log, gossip, &mut notes.alarms);
+        effects.extend(notes.alarms.drain(..).map(Effect::Alarm));
+
         if self.keys_expire <= now.monotonic && !gossip.clock_stops_writes() {
             self.keys_expire = idempotency::expire(pages, now);
         }
-        effects.extend(notes.alarms.drain(..).map(Effect::Alarm));
         let records = self.audit.step(pages, std::mem::take(&mut notes.audit_records), now.wall);
-        // A record is on disk before the response is sent.
-        effects.splice(..0, records.into_iter().map(Effect::Audit));
         self.announcer.store_write_access(log, pages);
-        gossip.contacts.save(pages, now.monotonic);
-        // Notices are not worth a commit of their own until they are due.
-        let has_writes = self.all_pages().any(|pages| pages.len() > 0);
-        for notice in self.gossip.take_unsaved(now, has_writes) {
-            let key = [&notice.office.0[..], &[notice.topic as u8]].concat();
-            self.pages.put(Table::Notices, &key, notice.encode());
-        }
-        Step { writes: self.take_writes(), effects }
+        self.save_gossip(now);
+
+        // Audit records come first, so that each is on disk before its response is sent.
+        let mut outputs = Vec::new();
+        outputs.extend(records.into_iter().map(Effect::Audit).map(Output::Effect));
+        outputs.extend(frames.into_iter().map(Effect::send).map(Output::Effect));
+        outputs
+            .extend(self.responses.drain(..).map(|(id, response)| Output::Response(id, response)));
+        outputs.extend(effects.into_iter().map(Output::Effect));
+        Step { writes: self.take_writes(), outputs }
     }
 
-    /// Answers a [query](Command::is_query) without a step, for a node that cannot commit. `None` for other commands.
+    /// Like [`Self::query`], for a [`Call`].
     ///
-    /// Call this only between a step and the next input. Otherwise the answer may show data that is not durable.
-    pub fn query(&mut self, now: Now, command: Command) -> Option<Reply> {
-        command.is_query().then(|| self.answer(now, command))
+    /// Internal: outside the compatibility promise.
+    pub fn call_read_only(&mut self, now: Now, call: Call) -> Option<Response> {
+        call.is_query().then(|| self.answer(now, call))
     }
 
     /// The error that all writes get for now, because the log is being rebuilt, the admission has not arrived, or the clock is wrong.
@@ -435,48 +406,124 @@ impl Core {
         self.gossip.load()
     }
 
+    /// Advances the components' clocks. Returns the position of the next entry.
+    fn begin_input(&mut self, now: Now) -> u32 {
+        let Self { log, calendars, gossip, gate, .. } = self;
+        gate.start(now.monotonic);
+        gossip.turn(log, now);
+        calendars.set_time(log.graph(), now.wall);
+        log.graph().len()
+    }
+
+    /// Runs a request, or parks a write for [`Self::run_due_work`].
+    fn accept(&mut self, now: Now, request: RequestId, call: Call) {
+        if call.writes() {
+            self.parked.push((request, call));
+        } else {
+            self.execute(now, request, call);
+        }
+    }
+
+    fn receive(&mut self, now: Now, peer: OfficeId, frame: &[u8]) {
+        let Self { log, calendars, gossip, .. } = self;
+        match Message::decode(frame) {
+            Ok(message) => {
+                if let Some(events) = gossip.received(log, calendars, now, peer, message) {
+                    preview::show(calendars, events);
+                }
+            }
+            Err(error) => {
+                let problem = format!("a frame from {} was ignored: {error}", log.label(&peer));
+                gossip.complain(peer, &problem);
+            }
+        }
+    }
+
+    /// Runs the work that any input may have made due: timers, parked writes, merges and the node's own entries.
+    fn run_due_work(&mut self, now: Now) {
+        self.gossip.tick(&mut self.log, now);
+        self.directory.update(&self.log, self.calendars.directory_mut(), &mut self.gossip, now);
+        self.collect_alarms();
+
+        if !self.parked.is_empty() && self.gate.try_open(&mut self.log, &self.gossip, now) {
+            for (request, call) in std::mem::take(&mut self.parked) {
+                self.execute(now, request, call);
+            }
+        }
+
+        let Self { log, calendars, gossip, gate, notes, .. } = self;
+        derive::merge_queued(log, calendars);
+        preview::drop_unconfirmed(log, calendars);
+        calendars.bookings_mut().refresh(log.graph());
+
+        if self.recovery.allows_upkeep() {
+            self.upkeep.run(log, calendars, notes, gossip, gate, now);
+        }
+        self.write_receipt(now);
+        self.read_revocations(now);
+        self.write_revocations(now);
+    }
+
+    /// Records whether an input was more than evidence. See [`Self::may_delay_step`].
+    fn note_urgency(&mut self, first_new: u32, is_plain_result: bool) {
+        let graph = self.log.graph();
+        let mut new_entries = first_new..graph.len();
+        let is_evidence = if new_entries.is_empty() {
+            is_plain_result
+        } else {
+            new_entries.all(|at| graph.node(at).kind == RECEIPT)
+        };
+        self.has_urgent_input |= !is_evidence;
+    }
+
     fn dispatcher(&mut self, now: Now) -> Dispatcher<'_> {
-        let Self {
-            log,
-            calendars,
-            gossip,
-            outbox,
-            loops,
-            pages,
-            recovery,
-            revocations,
-            upkeep,
-            topology,
-            notes,
-            rng,
-            ..
-        } = self;
-        let sponsor = topology.sponsor();
         Dispatcher {
-            log,
-            calendars,
-            gossip,
-            outbox,
-            loops,
-            pages,
-            recovery,
-            revocations,
-            upkeep,
-            notes,
-            rng,
-            introductions: &mut topology.introductions,
-            sponsor,
+            log: &mut self.log,
+            calendars: &mut self.calendars,
+            gossip: &self.gossip,
+            outbox: &mut self.outbox,
+            loops: &mut self.loops,
+            pages: &mut self.pages,
+            recovery: &mut self.recovery,
+            revocations: &mut self.revocations,
+            upkeep: &self.upkeep,
+            notes: &mut self.notes,
+            rng: &mut self.rng,
+            sponsor: self.topology.sponsor(),
+            introductions: &mut self.topology.introductions,
             now,
         }
     }
 
-    fn answer(&mut self, now: Now, command: Command) -> Reply {
-        self.dispatcher(now).execute(&Actor::NODE, command.unpack()).map(Answer::pack)
+    fn answer(&mut self, now: Now, Call(command): Call) -> Response {
+        Response(self.dispatcher(now).execute(&Actor::NODE, command))
     }
 
-    fn execute(&mut self, now: Now, request: RequestId, command: Command) {
-        let reply = self.answer(now, command);
-        self.replies.push((request, reply));
+    fn execute(&mut self, now: Now, request: RequestId, call: Call) {
+        let response = self.answer(now, call);
+        self.responses.push((request, response));
+    }
+
+    /// Tells peers how much of the log this node has stored, and reports on their clocks.
+    fn report_to_peers(&mut self, now: Now, appended: &[Appended]) {
+        let is_routine = |change| announcer::is_routine(&self.log, &self.calendars, change);
+        if !self.gossip.overlay.mesh && !appended.iter().all(is_routine) {
+            self.gossip.report_now(&self.log, now);
+        } else if !appended.is_empty() {
+            self.gossip.note_progress(&self.log, now);
+        }
+        self.gossip.report_clocks();
+    }
+
+    fn save_gossip(&mut self, now: Now) {
+        self.gossip.contacts.save(&mut self.pages, now.monotonic);
+
+        // Notices are not worth a commit of their own until they are due.
+        let has_writes = self.all_pages().any(|pages| pages.len() > 0);
+        for notice in self.gossip.take_unsaved(now, has_writes) {
+            let key = [&notice.office.0[..], &[notice.topic as u8]].concat();
+            self.pages.put(Table::Notices, &key, notice.encode());
+        }
     }
 
     /// Finishes settled erasures, then starts the deliveries that are due.

@@ -8,5 +8,5 @@
 //! request runs: [`Once`] makes it safe to retry, [`WithReason`] records a reason, [`WithEffects`] reports its effects
 //! on policies, and [`DryRun`] predicts its response without writing.
 
-pub use crate::model::command::compat::{Answer, Command, Reply, Request};
+pub use crate::model::command::compat::{Answer, Command, Reply};
 pub use crate::model::command::*;

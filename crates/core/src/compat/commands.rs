@@ -1,120 +1,182 @@
-//! Answers released list commands with the current queries.
+//! The released ways to pass a command, and the handlers of released lists, which use the current queries.
 
 use std::sync::Arc;
 
+use fasti_base::actor::Actor;
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
 use fasti_base::person::UserRole;
-use fasti_replication::gossip::Gossip;
+use fasti_base::time::Now;
 
+use crate::machine::Core;
+use crate::machine::dispatch::Dispatcher;
+use crate::model::command::compat::{Command, Reply};
 use crate::model::command::{
-    BookingSlice, CONFLICTS_AT_ONCE, Command, ConflictCursor, ConflictRef, ConflictSlice, Contents,
-    NodeSummary, POLICIES_AT_ONCE, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply,
-    Request as _, ScanBookings, Version, WrittenView,
+    AgendaQuery, BookingSlice, BookingsQuery, CONFLICTS_AT_ONCE, ConflictCursor, ConflictRef,
+    ConflictSlice, ConflictsQuery, Contents, DeliveriesQuery, DescribeConflicts, DescribeNode,
+    ErasureSlice, Erasures, EventsQuery, Handled, Handler, History, POLICIES_AT_ONCE, Policies,
+    PolicyRange, PolicyView, ReadPlan, ReadScope, Request, ScanBookings, ScanConflicts,
+    SelectConflicts, Status, StatusWithoutConflicts, Version, WrittenView,
 };
 use crate::model::lists::{
-    Batch, List, ListBookings, ListConflicts, ListErasures, Page, PageRange,
+    Batch, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page, PageRange,
 };
 use crate::query::reader::Snapshot;
-use crate::query::viewer::Context;
+use crate::query::viewer::{Context, Viewer};
 use crate::query::views::{self, bookings, conflicts, erasures};
 use crate::state::rules::meetings;
 
-impl Context<'_> {
-    /// `disk` has the last commit, without the writes of this step. `status` leaves out the numbers of conflicts.
-    pub(crate) fn answer_released(
-        self,
-        command: Command,
-        gossip: &Gossip,
-        disk: &dyn Disk,
-        status: &dyn Fn() -> NodeSummary,
-    ) -> Reply {
-        let name = self.actor.name().filter(|_| meetings::is_limited(self.actor));
-        let is_editor = self.actor.has_role(UserRole::Editor);
-        let snapshot = || Snapshot::of_user(disk, name.unwrap_or_default(), is_editor);
-        match command {
-            Command::Events(query) => query.reply(|query| {
-                let page = snapshot()?.reader().events(&query, Version::Working)?;
-                Ok((page.items, page.next.is_some()))
-            }),
-            Command::Agenda(query) => {
-                query.reply(|query| snapshot()?.reader().agenda(&query, Version::Working))
-            }
-            Command::History(query) => query.reply(|query| {
-                views::history(self, &query.uid, None, query.limit)
-                    .map(|page| (page.items, page.next.is_some()))
-                    .ok_or(CommandError::UnknownEvent(query.uid))
-            }),
-            Command::Conflicts(query) => query.reply(|query| {
-                let list = ListConflicts::new(query, CONFLICTS_AT_ONCE);
-                Ok(finish(list, |list| Ok(conflicts::list(self, list)))?.items)
-            }),
-            Command::SelectConflicts(select) => select.reply(|select| {
-                let mut list = ListConflicts::new(select.query, select.limit);
-                while list.from.is_some() {
-                    let Batch::Partial(_, rest) = conflicts::list(self, list) else {
-                        return Ok(Vec::new());
-                    };
-                    list = rest;
-                }
-                Ok(list
-                    .selected
-                    .items
-                    .into_iter()
-                    .take(select.limit)
-                    .map(Arc::unwrap_or_clone)
-                    .map(ConflictRef::new)
-                    .collect())
-            }),
-            Command::ScanConflicts(scan) => scan.reply(|scan| {
-                let page = conflicts::scan(self, &scan.query, scan.before.as_deref(), scan.from.0);
-                let conflicts = page.items.into_iter().map(ConflictRef::new).collect();
-                Ok(ConflictSlice { conflicts, next: page.next.map(ConflictCursor) })
-            }),
-            Command::DescribeConflicts(query) => query.reply(|query| {
-                let selected = query.conflicts.iter();
-                Ok(selected
-                    .filter_map(|found| match &found.contents {
-                        Contents::Conflict(conflict) => conflicts::describe(self, conflict),
-                        Contents::Command(_) | Contents::Answer(_) => None,
-                    })
-                    .collect())
-            }),
-            Command::Erasures(query) => query.reply(|_| {
-                finish(ListErasures::new(PageRange::default()), |list| {
-                    Ok(erasures::list(self, gossip, list))
-                })
-                .map(|page| page.items)
-            }),
-            Command::ErasureSlice(query) => query.reply(|query| {
-                let entries = self.log.erasures().all().iter().skip(query.skip).take(query.limit);
-                Ok(entries.map(|at| erasures::one(self, gossip, *at)).collect())
-            }),
-            Command::Policies(query) => query.reply(|query| Ok(policies(self, query))),
-            Command::Bookings(query) => query.reply(|query| {
-                let page = finish(ListBookings::new(query), |list| bookings::list(self, list))?;
-                Ok((page.items, page.next.is_some()))
-            }),
-            Command::ScanBookings(scan) => scan.reply(|ScanBookings { query, from }| {
-                let list = ListBookings { query, from };
-                let (bookings, is_truncated, next) = match bookings::list(self, list)? {
-                    Batch::Partial(items, list) => (items, false, list.from),
-                    Batch::Last(page) => (page.items, page.next.is_some(), None),
-                };
-                Ok(BookingSlice { bookings, is_truncated, next })
-            }),
-            Command::Status(query) => query.reply(|_| {
-                let (mut status, mut next) = (status(), Some(ConflictCursor::default()));
-                while let Some(from) = next {
-                    let counts = conflicts::count(self, from);
-                    status.conflicts += counts.open;
-                    status.to_decide += counts.to_decide;
-                    next = counts.next;
-                }
-                Ok(status.into())
-            }),
-            _ => Err(CommandError::Unavailable("internal error: unexpected command".into())),
+impl Core {
+    /// Answers a [query](Command::is_query) without a step, for a node that cannot commit. `None` for other commands.
+    ///
+    /// Call this only between a step and the next input. Otherwise the answer may show data that is not durable.
+    pub fn query(&mut self, now: Now, command: Command) -> Option<Reply> {
+        self.call_read_only(now, command.into_call()).map(Reply::from)
+    }
+}
+
+impl Viewer {
+    /// Makes a command run on behalf of this viewer.
+    pub fn command(&self, command: Command) -> Command {
+        self.call(command.into_call()).into()
+    }
+}
+
+impl Handler<EventsQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: EventsQuery) -> Handled<EventsQuery> {
+        let disk = self.pages.disk();
+        let page = snapshot(&*disk, actor)?.reader().events(&query, Version::Working)?;
+        Ok((page.items, page.next.is_some()))
+    }
+}
+
+impl Handler<AgendaQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: AgendaQuery) -> Handled<AgendaQuery> {
+        let disk = self.pages.disk();
+        snapshot(&*disk, actor)?.reader().agenda(&query, Version::Working)
+    }
+}
+
+impl Handler<History> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: History) -> Handled<History> {
+        let page = views::history(self.context(actor), &query.uid, None, query.limit)
+            .ok_or(CommandError::UnknownEvent(query.uid))?;
+        Ok((page.items, page.next.is_some()))
+    }
+}
+
+impl Handler<ConflictsQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: ConflictsQuery) -> Handled<ConflictsQuery> {
+        let list = ListConflicts::new(query, CONFLICTS_AT_ONCE);
+        Ok(finish(list, |list| Ok(conflicts::list(self.context(actor), list)))?.items)
+    }
+}
+
+impl Handler<SelectConflicts> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: SelectConflicts) -> Handled<SelectConflicts> {
+        let mut list = ListConflicts::new(request.query, request.limit);
+        while list.from.is_some() {
+            let Batch::Partial(_, rest) = conflicts::list(self.context(actor), list) else {
+                return Ok(Vec::new());
+            };
+            list = rest;
         }
+
+        let selected = list.selected.items.into_iter().take(request.limit);
+        Ok(selected.map(Arc::unwrap_or_clone).map(ConflictRef::new).collect())
+    }
+}
+
+impl Handler<ScanConflicts> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: ScanConflicts) -> Handled<ScanConflicts> {
+        let ScanConflicts { query, before, from } = request;
+        let page = conflicts::scan(self.context(actor), &query, before.as_deref(), from.0);
+        let conflicts = page.items.into_iter().map(ConflictRef::new).collect();
+        Ok(ConflictSlice { conflicts, next: page.next.map(ConflictCursor) })
+    }
+}
+
+impl Handler<DescribeConflicts> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: DescribeConflicts) -> Handled<DescribeConflicts> {
+        let views = query.conflicts.iter().filter_map(|selected| match &selected.contents {
+            Contents::Conflict(conflict) => conflicts::describe(self.context(actor), conflict),
+            Contents::Command(_) | Contents::Answer(_) => None,
+        });
+        Ok(views.collect())
+    }
+}
+
+impl Handler<Erasures> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, _: Erasures) -> Handled<Erasures> {
+        let list = ListErasures::new(PageRange::default());
+        Ok(finish(list, |list| Ok(erasures::list(self.context(actor), self.gossip, list)))?.items)
+    }
+}
+
+impl Handler<ErasureSlice> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: ErasureSlice) -> Handled<ErasureSlice> {
+        let cx = self.context(actor);
+        let entries = cx.log.erasures().all().iter().skip(query.skip).take(query.limit);
+        Ok(entries.map(|at| erasures::one(cx, self.gossip, *at)).collect())
+    }
+}
+
+impl Handler<Policies> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: Policies) -> Handled<Policies> {
+        Ok(policies(self.context(actor), query))
+    }
+}
+
+impl Handler<BookingsQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: BookingsQuery) -> Handled<BookingsQuery> {
+        let cx = self.context(actor);
+        let page = finish(ListBookings::new(query), |list| bookings::list(cx, list))?;
+        Ok((page.items, page.next.is_some()))
+    }
+}
+
+impl Handler<ScanBookings> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: ScanBookings) -> Handled<ScanBookings> {
+        let list = ListBookings { query: request.query, from: request.from };
+        Ok(match bookings::list(self.context(actor), list)? {
+            Batch::Partial(bookings, rest) => {
+                BookingSlice { bookings, is_truncated: false, next: rest.from }
+            }
+            Batch::Last(page) => {
+                BookingSlice { bookings: page.items, is_truncated: page.next.is_some(), next: None }
+            }
+        })
+    }
+}
+
+impl Handler<DeliveriesQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: DeliveriesQuery) -> Handled<DeliveriesQuery> {
+        let page = self.handle(actor, ListDeliveries { query })?;
+        Ok((page.items, page.next.is_some()))
+    }
+}
+
+impl Handler<StatusWithoutConflicts> for Dispatcher<'_> {
+    fn handle(
+        &mut self,
+        actor: &Actor,
+        _: StatusWithoutConflicts,
+    ) -> Handled<StatusWithoutConflicts> {
+        Ok(self.handle(actor, DescribeNode)?.into())
+    }
+}
+
+impl Handler<Status> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, _: Status) -> Handled<Status> {
+        let mut status = self.handle(actor, DescribeNode)?;
+        let mut next = Some(ConflictCursor::default());
+        while let Some(from) = next {
+            let counts = conflicts::count(self.context(actor), from);
+            status.conflicts += counts.open;
+            status.to_decide += counts.to_decide;
+            next = counts.next;
+        }
+        Ok(status.into())
     }
 }
 
@@ -131,6 +193,12 @@ impl ReadPlan {
     ) -> Result<(Vec<WrittenView>, Option<u64>), CommandError> {
         self.history_page(disk, before, limit).map(|page| (page.items, page.next))
     }
+}
+
+/// `disk` has the last commit, without the writes of this step.
+fn snapshot<'a>(disk: &'a dyn Disk, actor: &'a Actor) -> Result<Snapshot<'a>, CommandError> {
+    let name = if meetings::is_limited(actor) { actor.name().unwrap_or_default() } else { "" };
+    Ok(Snapshot::of_user(disk, name, actor.has_role(UserRole::Editor))?)
 }
 
 /// Runs all steps of a list at once.

@@ -1,5 +1,4 @@
-//! The durability order as a type: what a step wants to tell the world comes out only through
-//! persisting what it wrote.
+//! The result of a step. Its effects are available only once its writes are durable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,6 +9,7 @@ use fasti_replication::gossip::outgoing::Outgoing;
 use fasti_replication::log::Wanted;
 
 pub use crate::model::Appended;
+use crate::model::command::call::Response;
 use crate::model::command::compat::Reply;
 use crate::model::systems::{Attempt, Subscription};
 
@@ -24,54 +24,53 @@ pub enum Effect {
     Reply(RequestId, Reply),
     /// Send a frame on the push lane: at once or not at all.
     Push {
-        /// To whom (several, so that the frame is encoded once).
+        /// The recipients, which share one encoded frame.
         to: Vec<OfficeId>,
         /// The encoded [`fasti_replication::gossip::message::Message`].
         frame: Vec<u8>,
     },
     /// Read this from the store and send it as chunks on the sync lane (see [`fasti_replication::log::serve`]).
     Serve {
-        /// To whom.
+        /// The recipient.
         to: OfficeId,
         /// The peer's number for this fetch; the chunks carry it.
         fetch: u32,
-        /// What it lacks.
+        /// The entries that the peer lacks.
         wanted: Wanted,
     },
-    /// Send what takes place from some moment on, on the sync lane (see [`crate::query::reader::present`]).
+    /// Send a preview of the events from a given time on, on the sync lane (see [`crate::query::reader::present`]).
     Present {
-        /// To whom.
+        /// The recipient.
         to: OfficeId,
         /// Seconds since 1970.
         from: i64,
     },
-    /// Send these frames on the sync lane, one after the other. If the ones before have not left yet, they may be
-    /// dropped: the next comparison brings them again.
+    /// Send these frames on the sync lane, in order. They may be dropped if earlier ones are still queued, because the
+    /// next comparison with the peer repeats them.
     Sync {
-        /// To whom.
+        /// The recipient.
         to: OfficeId,
         /// Encoded messages.
         frames: Vec<Vec<u8>>,
     },
-    /// Who may connect: members, and holders of tickets that are still open.
+    /// The peers that may connect: members, and holders of tickets that are still open.
     Admit {
-        /// Members, without ourselves.
+        /// The other members.
         members: BTreeSet<OfficeId>,
         /// Open tickets.
         tickets: BTreeSet<TicketId>,
     },
-    /// Whom to be linked with, and where each says it can be reached.
+    /// The peers to connect to, with the addresses that they announce.
     Neighbours(BTreeMap<OfficeId, Vec<String>>),
-    /// Entries that became part of the local log, for whoever follows it.
+    /// Entries that became part of the local log, for the change feed.
     Appended(Vec<Appended>),
-    /// Try these; tell what came of each with [`Input::Tried`].
+    /// Make these delivery attempts, and report each result with [`Input::Tried`].
     ///
     /// [`Input::Tried`]: crate::Input::Tried
     Deliver(Vec<Attempt>),
-    /// All subscriptions, as they are now: for whoever delivers, to read the systems that are read, and to forget those that
-    /// are no more.
+    /// All current subscriptions, so that the deliverer imports from their systems and forgets removed ones.
     Subscriptions(Vec<Arc<Subscription>>),
-    /// Something that an operator should know, once.
+    /// A warning for operators, which is not repeated.
     Alarm(String),
     /// A record for the audit log: an action of the core and the events that it affected.
     Audit(String),
@@ -88,42 +87,70 @@ impl Effect {
     }
 }
 
-/// What one or more inputs led to. Its effects are inside until [`Step::persist`] has made its
-/// writes durable: a change that a peer may have seen is on our disk, and an answer is kept.
+/// An effect, or the response to a call.
+///
+/// Internal: outside the compatibility promise.
+#[derive(Debug)]
+pub enum Output {
+    /// Answer a caller.
+    Response(RequestId, Response),
+    /// Any effect except [`Effect::Reply`].
+    Effect(Effect),
+}
+
+/// The result of one or more inputs. It holds back its effects until [`Step::persist`] has made its writes durable, so a
+/// crash loses no change that a peer or a caller has seen.
 #[derive(Debug)]
 #[must_use = "a step's writes must be persisted and its effects carried out"]
 pub struct Step {
     pub(crate) writes: Result<Vec<Write>, DiskError>,
-    pub(crate) effects: Vec<Effect>,
+    pub(crate) outputs: Vec<Output>,
 }
 
 impl Step {
-    /// Hands out the writes, and the effects only if `commit` made them durable.
+    /// Passes the writes to `commit`, and returns the effects if it succeeds.
     ///
     /// # Errors
-    /// Whatever `commit` says, or that the disk could not be read. The effects are lost then, and the core is ahead of
-    /// the disk: drop it and open it again from what is stored.
+    /// The error of `commit`, or of a read during the step. The effects are then lost, and the core is ahead of the disk.
+    /// Drop it and open it again.
     pub fn persist<E: From<DiskError>>(
         self,
         commit: impl FnOnce(&[Write]) -> Result<(), E>,
     ) -> Result<Vec<Effect>, E> {
+        let effects = self.commit(commit)?.into_iter().map(|output| match output {
+            Output::Response(request, response) => Effect::Reply(request, response.into()),
+            Output::Effect(effect) => effect,
+        });
+        Ok(effects.collect())
+    }
+
+    /// Like [`Self::persist`], without converting responses to the released [`Reply`].
+    ///
+    /// Internal: outside the compatibility promise.
+    ///
+    /// # Errors
+    /// Those of [`Self::persist`].
+    pub fn commit<E: From<DiskError>>(
+        self,
+        commit: impl FnOnce(&[Write]) -> Result<(), E>,
+    ) -> Result<Vec<Output>, E> {
         let writes = self.writes?;
         if !writes.is_empty() {
             commit(&writes)?;
         }
-        Ok(self.effects)
+        Ok(self.outputs)
     }
 
     /// Whether there is nothing to write and nothing to do.
     pub fn is_empty(&self) -> bool {
-        self.writes.as_ref().is_ok_and(Vec::is_empty) && self.effects.is_empty()
+        self.writes.as_ref().is_ok_and(Vec::is_empty) && self.outputs.is_empty()
     }
 
-    /// The requests that this step would answer: who has to be told if it can't be persisted.
+    /// The requests that this step answers. Their callers need an error if it cannot be persisted.
     pub fn requests(&self) -> impl Iterator<Item = RequestId> {
-        self.effects.iter().flat_map(|effect| match effect {
-            Effect::Reply(request, _) => vec![*request],
-            _ => Vec::new(),
+        self.outputs.iter().filter_map(|output| match output {
+            Output::Response(request, _) => Some(*request),
+            Output::Effect(_) => None,
         })
     }
 }

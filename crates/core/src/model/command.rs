@@ -1,16 +1,22 @@
 //! The requests that a node accepts, and the response to each.
+//!
+//! Every `pub use` here is part of the embedding API, and permanent. Import a new request with a plain `use`, and export it
+//! from the crate's `internal` module.
 
 #[macro_use]
 mod table;
+pub(crate) mod call;
 pub(crate) mod compat;
 mod effects;
 mod once;
 mod reason;
 mod slices;
+mod wrapping;
 
 use std::sync::Arc;
 
 pub use fasti_base::account::{Account, UserId};
+use fasti_base::actor::Actor;
 pub use fasti_base::error::{CollectionError, CommandError, Condition, Object, Written};
 use fasti_base::ids::{NetworkId, ResourceId};
 pub use fasti_base::person::{Person, PersonRole};
@@ -19,6 +25,7 @@ use fasti_policy::PolicyEvent;
 pub use fasti_replication::bodies::approval::FourEyes;
 use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
 
+use self::call::{Call, Response};
 pub use self::effects::{DryRun, Outcome, WithEffects};
 pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
 pub use self::reason::{Reason, ReasonOutcome, WithReason};
@@ -92,12 +99,58 @@ pub use crate::model::{
 pub use crate::model::{ErasureAction, ListErasurePlan, ListRetentionPlan, PlannedEvent};
 use crate::model::{ItemImport, ItemImported};
 
-/// A request in the table, as the dispatcher sees it. Other crates use [`compat::Request`].
-pub(crate) trait Request: Sized {
+/// A request to the core, with its response type. Each request type implements it, and so does
+/// [`Command`](compat::Command).
+pub trait Request: Into<compat::Command> {
+    /// The response type.
     type Answer;
 
-    /// Runs the request's handler.
-    fn reply(self, handler: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> Reply;
+    /// Wraps a typed response in the general response enum.
+    fn answer(answer: Self::Answer) -> compat::Answer;
+
+    /// Extracts the typed response from the core's reply.
+    ///
+    /// # Errors
+    /// If the reply is an error, or a response of another type.
+    fn from_reply(reply: compat::Reply) -> Result<Self::Answer, CommandError>;
+
+    /// Handles the request with `make`, and wraps the result as a reply.
+    fn reply(self, make: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> compat::Reply {
+        make(self).map(Self::answer)
+    }
+
+    /// Converts the request for its way to the core. The default is for other programs' types.
+    ///
+    /// Internal: outside the compatibility promise.
+    #[doc(hidden)]
+    fn into_call(self) -> Call {
+        Call(self.into().unpack())
+    }
+
+    /// Extracts the typed response to [`Self::into_call`]. The default is for other programs' types.
+    ///
+    /// Internal: outside the compatibility promise.
+    #[doc(hidden)]
+    fn from_response(response: Response) -> Result<Self::Answer, CommandError> {
+        Self::from_reply(response.into())
+    }
+}
+
+/// Carries out one type of request. `machine::dispatch` implements it for each request in the table below.
+pub(crate) trait Handler<R: Request> {
+    fn handle(&mut self, actor: &Actor, request: R) -> Handled<R>;
+}
+
+/// The response to a request of type `R`, or its error.
+pub(crate) type Handled<R> = Result<<R as Request>::Answer, CommandError>;
+
+/// Carries out the commands that contain other commands.
+pub(crate) trait WrapperHandler {
+    fn by_user(&mut self, user: Requester, command: Command) -> Reply;
+    fn once(&mut self, actor: &Actor, key: IdempotencyKey, command: Command) -> Reply;
+    fn with_effects(&mut self, actor: &Actor, command: Command) -> Reply;
+    fn with_reason(&mut self, actor: &Actor, text: String, command: Command) -> Reply;
+    fn dry_run(&mut self, actor: &Actor, commands: Vec<Command>) -> Reply;
 }
 
 pub(crate) type Reply = Result<Answer, CommandError>;
@@ -298,7 +351,7 @@ impl Answer {
 }
 
 impl Command {
-    /// Whether it writes to the log, which takes a member.
+    /// Whether it writes to the log, which requires membership.
     pub(crate) fn writes(&self) -> bool {
         self.right() != Right::Anyone
     }

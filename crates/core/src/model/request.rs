@@ -81,7 +81,7 @@ macro_rules! requests {
     )*};
 }
 
-/// The struct of a request, unless it has a type that stands elsewhere.
+/// The struct of a request, unless its type is defined elsewhere.
 macro_rules! request {
     ($(#[doc = $about:literal])* $name:ident ($type:ident)) => {};
     ($(#[doc = $about:literal])* $name:ident {}) => {
@@ -100,7 +100,7 @@ macro_rules! request {
     };
 }
 
-/// A request's type: of its own name, unless it is said.
+/// A request's type, which by default has the request's name.
 macro_rules! type_of {
     ($name:ident) => {
         $name

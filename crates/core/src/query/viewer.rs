@@ -6,8 +6,8 @@ use fasti_base::person::{PUBLIC, Person, PersonRole, Requester, UserRole};
 use fasti_replication::replica::Replica;
 
 use crate::model::PrivateVisibility;
-use crate::model::command;
-use crate::model::command::compat::Command;
+use crate::model::command::Command;
+use crate::model::command::call::Call;
 use crate::state::CalendarState;
 use crate::state::present::Access;
 use crate::state::rules::{meetings, policies};
@@ -58,19 +58,15 @@ impl Viewer {
         }
     }
 
-    /// Makes a command run on behalf of this viewer.
-    pub fn command(&self, command: Command) -> Command {
-        let name = self.name().into();
-        match self {
-            Self::Office => command,
-            Self::Staff(_) => Command::pack(command::Command::By {
-                person: Requester { name, role: UserRole::Staff },
-                command: command.unpack().into(),
-            }),
-            _ => {
-                Command::By { person: Person { name, role: self.role() }, command: command.into() }
-            }
+    /// Makes a call run on behalf of this viewer.
+    ///
+    /// Internal: outside the compatibility promise.
+    pub fn call(&self, call: Call) -> Call {
+        if *self == Self::Office {
+            return call;
         }
+        let person = Requester { name: self.name().into(), role: self.user_role() };
+        Call(Command::By { person, command: Box::new(call.0) })
     }
 }
 

@@ -306,6 +306,22 @@ fn a_request_added_after_0_2_keeps_its_rights_and_its_response() {
     assert_eq!(UndoWithEffects::from_reply(reply).unwrap().0[0].event.uid, "policy-A");
 }
 
+#[test]
+fn a_call_keeps_the_released_variants_that_programs_match() {
+    use fasti_core::command::{IdempotencyKey, Once, Status};
+    use fasti_core::query::Viewer;
+
+    let kim = Person { name: "kim".into(), role: PersonRole::Approver };
+    let key = IdempotencyKey::new("key", "status", &serde_json::Value::Null);
+    let request = Once { key: Some(key), request: Status };
+    let call = Viewer::Person(kim.clone()).call(request.into_call());
+
+    let Command::By { person, command } = call.into() else { panic!("expected By") };
+    assert_eq!(person, kim);
+    let Command::Once { command, .. } = *command else { panic!("expected Once") };
+    assert!(matches!(*command, Command::Status(_)));
+}
+
 /// A `ConflictRef` can hold any request or response, so all of them need the auto traits that it was released with.
 const _: () = {
     const fn check<T: Send + Sync + std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use fasti_api::Record;
+use fasti_core::internal::{Output, Response};
 use fasti_core::step::Appended;
 use fasti_core::{Core, Effect, OfficeId, Reply, RequestId};
 use fasti_delivery::Deliverer;
@@ -20,7 +21,25 @@ use crate::folder::audit::INTERNAL;
 use crate::logging;
 
 /// Callers that wait for a reply, by the number of their request.
-pub(crate) type Callers = BTreeMap<RequestId, oneshot::Sender<Reply>>;
+pub(crate) type Callers = BTreeMap<RequestId, Caller>;
+
+/// The channel on which a caller waits for its response.
+pub(crate) enum Caller {
+    /// The HTTP API or the embedding API.
+    Api(oneshot::Sender<Response>),
+    /// A connector. The channels in its [`fasti_delivery::Report`] have a released type.
+    Connector(oneshot::Sender<Reply>),
+}
+
+impl Caller {
+    /// Sends the response, unless the caller has stopped waiting.
+    pub(crate) fn respond(self, response: Response) {
+        match self {
+            Self::Api(channel) => drop(channel.send(response)),
+            Self::Connector(channel) => drop(channel.send(response.into())),
+        }
+    }
+}
 
 pub(crate) struct EffectRunner {
     pub(crate) services: Arc<NodeServices>,
@@ -34,56 +53,63 @@ pub(crate) struct EffectRunner {
 }
 
 impl EffectRunner {
-    pub(crate) fn run(&mut self, core: &Core, effects: Vec<Effect>, callers: &mut Callers) {
+    pub(crate) fn run(&mut self, core: &Core, outputs: Vec<Output>, callers: &mut Callers) {
         self.entries.committed(core);
-        for effect in effects {
-            match effect {
-                Effect::Reply(request, reply) => {
+        for output in outputs {
+            match output {
+                Output::Response(request, response) => {
                     if let Some(caller) = callers.remove(&request) {
-                        let _ = caller.send(reply);
+                        caller.respond(response);
                     }
                 }
-                Effect::Push { to, frame } => {
-                    if entry_log::is_enabled() {
-                        entry_log::pushed(core, &to, &frame);
-                    }
-                    let frame = Bytes::from(frame);
-                    for peer in to {
-                        self.net.push(Key(peer.0), frame.clone());
-                    }
-                }
-                Effect::Sync { to, frames } => self.chunks.send(to, frames),
-                Effect::Serve { to, fetch, wanted } => self.chunks.serve(to, fetch, wanted),
-                Effect::Present { to, from } => self.chunks.show(to, from),
-                Effect::Admit { members, tickets } => {
-                    let members = members.into_iter().map(|it| Key(it.0)).collect();
-                    let tickets = tickets
-                        .into_iter()
-                        .map(|it| Key(it.0))
-                        .chain([self.introducer.key()])
-                        .collect();
-                    self.net.admit(members, tickets);
-                    self.services.peers.refresh();
-                }
-                Effect::Neighbours(neighbours) => self.net.neighbours(parse(neighbours)),
-                Effect::Appended(appended) => {
-                    self.services.database.record_changes(&appended);
-                    let _ = self.appended.send(appended.into());
-                }
-                Effect::Subscriptions(all) => {
-                    self.systems.know(&all);
-                    self.deliverer.subscriptions(&all);
-                }
-                Effect::Deliver(attempts) if entry_log::is_enabled() => {
-                    for attempt in attempts {
-                        let span = self.entries.delivering(core, &attempt);
-                        span.in_scope(|| self.deliverer.deliver(vec![attempt]));
-                    }
-                }
-                Effect::Deliver(attempts) => self.deliverer.deliver(attempts),
-                Effect::Alarm(text) => logging::warn!("{text}"),
-                Effect::Audit(action) => self.audit(action),
+                Output::Effect(effect) => self.run_effect(core, effect),
             }
+        }
+    }
+
+    fn run_effect(&mut self, core: &Core, effect: Effect) {
+        match effect {
+            Effect::Reply(..) => unreachable!("a committed step has responses instead"),
+            Effect::Push { to, frame } => {
+                if entry_log::is_enabled() {
+                    entry_log::pushed(core, &to, &frame);
+                }
+                let frame = Bytes::from(frame);
+                for peer in to {
+                    self.net.push(Key(peer.0), frame.clone());
+                }
+            }
+            Effect::Sync { to, frames } => self.chunks.send(to, frames),
+            Effect::Serve { to, fetch, wanted } => self.chunks.serve(to, fetch, wanted),
+            Effect::Present { to, from } => self.chunks.show(to, from),
+            Effect::Admit { members, tickets } => {
+                let members = members.into_iter().map(|office| Key(office.0)).collect();
+                let tickets = tickets
+                    .into_iter()
+                    .map(|ticket| Key(ticket.0))
+                    .chain([self.introducer.key()])
+                    .collect();
+                self.net.admit(members, tickets);
+                self.services.peers.refresh();
+            }
+            Effect::Neighbours(neighbours) => self.net.neighbours(parse(neighbours)),
+            Effect::Appended(appended) => {
+                self.services.database.record_changes(&appended);
+                let _ = self.appended.send(appended.into());
+            }
+            Effect::Subscriptions(all) => {
+                self.systems.know(&all);
+                self.deliverer.subscriptions(&all);
+            }
+            Effect::Deliver(attempts) if entry_log::is_enabled() => {
+                for attempt in attempts {
+                    let span = self.entries.delivering(core, &attempt);
+                    span.in_scope(|| self.deliverer.deliver(vec![attempt]));
+                }
+            }
+            Effect::Deliver(attempts) => self.deliverer.deliver(attempts),
+            Effect::Alarm(text) => logging::warn!("{text}"),
+            Effect::Audit(action) => self.audit(action),
         }
     }
 

@@ -9,18 +9,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fasti_api::Request;
+use fasti_api::internal::QueuedCall;
 use fasti_api::services::Health as _;
+use fasti_core::command::Request;
+use fasti_core::internal::{Call, Response};
 use fasti_core::join::{JoinRequest, JoinRequestV2};
-use fasti_core::{
-    Command, CommandError, Core, Input, Instant, Now, OfficeId, Reply, RequestId, TicketId,
-};
+use fasti_core::{CommandError, Core, Input, Instant, Now, OfficeId, Reply, RequestId, TicketId};
 use fasti_delivery::Report;
 use fasti_net as net;
 use fasti_store::{CommitError, Store};
 use tokio::sync::{mpsc, oneshot};
 
-use super::effects::{Callers, EffectRunner};
+use super::effects::{Caller, Callers, EffectRunner};
 use super::entry_log::{self, EntryLog};
 use super::joins::{self, Protocol};
 use super::requests::Requests;
@@ -94,8 +94,8 @@ pub(crate) struct Engine {
     core: Core,
     callers: Callers,
     /// The queries in the current step, which can still be answered if its commit fails.
-    queries: Vec<(RequestId, Command)>,
-    asked: RequestId,
+    queries: Vec<(RequestId, Call)>,
+    last_request: RequestId,
     /// Whose turn it is if several wait.
     turn: usize,
     /// What the core is told again after it was opened anew.
@@ -119,7 +119,7 @@ enum Failure {
 
 /// Why the engine goes on.
 enum Wakeup {
-    Request(Request),
+    Request(QueuedCall),
     Event(net::Event),
     Report(Report),
     Due,
@@ -133,7 +133,7 @@ impl Engine {
             core,
             callers: Callers::new(),
             queries: Vec::new(),
-            asked: 0,
+            last_request: 0,
             turn: 0,
             linked: BTreeSet::new(),
             addresses: Vec::new(),
@@ -223,8 +223,8 @@ impl Engine {
 
     fn take_queries(&mut self, limit: usize) {
         for _ in 0..limit {
-            let Some(Request { command, reply }) = self.io.requests.pop_query() else { return };
-            self.ask(command, reply);
+            let Some(QueuedCall { call, reply }) = self.io.requests.pop_query() else { return };
+            self.call(call, Caller::Api(reply));
         }
     }
 
@@ -262,7 +262,7 @@ impl Engine {
     /// Lets the core have it; false if it is time to stop.
     fn take(&mut self, wakeup: Wakeup) -> bool {
         match wakeup {
-            Wakeup::Request(Request { command, reply }) => self.ask(command, reply),
+            Wakeup::Request(QueuedCall { call, reply }) => self.call(call, Caller::Api(reply)),
             Wakeup::Event(net::Event::Frame { peer, bytes, .. }) if is_transfer(&bytes) => {
                 self.io.transfers.receive(peer, &bytes);
             }
@@ -281,36 +281,46 @@ impl Engine {
                 self.io.effects.entries.tried(&tried);
                 self.input(Input::Tried(tried));
             }
-            Wakeup::Report(Report::Read(said, reply)) => {
-                self.ask(Command::ImportEdit(said), reply);
-            }
-            Wakeup::Report(Report::Observed(copy, reply)) => self.ask((*copy).into(), reply),
-            Wakeup::Report(Report::Synced(token, reply)) => self.ask(token.into(), reply),
-            Wakeup::Report(Report::Rotated(token, reply)) => self.ask(token.into(), reply),
-            Wakeup::Report(Report::Mailing(receipt, reply)) => self.ask(receipt.into(), reply),
+            Wakeup::Report(Report::Read(edit, reply)) => self.report(edit, reply),
+            Wakeup::Report(Report::Observed(copy, reply)) => self.report(*copy, reply),
+            Wakeup::Report(Report::Synced(token, reply)) => self.report(token, reply),
+            Wakeup::Report(Report::Rotated(token, reply)) => self.report(token, reply),
+            Wakeup::Report(Report::Mailing(receipt, reply)) => self.report(receipt, reply),
             Wakeup::Due => self.input(Input::Tick),
             Wakeup::Stop => return false,
         }
         true
     }
 
-    fn ask(&mut self, command: Command, reply: oneshot::Sender<Reply>) {
-        if !command.is_query() && self.io.services.monitor.background.is_deleted() {
-            let _ = reply.send(Err(CommandError::Storage(CommitError::Deleted.to_string())));
+    /// Passes a connector's request to the core.
+    fn report(&mut self, request: impl Request, reply: oneshot::Sender<Reply>) {
+        self.call(request.into_call(), Caller::Connector(reply));
+    }
+
+    fn call(&mut self, call: Call, caller: Caller) {
+        if !call.is_query() && self.io.services.monitor.background.is_deleted() {
+            caller.respond(storage_error(&CommitError::Deleted.to_string()));
             return;
         }
-        self.asked += 1;
-        self.callers.insert(self.asked, reply);
-        if command.is_query() {
-            self.queries.push((self.asked, command.clone()));
+
+        self.last_request += 1;
+        let request = self.last_request;
+        self.callers.insert(request, caller);
+        if call.is_query() {
+            self.queries.push((request, call.clone()));
         }
-        self.input(Input::Command(self.asked, command));
+        self.with_entry_log(None, |core, now| core.call(now, request, call));
     }
 
     fn input(&mut self, input: Input) {
-        let first_new = entry_log::is_enabled().then(|| self.core.entries());
         let peer = if let Input::Received(peer, _) = &input { Some(*peer) } else { None };
-        self.core.handle(self.io.clock.now(), input);
+        self.with_entry_log(peer, |core, now| core.handle(now, input));
+    }
+
+    /// Gives the core an input, and logs the entries that it adds. `peer` is the sender of a frame.
+    fn with_entry_log(&mut self, peer: Option<OfficeId>, give_input: impl FnOnce(&mut Core, Now)) {
+        let first_new = entry_log::is_enabled().then(|| self.core.entries());
+        give_input(&mut self.core, self.io.clock.now());
         if let Some(first) = first_new {
             self.io.effects.entries.added(&self.core, first, peer);
         }
@@ -405,7 +415,7 @@ impl Engine {
         let Io { clock, store, services, effects: runner, .. } = &mut self.io;
         self.evidence_due = None;
         let mut bytes = 0;
-        let persisted = self.core.step(clock.now()).persist(|writes| {
+        let persisted = self.core.step(clock.now()).commit(|writes| {
             let started = std::time::Instant::now();
             store.commit(writes).inspect_err(|_| {
                 bytes = writes.iter().filter_map(|write| write.value.as_ref()).map(Vec::len).sum();
@@ -418,7 +428,7 @@ impl Engine {
             bytes,
         };
         // Reads fail after a flush has failed, and only its error has the cause.
-        let effects = persisted.map_err(|error| match store.failure() {
+        let outputs = persisted.map_err(|error| match store.failure() {
             None | Some(CommitError::NotReopened) => failure(error),
             Some(cause) => failure(cause),
         })?;
@@ -428,7 +438,7 @@ impl Engine {
             .set_write_blocker(self.core.write_blocker().map(|error| error.to_string()));
         // Other threads save users and feeds, and flush the journal. A step without writes does not notice their failure.
         let error = store.failure();
-        runner.run(&self.core, effects, &mut self.callers);
+        runner.run(&self.core, outputs, &mut self.callers);
         self.queries.clear();
         self.note_membership();
         error.map_or(Ok(()), |error| Err(failure(error)))
@@ -452,13 +462,13 @@ impl Engine {
             // One of them may have caused it.
             queries.clear();
         }
-        for (request, command) in queries {
+        for (request, call) in queries {
             if let Some(caller) = self.callers.remove(&request) {
-                let _ = caller.send(self.answer_read_only(&mut is_loaded, command, &error));
+                caller.respond(self.answer_read_only(&mut is_loaded, call, &error));
             }
         }
         for (_, caller) in std::mem::take(&mut self.callers) {
-            let _ = caller.send(Err(CommandError::Storage(error.clone())));
+            caller.respond(storage_error(&error));
         }
         let runtime = self.io.runtime.clone();
         self.quiet_until = None;
@@ -466,8 +476,8 @@ impl Engine {
         let mut can_resume = is_loaded && self.has_room(failure);
         while !can_resume {
             match runtime.block_on(self.next(retry)) {
-                Wakeup::Request(Request { command, reply }) => {
-                    let _ = reply.send(self.answer_read_only(&mut is_loaded, command, &error));
+                Wakeup::Request(QueuedCall { call, reply }) => {
+                    let _ = reply.send(self.answer_read_only(&mut is_loaded, call, &error));
                 }
                 Wakeup::Report(_) => {}
                 Wakeup::Event(event) => {
@@ -507,10 +517,22 @@ impl Engine {
     }
 
     /// Answers a query, and refuses any other command with `error`.
-    fn answer_read_only(&mut self, is_loaded: &mut bool, command: Command, error: &str) -> Reply {
-        let query = || is_loaded.then(|| self.core.query(self.io.clock.now(), command)).flatten();
-        let reply = catch_unwind(AssertUnwindSafe(query));
-        *is_loaded &= reply.is_ok();
-        reply.ok().flatten().unwrap_or_else(|| Err(CommandError::Storage(error.to_owned())))
+    fn answer_read_only(&mut self, is_loaded: &mut bool, call: Call, error: &str) -> Response {
+        if !*is_loaded {
+            return storage_error(error);
+        }
+
+        let query = || self.core.call_read_only(self.io.clock.now(), call);
+        match catch_unwind(AssertUnwindSafe(query)) {
+            Ok(response) => response.unwrap_or_else(|| storage_error(error)),
+            Err(_panic) => {
+                *is_loaded = false;
+                storage_error(error)
+            }
+        }
     }
+}
+
+fn storage_error(message: &str) -> Response {
+    Response::error(CommandError::Storage(message.to_owned()))
 }

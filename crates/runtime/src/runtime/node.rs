@@ -192,7 +192,7 @@ impl Parts {
             Arc::clone(&options.dropped_log_lines),
         )?;
         let services = Arc::new(services);
-        let (handle, core_end) = Handle::with_services(services.for_api(options.demo.clone()));
+        let (handle, engine_end) = Handle::for_engine(services.for_api(options.demo.clone()));
         let inventory = DocumentInventory::open(config.dir.join(documents::FOLDER));
         let inventory = Arc::new(inventory.map_err(StartError::System)?);
         let handle = handle.with_inventory(Arc::clone(&inventory));
@@ -208,7 +208,7 @@ impl Parts {
             introducer: Introducer::new(store.meta().network, handle.clone(), config.proxy.clone()),
             net: network.clone(),
             chunks: ChunkServer::new(disk, network.clone(), runtime.clone()),
-            appended: core_end.appended,
+            appended: engine_end.appended,
         };
         let search = Search {
             seed: introductions::seed(store.meta().network),
@@ -226,7 +226,7 @@ impl Parts {
             store: Arc::clone(&store),
             services: Arc::clone(&services),
             runtime,
-            requests: Requests::new(core_end.requests),
+            requests: Requests::new(engine_end.calls),
             reports,
             events,
             effects,

@@ -1,32 +1,13 @@
 //! The public `Command` and `Answer`. They are exhaustive, so they keep the variants of release 0.2 forever.
 //!
-//! Every released channel to the core has these types, including those of programs that drive their own core behind the HTTP
-//! API. So later requests must fit into them too: they travel in the private part of a [`ConflictRef`]. The core converts at its
-//! boundary, and runs on the enums of the parent module. This module is here because `machine` must name it.
+//! Fasti's own requests travel as a [`Call`]. But a program may drive its own core behind the HTTP API, through channels of
+//! these types, so later requests must fit into them too. There, they travel in the private part of a [`ConflictRef`].
+//!
+//! This module is in `model` because the released `Request`, `Input` and `Effect` name its types.
 
 use std::fmt;
 
 use super::*;
-
-/// A request to the core, with its response type. Each request type implements it, and so does [`Command`].
-pub trait Request: Into<Command> {
-    /// The response type.
-    type Answer;
-
-    /// Wraps a typed response in the general response enum.
-    fn answer(answer: Self::Answer) -> Answer;
-
-    /// Extracts the typed response from the core's reply.
-    ///
-    /// # Errors
-    /// If the reply is an error, or a response of another type.
-    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError>;
-
-    /// Handles the request with `make`, and wraps the result as a reply.
-    fn reply(self, make: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> Reply {
-        make(self).map(Self::answer)
-    }
-}
 
 /// The answer to a [`Command`].
 pub type Reply = Result<Answer, CommandError>;
@@ -43,24 +24,45 @@ impl Request for Command {
     }
 }
 
-impl<R: Request> From<Once<R>> for Command {
-    fn from(Once { key, request }: Once<R>) -> Self {
-        match key {
-            Some(key) => Self::Once { key, command: Box::new(request.into()) },
-            None => request.into(),
-        }
+impl From<Call> for Command {
+    fn from(call: Call) -> Self {
+        Self::pack(call.0)
     }
 }
 
-impl<R: Request> Request for Once<R> {
-    type Answer = R::Answer;
-
-    fn answer(answer: Self::Answer) -> Answer {
-        R::answer(answer)
+impl From<Response> for Reply {
+    fn from(response: Response) -> Self {
+        response.0.map(Answer::pack)
     }
+}
 
-    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
-        R::from_reply(reply)
+impl From<Reply> for Response {
+    fn from(reply: Reply) -> Self {
+        Self(reply.map(Answer::unpack))
+    }
+}
+
+impl<R: Request> From<Once<R>> for Command {
+    fn from(request: Once<R>) -> Self {
+        request.into_call().into()
+    }
+}
+
+impl<R: Request> From<WithReason<R>> for Command {
+    fn from(request: WithReason<R>) -> Self {
+        request.into_call().into()
+    }
+}
+
+impl<R: Request> From<WithEffects<R>> for Command {
+    fn from(request: WithEffects<R>) -> Self {
+        request.into_call().into()
+    }
+}
+
+impl<R: Request> From<DryRun<R>> for Command {
+    fn from(request: DryRun<R>) -> Self {
+        request.into_call().into()
     }
 }
 
@@ -93,8 +95,14 @@ macro_rules! released_commands {
         }
 
         impl Command {
-            pub(crate) fn pack(request: super::Command) -> Self {
+            fn pack(request: super::Command) -> Self {
                 match request {
+                    // The released `Person` has no staff role.
+                    super::Command::By { person, command } if person.role != UserRole::Staff => Self::By {
+                        person: Person { name: person.name, role: person.role.into() },
+                        command: Self::pack(*command).into(),
+                    },
+                    super::Command::Once { key, command } => Self::Once { key, command: Self::pack(*command).into() },
                     $(super::Command::$name(request) => Self::$name(request),)*
                     later => {
                         let conflicts = Contents::Command(later.into()).pack();
@@ -103,7 +111,7 @@ macro_rules! released_commands {
                 }
             }
 
-            pub(crate) fn unpack(mut self) -> super::Command {
+            pub(super) fn unpack(mut self) -> super::Command {
                 if let Self::DescribeConflicts(request) = &mut self
                     && let Some(Contents::Command(later)) = Contents::unpack(&mut request.conflicts)
                 {
@@ -147,7 +155,7 @@ macro_rules! released_answers {
         }
 
         impl Answer {
-            pub(crate) fn pack(answer: super::Answer) -> Self {
+            pub(super) fn pack(answer: super::Answer) -> Self {
                 match answer {
                     $(super::Answer::$name(answer) => Self::$name(answer),)*
                     later => Self::SelectedConflicts(Contents::Answer(later.into()).pack()),

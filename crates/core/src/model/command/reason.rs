@@ -3,11 +3,9 @@
 use fasti_base::error::{CommandError, invalid};
 use fasti_replication::bodies::approval::REASON_BYTES_MAX;
 
-use super::compat::{Answer, Command, Reply, Request};
-
 /// An author's explanation, which all offices can read. The default is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Reason(String);
+pub struct Reason(pub(super) String);
 
 /// A write with a [`Reason`], which is stored in its first entry about each policy.
 ///
@@ -76,26 +74,5 @@ impl ReasonOutcome {
             }
         };
         Some(format!("the reason was not recorded{cause}"))
-    }
-}
-
-impl<R: Request> From<WithReason<R>> for Command {
-    fn from(WithReason { reason: Reason(text), request }: WithReason<R>) -> Self {
-        if text.is_empty() {
-            return request.into();
-        }
-        Self::pack(super::Command::WithReason(text, Box::new(request.into().unpack())))
-    }
-}
-
-impl<R: Request> Request for WithReason<R> {
-    type Answer = R::Answer;
-
-    fn answer(answer: Self::Answer) -> Answer {
-        R::answer(answer)
-    }
-
-    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError> {
-        R::from_reply(reply)
     }
 }

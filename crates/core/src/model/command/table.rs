@@ -5,7 +5,7 @@ macro_rules! commands {
         $(#[doc = $found:literal])*
         $answer:ident($answered:ty) for $($name:ident $(($type:ident))?),+;
     )*) => {
-        /// Every request. It is private, so that it can grow; `compat` has the public form.
+        /// Every request. It is private, so that it can grow. Other crates hold it as a [`Call`].
         #[derive(Clone, Debug)]
         #[expect(clippy::large_enum_variant, reason = "the largest request has released fields, which cannot be boxed")]
         pub(crate) enum Command {
@@ -28,35 +28,50 @@ macro_rules! commands {
         $($(
             impl From<type_of!($name $($type)?)> for compat::Command {
                 fn from(request: type_of!($name $($type)?)) -> Self {
-                    Self::pack(Command::$name(request))
+                    request.into_call().into()
                 }
             }
 
             impl Request for type_of!($name $($type)?) {
                 type Answer = $answered;
 
-                fn reply(self, handler: impl FnOnce(Self) -> Result<$answered, CommandError>) -> Reply {
-                    handler(self).map(Answer::$answer)
+                fn into_call(self) -> Call {
+                    Call(Command::$name(self))
                 }
-            }
 
-            impl compat::Request for type_of!($name $($type)?) {
-                type Answer = $answered;
+                fn from_response(response: Response) -> Result<$answered, CommandError> {
+                    match response.0? {
+                        Answer::$answer(answer) => Ok(answer),
+                        _ => Err(call::unexpected_response()),
+                    }
+                }
 
                 fn answer(answer: $answered) -> compat::Answer {
                     compat::Answer::pack(Answer::$answer(answer))
                 }
 
                 fn from_reply(reply: compat::Reply) -> Result<$answered, CommandError> {
-                    match reply?.unpack() {
-                        Answer::$answer(answer) => Ok(answer),
-                        _ => Err(effects::unexpected()),
-                    }
+                    Self::from_response(reply.into())
                 }
             }
         )*)*
 
         impl Command {
+            /// Passes the request to the handler for its type.
+            pub(crate) fn route<H>(self, handler: &mut H, actor: &Actor) -> Reply
+            where
+                H: WrapperHandler $($(+ Handler<type_of!($name $($type)?)>)*)*,
+            {
+                match self {
+                    Self::By { person, command } => handler.by_user(person, *command),
+                    Self::Once { key, command } => handler.once(actor, key, *command),
+                    Self::WithEffects(command) => handler.with_effects(actor, *command),
+                    Self::WithReason(text, command) => handler.with_reason(actor, text, *command),
+                    Self::DryRun(commands) => handler.dry_run(actor, commands),
+                    $($(Self::$name(request) => handler.handle(actor, request).map(Answer::$answer),)*)*
+                }
+            }
+
             fn is_query(&self) -> bool {
                 match self {
                     Self::By { command, .. } => command.is_query(),

@@ -1,0 +1,84 @@
+//! Requests about resources, their bookings, and collisions between events.
+
+use fasti_base::actor::Actor;
+
+use super::Dispatcher;
+use crate::model::command::{
+    BookRequest, CancelBooking, CollisionQuery, EditResource, Free, Handled, Handler, NewResource,
+    PendingCollisions, Resources, RoomClashes,
+};
+use crate::model::lists::ListBookings;
+use crate::query::views;
+use crate::state::rules::collisions;
+use crate::write::handlers::bookings;
+use crate::write::handlers::rooms::resources;
+
+impl Handler<NewResource> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: NewResource) -> Handled<NewResource> {
+        let tx = &mut self.transaction(actor);
+        let id = resources::add(tx, request)?;
+        views::bookings::resource(tx.context(), &id)
+    }
+}
+
+impl Handler<EditResource> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: EditResource) -> Handled<EditResource> {
+        let tx = &mut self.transaction(actor);
+        let id = resources::edit(tx, &request.resource, request.edit)?;
+        views::bookings::resource(tx.context(), &id)
+    }
+}
+
+impl Handler<Resources> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, _: Resources) -> Handled<Resources> {
+        Ok(views::bookings::resources(self.context(actor)))
+    }
+}
+
+impl Handler<BookRequest> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: BookRequest) -> Handled<BookRequest> {
+        let tx = &mut self.transaction(actor);
+        let uid = request.uid.clone();
+        let resource = bookings::book(tx, request)?;
+        Ok(views::bookings::of_event(tx.context(), &uid, resource))
+    }
+}
+
+impl Handler<CancelBooking> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: CancelBooking) -> Handled<CancelBooking> {
+        let tx = &mut self.transaction(actor);
+        bookings::cancel(tx, &request.uid, request.resource.as_deref())?;
+        Ok(views::bookings::all_of_event(tx.context(), request.uid))
+    }
+}
+
+impl Handler<ListBookings> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: ListBookings) -> Handled<ListBookings> {
+        views::bookings::list(self.context(actor), query)
+    }
+}
+
+impl Handler<Free> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: Free) -> Handled<Free> {
+        views::bookings::free(self.calendars, &query)
+    }
+}
+
+impl Handler<RoomClashes> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: RoomClashes) -> Handled<RoomClashes> {
+        views::bookings::clashes(self.context(actor), &query.uid)
+    }
+}
+
+impl Handler<CollisionQuery> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: CollisionQuery) -> Handled<CollisionQuery> {
+        Ok(collisions::marks(self.log, self.calendars, query, self.now.wall))
+    }
+}
+
+impl Handler<PendingCollisions> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: PendingCollisions) -> Handled<PendingCollisions> {
+        let record = views::policies::find(self.log, self.calendars, actor, &query.policy)?;
+        Ok(collisions::warnings::of_pending(&record, self.now.wall))
+    }
+}

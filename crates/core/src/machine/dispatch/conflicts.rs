@@ -1,0 +1,34 @@
+//! Requests that list and resolve conflicts.
+
+use fasti_base::actor::Actor;
+
+use super::Dispatcher;
+use crate::model::command::{ConflictCards, CountConflicts, Handled, Handler, Resolve};
+use crate::model::lists::ListConflicts;
+use crate::query::views;
+use crate::write::handlers::conflicts;
+
+impl Handler<Resolve> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Resolve) -> Handled<Resolve> {
+        conflicts::resolve(&mut self.transaction(actor), &request.conflict, &request.keep)
+    }
+}
+
+impl Handler<ListConflicts> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: ListConflicts) -> Handled<ListConflicts> {
+        Ok(views::conflicts::list(self.context(actor), query))
+    }
+}
+
+impl Handler<CountConflicts> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: CountConflicts) -> Handled<CountConflicts> {
+        Ok(views::conflicts::count(self.context(actor), query.from))
+    }
+}
+
+impl Handler<ConflictCards> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: ConflictCards) -> Handled<ConflictCards> {
+        let cx = self.context(actor);
+        Ok(query.conflicts.iter().map(|conflict| views::cards::describe(cx, conflict)).collect())
+    }
+}

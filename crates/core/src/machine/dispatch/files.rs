@@ -1,0 +1,42 @@
+//! Requests that import one item of a file.
+
+use fasti_base::actor::Actor;
+
+use super::Dispatcher;
+use crate::model::command::{FileImport, Handled, Handler, SourceImport, SourceImported};
+use crate::model::{ItemImport, ItemImported};
+use crate::write::handlers::external::file_import;
+
+impl Handler<ItemImport> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: ItemImport) -> Handled<ItemImport> {
+        if !request.dry_run {
+            return file_import::import(&mut self.transaction(actor), request);
+        }
+
+        // The dry run of a single item first repeats the earlier items on its copy of the state.
+        let mut item = request;
+        let mut predictions = std::mem::take(&mut item.predictions);
+        let imported = self.on_copy(|copy| {
+            let tx = &mut copy.transaction(actor);
+            for earlier in &predictions.0 {
+                file_import::import(tx, earlier.clone())?;
+            }
+            file_import::import(tx, item.clone())
+        })?;
+
+        predictions.0.push(item);
+        Ok(ItemImported { predictions, ..imported })
+    }
+}
+
+impl Handler<SourceImport> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: SourceImport) -> Handled<SourceImport> {
+        self.handle(actor, ItemImport::from(request)).map(SourceImported::from)
+    }
+}
+
+impl Handler<FileImport> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: FileImport) -> Handled<FileImport> {
+        self.handle(actor, SourceImport::from(request)).map(Into::into)
+    }
+}

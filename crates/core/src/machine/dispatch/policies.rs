@@ -1,0 +1,160 @@
+//! Requests that publish policies, decide on them and sign them off.
+
+use fasti_base::actor::Actor;
+use fasti_policy::PolicyEvent;
+
+use super::Dispatcher;
+use crate::machine::publishing::Publisher;
+use crate::model::command::{
+    AnswerRequests, Approve, ApproveChanges, AwaitsApproval, EditPolicySettings, EditTerms,
+    FourEyes, Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
+    RetractProposal, RetractSignOff, Revoke, SignOff, Withdraw,
+};
+use crate::outbox::skipped;
+use crate::query::views;
+use crate::state::rules;
+use crate::write::handlers::policies::selection::Selection;
+use crate::write::handlers::policies::{approvals, reinstate, settings, sign_off};
+use crate::write::handlers::publications::term_edits;
+use crate::write::transaction::Transaction;
+
+impl Handler<PolicyEvent> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: PolicyEvent) -> Handled<PolicyEvent> {
+        let is_catching_up = self.recovery.is_catching_up();
+        let Self { log, calendars, notes, outbox, loops, now, .. } = self;
+        let mut tx =
+            Transaction::new(log, calendars, notes, actor.clone(), now.wall, is_catching_up);
+        let mut written = Publisher { outbox, loops }.publish(&mut tx, *now, &request)?;
+
+        written.warnings.extend(skipped::warning(self.step_context(), self.outbox, &written.uid));
+        Ok(written)
+    }
+}
+
+impl Handler<EditTerms> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: EditTerms) -> Handled<EditTerms> {
+        term_edits::edit(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<Propose> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Propose) -> Handled<Propose> {
+        approvals::propose(&mut self.transaction(actor), &request.policy, &request.condition)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<Approve> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Approve) -> Handled<Approve> {
+        approvals::approve(&mut self.transaction(actor), &request, None)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<ApproveChanges> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: ApproveChanges) -> Handled<ApproveChanges> {
+        let only = Selection { names: &request.only, gossip: self.gossip };
+        approvals::approve(&mut self.transaction(actor), &request.approve, Some(only))?;
+        views::policies::one(self.log, self.calendars, actor, &request.approve.policy)
+    }
+}
+
+impl Handler<Reject> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Reject) -> Handled<Reject> {
+        approvals::reject(&mut self.transaction(actor), &request, None)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<RejectChanges> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: RejectChanges) -> Handled<RejectChanges> {
+        let only = Selection { names: &request.only, gossip: self.gossip };
+        approvals::reject(&mut self.transaction(actor), &request.reject, Some(only))?;
+        views::policies::one(self.log, self.calendars, actor, &request.reject.policy)
+    }
+}
+
+impl Handler<Withdraw> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Withdraw) -> Handled<Withdraw> {
+        approvals::withdraw(&mut self.transaction(actor), &request.policy)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<RetractProposal> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: RetractProposal) -> Handled<RetractProposal> {
+        approvals::retract(&mut self.transaction(actor), &request.policy)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<Revoke> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Revoke) -> Handled<Revoke> {
+        approvals::revoke(&mut self.transaction(actor), &request.policy)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<Reinstate> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Reinstate) -> Handled<Reinstate> {
+        reinstate::reinstate(&mut self.transaction(actor), &request.policy)?;
+        views::policies::one(self.log, self.calendars, actor, &request.policy)
+    }
+}
+
+impl Handler<SignOff> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: SignOff) -> Handled<SignOff> {
+        let request = AnswerRequests { sign_off: request, requests: Vec::new() };
+        let answered = sign_off::sign_off(&mut self.transaction(actor), request)?;
+        Ok(answered.sign_off)
+    }
+}
+
+impl Handler<AnswerRequests> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: AnswerRequests) -> Handled<AnswerRequests> {
+        sign_off::sign_off(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<RetractSignOff> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: RetractSignOff) -> Handled<RetractSignOff> {
+        sign_off::retract(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<FourEyes> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: FourEyes) -> Handled<FourEyes> {
+        approvals::set_four_eyes(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<EditPolicySettings> for Dispatcher<'_> {
+    fn handle(
+        &mut self,
+        actor: &Actor,
+        request: EditPolicySettings,
+    ) -> Handled<EditPolicySettings> {
+        settings::edit(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<PolicySettings> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, _: PolicySettings) -> Handled<PolicySettings> {
+        let scope = rules::adoption::Scope::now(self.log, self.calendars);
+        Ok(views::terms::settings(scope, self.now.wall))
+    }
+}
+
+impl Handler<Policy> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: Policy) -> Handled<Policy> {
+        views::policies::one(self.log, self.calendars, actor, &query.policy)
+    }
+}
+
+impl Handler<AwaitsApproval> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: AwaitsApproval) -> Handled<AwaitsApproval> {
+        let copy = rules::policies::find(self.log, self.calendars, &query.policy)?;
+        rules::meetings::check_visible(self.log, self.calendars, actor, &copy.uid)?;
+        Ok(rules::record::PolicyRecord::of(self.log, self.calendars, copy).awaits_approval())
+    }
+}

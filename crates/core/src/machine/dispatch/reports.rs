@@ -1,0 +1,43 @@
+//! Requests for reports and proofs, and for the plans from which reader threads evaluate policies.
+
+use fasti_base::actor::Actor;
+
+use super::Dispatcher;
+use crate::model::command::{
+    EvidenceQuery, Handled, Handler, PlanPolicyCalendar, PlanRead, ReadPlan, ReceiptProofQuery,
+    ReportQuery,
+};
+use crate::query::report;
+
+impl Handler<PlanRead> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: PlanRead) -> Handled<PlanRead> {
+        Ok(ReadPlan::new(self.context(actor), query.scope).into())
+    }
+}
+
+impl Handler<PlanPolicyCalendar> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: PlanPolicyCalendar) -> Handled<PlanPolicyCalendar> {
+        Ok(ReadPlan::of_calendar(self.context(actor), &query.ids).into())
+    }
+}
+
+impl Handler<ReportQuery> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: ReportQuery) -> Handled<ReportQuery> {
+        report::report(self.log, self.calendars, query, self.now.wall)
+    }
+}
+
+impl Handler<EvidenceQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: EvidenceQuery) -> Handled<EvidenceQuery> {
+        self.context(actor).check_evidence(query.policy.as_deref())?;
+        report::evidence(self.log, self.calendars, query, self.now.wall)
+    }
+}
+
+impl Handler<ReceiptProofQuery> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: ReceiptProofQuery) -> Handled<ReceiptProofQuery> {
+        self.context(actor).check_evidence(Some(&query.policy))?;
+        self.log.sign_pending();
+        report::receipt_proof(self.log, self.calendars, query, self.now.wall)
+    }
+}
