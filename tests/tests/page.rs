@@ -169,6 +169,18 @@ fn tasks_with_conflicts() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn long_policies_are_found_read_and_signed_off() {
+    run_fast_tests("reading", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_long_policies() {
+    tell("chromium", "reading", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn tasks_with_names_and_labels() {
     tell("chromium", "labels", &["Core"]);
 }

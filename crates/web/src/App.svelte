@@ -30,7 +30,7 @@
 
   const MAIN = ['today', 'calendar', 'policies', 'rooms', 'network'] as const;
   const ICONS = { today: 'inbox', calendar: 'calendar', policies: 'policy', rooms: 'door', network: 'network' } as const;
-  const POLICY_VIEWS = ['policies', 'compliance', 'timeline', 'report'];
+  const POLICY_VIEWS = ['policies', 'list', 'compliance', 'timeline', 'report'];
   const SETTINGS_VIEWS = ['settings', 'users', 'apps', 'password', 'import', 'offices', 'systems', 'mail', 'tokens', 'rules', 'holds', 'health', 'start'];
   const section = $derived(POLICY_VIEWS.includes(route.view) ? 'policies' : SETTINGS_VIEWS.includes(route.view) ? 'settings' : (MAIN.find((name) => name === route.view) ?? 'today'));
   const loadNetwork = () => import('./network/Network.svelte');

@@ -5,8 +5,6 @@ import { notices } from './lib/notices.svelte';
 import { t } from './lib/texts';
 import './style.css';
 import './calendar/card.css';
-import './conflicts/conflict.css';
-import './policies/document.css';
 import './settings/settings.css';
 
 /** Not while somebody waits for the page. */

@@ -220,7 +220,7 @@ test('the review predicts each office’s due date, and the table shows what is 
   expect((await core.get('/v1/report?policy=OWED')).policies[0].compliance.offices).toMatchObject(sign_offs.map(({ name, due }: { name: string; due: string }) => ({ name, duties: [{ due }] })));
 
   await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'IDEA', title: 'Picnics', start_date: '2030-01-01', 'fasti:review': 'draft' } });
-  await author.go('policies');
+  await author.go('compliance');
   await page.getByRole('link', { name: 'Picnics' }).waitFor();
   await look(page, 'policy-table', true);
   await page.getByLabel('Search policies').pressSequentially('the gazebo');

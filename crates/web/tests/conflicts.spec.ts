@@ -87,7 +87,7 @@ test('each kind of value reads the same in every view, and each choice gives the
     for (const view of side === 0 ? ['today', `network/policy-${id}`, `policies/${id}`] : [`network/policy-${id}`]) {
       await core.go(view);
       for (const [label, , , texts] of cases) await expect(results(cardOf(label).getByRole('group', { name: id })), label).toContainText(texts[side]!);
-      await expect(core.conflict(`“${id}”`).getByRole('group', { name: 'Denver' }).getByText('Shown now')).toHaveCount(cases.length);
+      await expect(core.conflict(`“${id}”`).getByRole('group', { name: 'Denver' }).getByText('Default')).toHaveCount(cases.length);
       if (side === 0) await look(core.page, `conflict-values-${view}`, view.startsWith('network'));
     }
     for (const [label] of cases) {
@@ -113,7 +113,7 @@ test('an approver chooses a version, and can still approve @slow', async () => {
   await paul.review('CHOSEN');
   const card = paul.conflict('CHOSEN');
   await expect(card.locator('mark')).toHaveText(['70', '60']);
-  await expect(card).not.toContainText('makes you an author');
+  await expect(card).not.toContainText('someone else must approve');
   await expect(paul.button('Approve')).not.toHaveClass(/primary/);
   await expect(paul.page.getByText('Effects of an approval')).toBeHidden();
   await look(paul.page, 'conflict-review', true);
@@ -153,7 +153,7 @@ test('a blocked review says what to decide first, and which choices count as wri
   const card = lee.conflict('rejected or removed');
   await expect(card.locator('mark')).toHaveText(['65', '50']);
   await expect(lee.page.getByRole('region', { name: 'Decision' })).toContainText('First resolve the conflict at the top of this page: Text · Amendment of Mar 1, 2080');
-  await expect(card.getByText('makes you an author')).toHaveCount(2);
+  await expect(card.getByText('someone else must approve')).toHaveCount(2);
   await look(lee.page, 'review-blocked');
   await lee.button('Use the wording without that change').click();
   await expect(lee.page.getByRole('dialog')).toContainText('counts as writing');
@@ -194,15 +194,16 @@ test('a pending change has its card in every view, and is approved only in its r
   await amend(core, 'PENDING', FEBRUARY, rates(60));
   const ida = await core.user('Ida', 'approver');
   const card = ida.page.locator('.pending-change[aria-label=PENDING]');
-  for (const view of ['today', 'network/policy-PENDING', 'policies/PENDING', 'policies/PENDING/review']) {
+  for (const view of ['today', 'network/policy-PENDING', 'policies/PENDING']) {
     await ida.go(view);
-    if (view.endsWith('review')) await ida.page.getByText('Show side by side').click();
     await card.scrollIntoViewIfNeeded();
-    await expect(card.getByRole('group')).toHaveText([/Core.*Current.*Published.*Budget.*Text.*Feb 1, 2080/s, /Core.*Pending approval/s]);
-    await expect(card.locator('mark')).toHaveText(['1', '50', '2', '60']);
-    await expect(card).not.toContainText('Mileage');
+    await expect(card.locator('.term')).toHaveText([/Budget/, /Text.*Feb 1, 2080/]);
+    await expect(card.locator('del, ins')).toHaveText(['1', '2', '50', '60']);
+    await expect(card).not.toContainText('Keep each receipt');
+    await expect(card.locator('.alternative')).toHaveCount(0);
     await expect(card.getByRole('button')).toHaveCount(0);
   }
+  await ida.review('PENDING');
   await ida.approveShown();
   await ida.close();
 });

@@ -50,8 +50,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await kim.page.getByRole('link', { name: /^Today/ }).click();
   await kim.page.getByRole('article', { name: 'Pool rules' }).getByRole('link', { name: 'Review' }).click();
   await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', first);
-  await kim.button('Approve').click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   await expect(page.getByText(/✓ Kim \(Core\) approved it/)).toBeVisible();
 
   await dan.button('Change').click();
@@ -67,8 +66,7 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await expectDownload(changes.locator('ins').getByRole('button'), 'rules.pdf', second);
   await look(kim.page, 'policy-document', true);
   await kim.button('I’ve reviewed the update').click();
-  await kim.button('Approve').click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   await expect(changes).toBeHidden();
   await kim.page.getByRole('link', { name: 'Open policy' }).click();
   await expectDownload(kim.button('rules.pdf (3 MB)'), 'rules.pdf', second);

@@ -59,7 +59,6 @@ test('the responsible user sees an overdue sign-off, and an author sees a reject
   await expect(dana.button('Sign off')).toBeDisabled();
   release();
   await dana.button('Sign off').click();
-  await dana.choose('Sign off');
   await dana.button('Retract sign-off').waitFor();
   await expect(dana.page.getByText('has a newer version')).toBeHidden();
   await dana.go('today');
@@ -81,11 +80,10 @@ test('a duty signs its own request, and views tell current terms from future one
   await page.getByRole('article', { name: 'Travel' }).filter({ hasText: 'amendment' }).getByRole('link').click();
   await expect(page.getByLabel('Terms to sign off')).toHaveValue(from);
   await expect(page.locator('.prose')).toContainText('$75');
-  await expect(page.locator('article .badge')).toHaveText(['In effect', 'Upcoming']);
+  await expect(page.locator('article .badge')).toHaveText(['Upcoming']);
   await expect(page.locator('.periods .badge')).toHaveText(['In effect', 'Upcoming']);
   await look(page, 'sign-off-request', true);
   await core.button('Sign off').click();
-  await core.choose('Sign off');
   await expect(page.locator('.duty .badge')).toHaveText(['Overdue', 'Signed off']);
   await expect(page.locator('aside .total')).toHaveText([/^As first issued.*: 0 of/, /^Amendment.*: 1 of/]);
 
@@ -94,9 +92,6 @@ test('a duty signs its own request, and views tell current terms from future one
   await expect(page.locator('.duty').first()).toContainText('As first issued · Due Feb 1, 2020');
   await expect(page.locator('.evidence, .sheet > .facts').filter({ hasText: 'Sign-off due' })).toHaveCount(0);
   await look(page, 'report-timeline');
-  await core.calendar('Week');
-  await expect(core.shown.locator('.in-force')).toContainText('Travel');
-  await look(page, 'in-effect');
   await core.go('policies/TRAVEL');
   await core.more('Replace…');
   await expect(page.getByText('amendments that begin later')).toBeVisible();

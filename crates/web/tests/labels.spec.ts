@@ -55,16 +55,18 @@ test('staff see adopted titles, as of the network’s day', async () => {
   await sam.close();
 });
 
-test('a policy’s days name their zone, unless it is the reader’s', async () => {
+test('forms and the report name the zone of a policy’s days, unless it is the reader’s', async () => {
   const setZone = (time_zone: string) => core.api.patch('/v1/policy-settings', { data: { time_zone } });
   await setZone('UTC');
   await publish('ZONE', { description: 'Pay $50.', start_date: new Date().toISOString().slice(0, 10) });
   const kai = await core.user('Kai', 'editor', { timezoneId: 'Pacific/Honolulu' });
   const note = kai.page.getByText('Policy days begin at midnight');
-  for (const view of ['today', 'report', 'policies/ZONE/history', 'policies', 'policies/ZONE/review', 'policies/ZONE/v1', 'policies/ZONE']) {
+  await kai.go('report');
+  await expect(note).toHaveText('Policy days begin at midnight (UTC)');
+  for (const view of ['today', 'policies/ZONE/history', 'policies', 'policies/ZONE/review', 'policies/ZONE/v1', 'policies/ZONE']) {
     await kai.go(view);
-    await expect(note).toHaveText('Policy days begin at midnight (UTC)');
     await look(kai.page, `zone-${view}`);
+    await expect(note).toBeHidden();
   }
   await kai.button('Change').click();
   await expect(kai.page.locator('.policy-form')).toContainText('Policy days begin at midnight (UTC)');
@@ -78,7 +80,7 @@ test('an approval and the offline banner promise only what will happen', async (
   await publish('PROMISE', { 'fasti:review': 'proposal' });
   const eva = await core.user('Eva', 'approver');
   await eva.go('policies/PROMISE/review');
-  await eva.page.getByRole('button', { name: /^Approve/ }).click();
+  await eva.approveShown();
   await expect(eva.page.getByText('Each office receives it as soon as it is reachable.')).toBeVisible();
   await eva.page.context().setOffline(true);
   await expect(eva.page.getByText('You’re offline.')).toContainText('Other changes, including policies, need a connection.');

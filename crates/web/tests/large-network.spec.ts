@@ -32,7 +32,7 @@ test('the table lists, filters and exports every policy and office', async ({ br
   await core.post('/v1/policies/P-4999/sign-off', {});
 
   await core.logIn();
-  await core.go('policies');
+  await core.go('compliance');
   await expect(page.getByText(/^5,000 policies as of/)).toBeVisible({ timeout: 300_000 });
   await expect(page.getByRole('columnheader')).toHaveCount(1 + OFFICES);
   await expect(page.locator('tbody tr')).toHaveCount(50);
@@ -44,8 +44,6 @@ test('the table lists, filters and exports every policy and office', async ({ br
   await expect(page.getByRole('rowheader').getByRole('link')).toHaveCount(2);
   await page.getByLabel('Search policies').fill('p-4999');
   await expect(page.locator('tbody').getByRole('cell')).toHaveText([/Signed off/, ...Array<RegExp>(OFFICES - 1).fill(/Overdue/)]);
-  await core.calendar('Week');
-  await expect(core.shown.locator('.in-force')).toContainText(/4,?996/, { timeout: 120_000 });
 
   // Twenty tabs ask after each change. The time is logged, not asserted.
   const duties = () => Promise.all(Array.from({ length: 20 }, async () => (await core.get('/v1/duties')).duties.length as number));

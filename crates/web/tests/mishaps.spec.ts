@@ -297,12 +297,13 @@ test('an approver previews everything that a signature covers, can cancel, and s
   await core.more('Review for approval');
   for (const part of ['Fees stay.', 'Fees double.', '250,000', 'East side alone', 'when we say so']) await expect(page.locator('article')).toContainText(part);
   const sign = page.getByRole('button', { name: 'Approve', exact: true });
+  // The text changes between the click and the approval.
+  await page.route(/approve\?dry_run/, async (route) => {
+    const response = await route.fetch();
+    await core.patch('policy-FEES', { description: 'Fees triple.' });
+    await route.fulfill({ response });
+  });
   await sign.click();
-  await core.button('Cancel').click();
-  await sign.click();
-  await expect(page.getByRole('dialog')).toBeVisible();
-  await core.patch('policy-FEES', { description: 'Fees triple.' });
-  await core.choose('Approve');
   await expect(page.getByRole('log')).toContainText('Review it again');
   expect((await core.get('/v1/policies/FEES')).approved).toEqual([]);
   await expect(sign).toBeDisabled();
@@ -311,10 +312,10 @@ test('an approver previews everything that a signature covers, can cancel, and s
 
 test('a policy without a last day stays in force, as it was approved', { tag: '@slow' }, async () => {
   await publish('Quiet');
-  await core.calendar('Week');
+  await core.go('list/now/current');
   await core.approve('Quiet');
-  await expect(core.shown.getByRole('link', { name: /Quiet|Loud/ })).toHaveText(['Quiet']);
+  await expect(core.page.getByRole('link', { name: /Quiet|Loud/ })).toHaveText(['Quiet']);
   await publish('Quiet', { title: 'Loud', start_date: dayFromToday(200) });
   await core.page.reload();
-  await expect(core.shown.getByRole('link', { name: /Quiet|Loud/ })).toHaveText(['Quiet']);
+  await expect(core.page.getByRole('link', { name: /Quiet|Loud/ })).toHaveText(['Quiet']);
 });

@@ -255,7 +255,7 @@ export class Office {
   /** Approves the whole request on the review page. */
   async approveShown() {
     await this.page.getByRole('button', { name: /^Approve( all)?$/ }).click();
-    await this.choose('Approve');
+    await this.acceptWarnings(this.page.getByRole('heading', { name: 'Approved' }));
     await expect(this.page.getByRole('heading', { name: 'Approved' })).toBeFocused();
   }
 

@@ -27,7 +27,7 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await core.approve('SAFE');
   await expect.poll(async () => (await (await denver.api.get('/v1/policies/SAFE')).json()).state).toBe('approved');
   await denver.post('/v1/policies/SAFE/sign-off', {});
-  await core.go('policies');
+  await core.go('compliance');
   await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Boston', 'Core', 'Denver']);
   await expect(cells(/Safety/)).toHaveText(['Overdue', 'Overdue', 'Signed off late']);
   await expect(cells(/Safety/).last().getByRole('button')).toHaveAttribute('title', 'Denver: Signed off late, Confirmed by integrations');
@@ -35,16 +35,16 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await Promise.all([core.cut(boston), denver.cut(boston)]);
   await core.post('/v1/publish', publication('PARK', { title: '=Parks, "new"', start_date: dayFromToday(20), 'fasti:offices': ['Boston', 'Core'] }));
   await core.post('/v1/policies/PARK/propose', {});
-  await expect(cells(/Parks/)).toHaveText(['No receipt', 'Received', 'Does not apply']);
+  await expect(cells(/Parks/)).toHaveText(['Not yet received', 'Received', 'Does not apply']);
   await look(page, 'overview', true);
 
-  await tile('Missing receipts').click();
+  await tile('Not yet received').click();
   await expect(titles()).toHaveText([/Parks/]);
   const download = page.waitForEvent('download');
   await core.button('Export CSV').click();
   expect(readFileSync(await (await download).path(), 'utf8').split('\r\n')).toEqual([
     '\uFEFF"Number","Title","Status","Effective date","End date","Sign-off due","Boston","Core","Denver"',
-    `"PARK","'=Parks, ""new""","Draft, Pending approval","${dayFromToday(20)}","","","No receipt","Received","Does not apply"`,
+    `"PARK","'=Parks, ""new""","Draft, Pending approval","${dayFromToday(20)}","","","Not yet received","Received","Does not apply"`,
     '',
   ]);
   await tile('Overdue').click();
@@ -60,7 +60,7 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await page.reload();
   await expect(page.getByText('No policy had been published')).toBeVisible();
   await page.getByLabel('In effect on').fill(dayFromToday(0));
-  await expect(cells(/Parks/).first()).toHaveText('No receipt');
+  await expect(cells(/Parks/).first()).toHaveText('Not yet received');
   await Promise.all([core.cut(), denver.cut()]);
   await expect(cells(/Parks/).first()).toHaveText('Received', { timeout: 40_000 });
 
@@ -102,7 +102,7 @@ test('5,000 policies and 40 offices are searched, paged and printed', async () =
     });
     return route.fulfill({ json: { offices, policies, next: first < 4500 ? String(first + 500) : null } });
   });
-  await core.go('policies');
+  await core.go('compliance');
   await expect(page.getByText(/^5,000 policies as of/)).toBeVisible({ timeout: 120_000 });
   await expect(page.getByRole('columnheader')).toHaveCount(41);
   await page.getByLabel('Search policies').fill('p-4999');

@@ -16,9 +16,9 @@ test('the table and the report about a past day do not change afterward', async 
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'CURFEW', title: 'Curfew', start_date: dayFromToday(-2) } });
   await core.approve('CURFEW');
   await core.logIn();
-  await core.go('policies');
+  await core.go('compliance');
   await expect(page.getByRole('columnheader')).toHaveText(['Policy', 'Boston', 'Core', 'Denver']);
-  await expect(cells).toHaveText(['No receipt', 'Received', 'Received'], { timeout: 40_000 });
+  await expect(cells).toHaveText(['Not yet received', 'Received', 'Received'], { timeout: 40_000 });
 
   writeFileSync(process.env.FASTI_CLOCK!, '+0');
   for (const office of offices) await expect.poll(async () => (await office.get('/v1/report')).made).toBeGreaterThan(Date.now() - 60_000);
@@ -28,7 +28,7 @@ test('the table and the report about a past day do not change afterward', async 
 
   await page.getByLabel('In effect on').fill(dayFromToday(-1));
   await page.getByLabel('As known then').check();
-  await expect(cells).toHaveText(['No receipt', 'Received', 'Received']);
+  await expect(cells).toHaveText(['Not yet received', 'Received', 'Received']);
   await core.go(`report/${dayFromToday(-1)}`);
   const facts = page.getByRole('article', { name: 'Curfew' }).locator('.facts div');
   await expect(facts.filter({ hasText: 'Received by' }).getByRole('definition')).toHaveText(/^(Core, Denver|Denver, Core)$/);

@@ -26,16 +26,16 @@ test('the demo’s week', async ({ browser }) => {
   await core.page.goto(pages[0]!.url);
   await expect(core.page.getByRole('heading', { level: 1 })).toHaveText('Network');
   expect(await core.get('/v1/policies/YSP-2024')).toMatchObject({ title: 'Youth Sports Funding', terms: { standing: 'in_force' } });
-  await core.go('policies');
+  await core.go('compliance');
   await expect(core.page.getByRole('rowheader')).toContainText([/Background Checks/, /Park Hours.*Change pending/s]);
   await expect(core.page.getByRole('cell', { name: /Overdue/ })).toHaveCount(1);
   await expect(core.page.getByRole('columnheader')).toHaveCount(6);
   await core.go('today');
   for (const name of ['Budget review', 'Park Hours']) await core.page.getByRole('article', { name }).waitFor();
   await core.page.getByText('Hearing on park hours').waitFor();
-  await expect(core.page.getByRole('article', { name: 'Park Hours' })).toContainText(/9 PM.*11 PM/s);
+  await expect(core.page.getByRole('article', { name: 'Park Hours' }).locator('del, ins')).toContainText(['9', '11']);
   if (folder) await core.page.screenshot({ path: `${folder}/today.png`, fullPage: true });
-  await core.go('policies');
+  await core.go('compliance');
   // Every office signed off on this one, and all but the core platform have a working integration.
   await expect(core.page.getByRole('row', { name: /Snow Closure/ }).getByRole('cell', { name: 'Signed off, Confirmed by integrations' })).toHaveCount(4);
   await expect(core.page.getByRole('rowheader')).toHaveCount(8);
@@ -82,7 +82,7 @@ test('a visitor publishes, disconnects an office, moves a date on both sides, re
   await look(page, 'network-demo', true);
 
   await core.button('Reconnect').click();
-  await expect(core.conflict('has conflicting dates').getByRole('group', { name: /Seattle|Core/ })).toHaveText([/Seattle.*Shown now.*Jul 1, 2024/s, /Core platform.*Jun 8, 2024/s], { timeout: 40_000 });
+  await expect(core.conflict('has conflicting dates').getByRole('group', { name: /Seattle|Core/ })).toHaveText([/Seattle.*Default.*Jul 1, 2024/s, /Core platform.*Jun 8, 2024/s], { timeout: 40_000 });
   await look(page, 'network-conflict');
   await expect.poll(() => policyAt(seattle)).toMatchObject({ start: '2024-07-01T00:00:00', description: 'Only clubs may apply. Grants cover equipment and coaching.' });
   await expect.poll(() => policyAt(core)).toEqual(await policyAt(seattle));

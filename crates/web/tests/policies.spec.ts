@@ -87,8 +87,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await kim.review('CAMPS');
   await expect(kim.page.locator('.parts dt')).toHaveText(['Applies to', 'Recurring meeting', 'Room', 'Deadline: Forms due', 'Sign-off due']);
   await expect(kim.page.locator('.parts dd')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Gym', 'Mar 5, 2031', 'Mar 15, 2031']);
-  await button(kim, 'Approve').click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   await expect(meeting).toHaveAccessibleName(/^Camps, Mon, Mar 3, 9:00/);
   await core.calendar('Week', MONDAY);
   await expect(shownAt(core, /Camps/)).toHaveCount(0);
@@ -113,8 +112,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await denver.calendar('Week', MONDAY);
   await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
   await button(kim, 'I’ve reviewed the update').click();
-  await button(kim, 'Approve').click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   for (const office of [core, denver]) {
     // Until the approval arrives, the removed deadline matches too.
     await expect(office.event('Camps')).toHaveCount(1);
@@ -215,12 +213,13 @@ test('rules are described in words, and the form keeps one that it cannot edit',
 test('Today, rooms and search show approved meetings while a change is pending', { tag: '@slow' }, async () => {
   await core.post('/v1/resources', { name: 'Hall', capacity: 1 });
   const fields = { start_date: dayFromToday(1), end_date: dayFromToday(1) };
-  await publish('ROLL', { ...fields, title: 'Attendance', 'fasti:meeting': { ...MEETING, rule: 'FREQ=DAILY', title: 'Roll call', room: 'Hall' } });
+  // Tomorrow can be a Monday, when a later test's meeting is at nine.
+  await publish('ROLL', { ...fields, title: 'Attendance', 'fasti:meeting': { ...MEETING, time: '07:00', rule: 'FREQ=DAILY', title: 'Roll call', room: 'Hall' } });
   await core.approve('ROLL');
   await publish('ROLL', { ...fields, title: 'Attendance renamed', 'fasti:meeting': null });
   await core.go('today');
   await expect(core.page.getByRole('link', { name: 'Attendance starts' })).toBeVisible();
-  await core.page.getByRole('button', { name: /9:00.*Roll call/ }).click();
+  await core.page.getByRole('button', { name: /7:00.*Roll call/ }).click();
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
   await core.go(`rooms/${dayFromToday(1)}`);
   await core.page.getByRole('button', { name: /^Roll call/ }).click();
@@ -247,8 +246,7 @@ test('the calendar reads every page of bookings, and follows policies without lo
 
   const lists: string[] = [];
   page.on('request', (request) => request.url().includes('/v1/policies') && lists.push(request.url()));
-  // Without a last day, only the list of spans shows it on later days.
-  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'OPEN', title: 'Open gyms', start_date: '2033-01-01' } });
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'OPEN', title: 'Open gyms', start_date: day } });
   await core.approve('OPEN');
   await expect(shownAt(denver, /Open gyms/)).toBeVisible();
   await core.post('/v1/policies/OPEN/withdraw', {});
@@ -439,7 +437,6 @@ test('an office signs off, and the report lists evidence by version and office',
   await denver.page.getByRole('link', { name: 'Review and sign off' }).click();
   await denver.page.getByLabel('Note').fill('Staff <i>trained</i>');
   await button(denver, 'Sign off').click();
-  await denver.choose('Sign off');
   await expect(card).toContainText(/1 of 3.*Signed off late Denver.*✓ Denver signed off/);
   await expect(button(denver, 'Sign off')).toBeHidden();
 
@@ -483,7 +480,6 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Upcoming\s+Weekly: 1128/]);
   await page.getByRole('link', { name: 'Review and sign off' }).click();
   await button(denver, 'Sign off').click();
-  await denver.choose('Sign off');
 
   // A correction awaits approval, changes only the current period, and keeps the sign-off.
   await button(denver, 'Retract sign-off').waitFor();
@@ -511,7 +507,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
 
   await update({ 'fasti:suspended': ['Boston'] });
   await approve();
-  await core.go('policies');
+  await core.go('compliance');
   const cells = core.page.getByRole('row', { name: /Overtime In effect/ }).getByRole('cell');
   await expect(cells).toHaveText([/^Missed.*Suspended/, /^Overdue/, /^Signed off late/]);
   await button(denver, 'Retract sign-off').click();

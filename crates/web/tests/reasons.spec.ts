@@ -37,10 +37,10 @@ test('an author and an approver say why, and the history has both reasons', asyn
   await kim.review('WHY');
   await expect(kim.page.getByRole('region', { name: 'Reason' }).locator('blockquote')).toHaveText(['Prices rose <b>again</b>']);
   await check(kim, 'reason-review');
-  await kim.button('Approve').click();
+  await kim.page.getByText('Add a reason').click();
   await kim.page.getByLabel('Reason (optional)').fill('Within the budget');
-  await check(kim, 'reason-dialog', true);
-  await kim.choose('Approve');
+  await check(kim, 'reason-decision', true);
+  await kim.button('Approve').click();
   await kim.page.getByRole('link', { name: 'Open policy' }).click();
   await expect(kim.page.getByRole('list', { name: 'Reasons' })).toHaveText(/^Kim \(Core\) approved it.*Within the budget$/);
 

@@ -100,7 +100,6 @@ test('two authors’ amendments are decided separately', async () => {
   await update('RATES', { 'fasti:deadlines': { Audit: '2080-03-01' } });
   await lee.button('I’ve reviewed the update').click();
   await january.getByRole('button', { name: 'Approve this change' }).click();
-  await lee.choose('Approve');
   await expect(lee.page.locator('div.changes .difference')).toHaveText([/Deadline: Audit\s+Mar 1, 2080/]);
   const terms = await termsOn('RATES', '2080-06-01');
   expect([terms.description, terms['fasti:deadlines']]).toEqual([rules(60, 190), undefined]);
@@ -191,7 +190,6 @@ test('a director sees the change and one button, and finds the due date in the c
   await expect(core.button('Retract sign-off')).toBeHidden();
   await picture(core, 'review-sign-off', true);
   await core.button('Sign off').click();
-  await core.choose('Sign off');
   await expect(core.button('Retract sign-off')).toBeVisible();
 
   // A correction keeps the sign-off, and the report says so.
@@ -322,7 +320,7 @@ test('the table shows the policies in effect on a day, is quiet where all is wel
   await publish('SIGNED', { title: 'First aid', 'fasti:implement_by': dayFromToday(9) });
   await core.post('/v1/policies/SIGNED/sign-off', { note: 'Kits checked' });
   await core.logIn();
-  await core.go('policies');
+  await core.go('compliance');
   const row = (title: string) => page.getByRole('row', { name: title });
   await expect(row('First aid').locator('td .symbol')).toHaveAccessibleName(/^Signed off/);
   await picture(core, 'review-table');
@@ -401,7 +399,7 @@ test('conflicting texts show to their authors and the approver, and either versi
   const noor = await core.user('Noor', 'approver');
   await noor.review('SPLIT');
   const conflict = noor.conflict('has conflicting texts');
-  await expect(conflict.getByRole('group', { name: 'Denver' })).toContainText('Shown now', { timeout: 40_000 });
+  await expect(conflict.getByRole('group', { name: 'Denver' })).toContainText('Default', { timeout: 40_000 });
   await picture(noor, 'policy-conflict');
   await noor.button('Approve').click();
   await expect(noor.page.locator('dialog[open]')).toContainText(/The edit by (Core|Denver).* is not included/);

@@ -109,8 +109,7 @@ for (const seed of SEEDS) {
         await propose();
         await tab.go('today');
         await page.locator(`.need a[href$="${policy}/review"]`).getByText('Review', { exact: true }).click();
-        await tab.button('Approve').click();
-        await tab.choose('Approve');
+        await tab.approveShown();
         await expect.poll(() => tab.get(`/v1/policies/${policy}`)).toMatchObject({ changed: false });
       },
       async 'another user rejects'() {
@@ -120,7 +119,7 @@ for (const seed of SEEDS) {
       'another user signs off': () => tab.post(`/v1/policies/${policy}/sign-off`, {}),
     };
     const calendarViews = ['today', ...['day', 'week', 'month', 'list'].map((view) => `calendar/${view}/${day}`)];
-    const policyViews = ['today', 'policies', `policies/${policy}`, `calendar/week/${day}`];
+    const policyViews = ['today', 'policies', 'compliance', `policies/${policy}`, `calendar/week/${day}`];
 
     const trail: string[] = [];
     for (let round = 0; round < ROUNDS; round++) {

@@ -439,7 +439,7 @@ test('events stay in sight however many policies run, and a day says how many mo
   for (let hour = 0; hour < count; hour++) await core.post('/v1/events', event(`Visit ${hour}`, day, `${String(7 + hour).padStart(2, '0')}:00`));
   await core.calendar('Month', dayFromToday(day));
   await expect(core.event('Visit 0')).toBeVisible();
-  await expect(core.shown.getByText('In effect')).toBeVisible();
+  await expect(core.shown.getByText('Long 1')).toBeHidden();
   const more = core.shown.getByRole('button', { name: /^\+\d+ more/ });
   const named = new Date(`${dayFromToday(day)}T12:00:00Z`).toLocaleDateString('en-US', { month: 'short', day: 'numeric' });
   const shown = core.shown.locator(`[data-entry][aria-label*="${named}"]`);
@@ -479,8 +479,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect(need).toContainText('Denver requested your approval');
   await need.getByRole('link', { name: 'Review' }).click();
   await expect(kim.page.locator('.document article')).toContainText('Half of the equipment is paid.');
-  await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   await expect(page.getByText(/✓ Kim \(Core\) approved it/)).toBeVisible();
   await expect(page.getByText('2 of 2 offices')).toBeVisible();
 
@@ -492,8 +491,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await expect(changes.locator('del')).toContainText(['Half']);
   await expect(changes.locator('ins')).toContainText(['Two']);
   await kim.page.getByRole('button', { name: 'I’ve reviewed the update' }).click();
-  await kim.page.getByRole('button', { name: 'Approve', exact: true }).click();
-  await kim.choose('Approve');
+  await kim.approveShown();
   await expect(changes).toBeHidden();
 
   // A change that isn't wanted goes, and the policy stays.

@@ -29,7 +29,7 @@ test('an administrator adds a user, who invites a colleague at another office an
   await core.event('Kickoff').click();
   await expect(panel.getByRole('listitem')).toHaveText([/Ann.*Organizer/, /Bob.*Accepted/]);
 
-  await core.go('policies');
+  await core.go('compliance');
   await expect(page.getByRole('row', { name: /Gym hours/ }).getByRole('cell')).toHaveText(['Received', 'Received']);
   await Promise.all([core.close(), denver.close(), bob.close()]);
 });

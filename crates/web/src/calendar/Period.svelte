@@ -4,15 +4,12 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
   import { untrack } from 'svelte';
   import { notices } from '../lib/notices.svelte';
   import { printing } from '../lib/printing.svelte';
-  import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
-  import { localNow } from '../lib/time';
   import Agenda from './Agenda.svelte';
   import { drafts } from './drafts.svelte';
   import { edits } from './edits.svelte';
   import { days as daysBetween, withExpected, type Actions } from './entries';
   import { filter } from './filter.svelte';
-  import { inForce } from './flags';
   import Hours from './Hours.svelte';
   import Month from './Month.svelte';
   import { daysOf, type View } from './periods';
@@ -20,7 +17,6 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
 
   let { view, first, isShown, actions }: { view: View; first: string; isShown: boolean; actions: Actions } = $props();
 
-  const IN_FORCE_MAX = 4;
   const range = untrack(() => daysOf(view, first));
   const days = daysBetween(range.from, range.to);
   export const schedule = readSchedule(() => range, () => filter.isMine, () => isShown);
@@ -32,14 +28,11 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
     return all.length > 0 ? all : null;
   });
   const entries = $derived(withExpected(schedule.entries.filter((entry) => filter.passes(entry)), expected ?? []));
-  const today = localNow().slice(0, 10);
-  const running = $derived(inForce(schedule.policies, days.includes(today) ? today : first, range.to));
-  const more = $derived(Math.max(running.length - IN_FORCE_MAX, 0) + schedule.unlistedPolicies);
 
   let sheet: HTMLElement;
   // Browsers lay out what is out of sight only if somebody asks for its size.
   $effect(() => {
-    void [entries, running];
+    void entries;
     if (!untrack(() => isShown)) void sheet.lastElementChild?.clientHeight;
   });
 
@@ -62,12 +55,6 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
 
 <div class="period" class:ahead={!isShown} aria-busy={!schedule.isKnown && !schedule.problem} bind:this={sheet}>
   <p class="hidden" aria-live="polite">{spoken}</p>
-  {#if running.length + more > 0}
-    <p class="in-force"><span class="quiet">{t.calendar.inForce}:</span>
-      {#each running.slice(0, IN_FORCE_MAX) as it, index (index)}<a href={it.href} class:soon={it.isAhead}>{it.text}</a>{/each}
-      {#if more > 0}<a href={href('policies')}>{t.calendar.more(more)}</a>{/if}
-    </p>
-  {/if}
   {#if schedule.problem || schedule.isCut}<p class="problem" role="alert">{schedule.problem ?? t.calendar.tooMany}</p>{/if}
   {#if view === 'month'}
     <Month {days} month={first.slice(0, 7)} {entries} flags={schedule.flags} {actions} />

@@ -22,6 +22,9 @@ export const isPart = (uid: string): boolean => uid.startsWith(PART_PREFIX);
 
 export const isPolicyMeeting = (uid: string): boolean => isPart(uid) && uid.includes('-meeting');
 
+/** Whether a UID belongs to the event that marks the day on which a policy changes. */
+export const isAmendment = (uid: string): boolean => isPart(uid) && uid.includes('-from-');
+
 /** Whether a UID belongs to one of this office's sign-off requests. The web calendar shows those as flags, not as events. */
 export const isSignOff = (uid: string): boolean => isPart(uid) && uid.includes('-sign-off-');
 

@@ -1,9 +1,8 @@
-// Policies in a calendar: a line that says what is in force, and a flag on days on which one begins or ends, or a sign-off is due.
+// Policies in a calendar: a flag on days on which one begins or ends, or a sign-off is due.
 
 import type { PolicySpan as SpanInForce, PolicySpanList } from '../lib/answers';
 import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
-import { atDay } from '../lib/time';
 import type { Agenda } from '../lib/types';
 import { datesOf } from '../policies/dates';
 import { contentOf, isPolicy } from './effective';
@@ -19,7 +18,6 @@ export interface Flag {
 export interface PolicySpan {
   start: string;
   end: string;
-  binds: boolean;
   title: string;
   href: string;
 }
@@ -32,10 +30,10 @@ export function policySpans(spans: SpanInForce[], events: Agenda['events'], isCu
     const id = view.event['fasti:policy']?.id ?? view.uid;
     if (!isPolicy(view.event) || view.event.status === 'cancelled' || listed.has(id) || !(isProposed || isCut)) return [];
     const title = (contentOf(view).title ?? id) + (isProposed ? ` (${t.policies.states.proposed})` : '');
-    return { ...datesOf(view.event), binds: false, title, href: href('policies', id) };
+    return { ...datesOf(view.event), title, href: href('policies', id) };
   });
   const label = `[${t.policies.labels.disputed}] `;
-  return [...others, ...spans.map(({ policy, title, disputed, from, until }) => ({ start: from, end: until ?? '', binds: true, title: disputed ? label + title : title, href: href('policies', policy) }))];
+  return [...others, ...spans.map(({ policy, title, disputed, from, until }) => ({ start: from, end: until ?? '', title: disputed ? label + title : title, href: href('policies', policy) }))];
 }
 
 export const flagsOf = (policies: PolicySpan[]): Flag[] =>
@@ -46,11 +44,3 @@ export const flagsOf = (policies: PolicySpan[]): Flag[] =>
 
 export const signOffFlags = (signOffs: PolicySpanList['sign_offs'] = []): Flag[] =>
   signOffs.map(({ policy, title, request, due, state, signed }) => ({ day: due, state, text: `${signed ? t.evidence.signedOff : t.terms.due}: ${title}`, href: href('policies', policy, ...(signed ? [] : ['sign-off', request])) }));
-
-/** What begins after a day and within the range, and what is in force on it: the newest first. */
-export function inForce(policies: PolicySpan[], day: string, to: string): { text: string; href: string; isAhead: boolean }[] {
-  const all = policies.filter((it) => it.binds && it.start !== '' && (it.end === '' || it.end >= day));
-  const now = all.filter((it) => it.start <= day).sort((a, b) => b.start.localeCompare(a.start)).map((it) => ({ text: it.title, href: it.href, isAhead: false }));
-  const soon = all.filter((it) => it.start > day && it.start < to).sort((a, b) => a.start.localeCompare(b.start));
-  return [...soon.map((it) => ({ text: t.calendar.beginsOn(it.title, atDay(it.start)), href: it.href, isAhead: true })), ...now];
-}

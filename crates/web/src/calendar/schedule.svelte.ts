@@ -34,8 +34,6 @@ export function readSchedule(days: () => { from: string; to: string }, isMine: (
   const flags = $derived([...signOffFlags(signOffs), ...flagsOf(policies)]);
   return {
     get entries() { return entries; },
-    get policies() { return policies; },
-    get unlistedPolicies() { return unlisted; },
     get flags() { return flags; },
     get isKnown() { return agenda.value !== undefined; },
     get isCut() { return agenda.value?.more === true; },

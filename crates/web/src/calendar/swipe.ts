@@ -7,9 +7,9 @@ export const swipe = (go: (step: number) => void) => (element: HTMLElement) => {
   const stop = new AbortController();
   const options = { passive: true, signal: stop.signal };
   let start: Touch | undefined;
-  element.addEventListener('touchstart', ({ touches, target }) => {
-    // The list of policies scrolls sideways, and two fingers zoom.
-    start = touches.length === 1 && !(target as Element).closest('.in-force') ? touches[0] : undefined;
+  element.addEventListener('touchstart', ({ touches }) => {
+    // Two fingers zoom.
+    start = touches.length === 1 ? touches[0] : undefined;
   }, options);
   element.addEventListener('touchend', ({ changedTouches: [end] }) => {
     if (!start || !end || (visualViewport?.scale ?? 1) > 1) return;

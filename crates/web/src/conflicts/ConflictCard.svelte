@@ -2,7 +2,9 @@
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { segment } from '../lib/api';
+  import { isRepeated } from '../lib/clicks';
   import { directory } from '../lib/directory.svelte';
+  import { whenNear } from '../lib/near';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { eventHref, href, route } from '../lib/route.svelte';
@@ -11,6 +13,7 @@
   import type { Conflict, Policy } from '../lib/types';
   import { describeRequest } from '../policies/pending';
   import { choicesOf, labelOf, type Choice } from './choices';
+  import PendingChanges from './PendingChanges.svelte';
   import { resolve } from './resolve';
   import Side from './Side.svelte';
   import { awaitsUser, isOfPolicy, isOfVersions, summaryOf } from './summary';
@@ -32,9 +35,11 @@
   /** Today can list hundreds of pending changes, so a card reads its policy only once it is near the screen. */
   let isNear = $state(false);
   const read = reading(() => hasVersions && !policy && isNear && `/v1/policies/${segment(uid)}`, (answer: Policy) => answer, ({ uids }) => uids.has(uid));
+  // A cached policy could have outdated versions.
+  const subject = $derived(policy ?? (read.askedAt > 0 ? read.value : undefined));
   const { choices, notes } = $derived.by(() => {
-    const subject = policy ?? (read.askedAt > 0 && read.value);
-    return hasVersions && subject ? versionsOf(conflict, subject, policy !== undefined) : { choices: card && !hasVersions ? choicesOf(conflict, card) : [], notes: [] };
+    if (kind === 'dispute' && subject) return versionsOf(conflict, subject, policy !== undefined);
+    return { choices: card && !hasVersions ? choicesOf(conflict, card) : [], notes: [] };
   });
   const review = $derived(href('policies', policy ? route.parts[1]! : uid, 'review'));
   const hasDetails = ({ name, result, offer }: Choice) => name !== '' || result.excerpts.length > 0 || offer.makes_author;
@@ -44,15 +49,8 @@
   let reason = $state('');
   let isBusy = $state(false);
 
-  function observe(element: Element) {
-    const observer = new IntersectionObserver((entries) => (isNear ||= entries.some(({ isIntersecting }) => isIntersecting)), { rootMargin: '100%' });
-    observer.observe(element);
-    return () => observer.disconnect();
-  }
-
-  async function choose(choice: Choice, { detail }: MouseEvent) {
-    // The second click of a double-click could land on the next conflict.
-    if (isBusy || detail > 1) return;
+  async function choose(choice: Choice, click: MouseEvent) {
+    if (isBusy || isRepeated(click)) return;
     const done = resolved;
     isBusy = true;
     if (await resolve(conflict, choice, reason.trim() || undefined)) await done();
@@ -69,12 +67,13 @@
   {/if}
 {/snippet}
 
-<article class="need screen {kind === 'approval' ? 'pending-change' : 'conflict'}" class:linked={isLinked} aria-label={conflict.title} {@attach observe} {@attach (element) => void (isLinked && element.scrollIntoView({ block: 'center' }))}>
+<article class="need screen {kind === 'approval' ? 'pending-change' : 'conflict'}" class:linked={isLinked} aria-label={conflict.title} {@attach whenNear(() => (isNear = true))} {@attach (element) => void (isLinked && element.scrollIntoView({ block: 'center' }))}>
   <div class="subject">
     <p>{policy && hasVersions ? describeRequest(policy) : summaryOf(conflict)} {#if !policy && !hasVersions}<a href={link}>{t.frame.show}</a>{/if}</p>
     {#if hasVersions && route.parts[2] !== 'review'}<a class="button small" class:primary={policy && awaitsUser(conflict)} href={review}>{t.needs.read}</a>{/if}
   </div>
   {#if read.problem}<p class="problem">{read.problem}</p>{/if}
+  {#if kind === 'approval' && subject?.changed}<PendingChanges policy={subject} />{/if}
   {#if card && choices.some(hasDetails)}
     {#if !hasVersions}<p class="label">{labelOf(conflict, card)} {#if card.blocks_approval}<span class="badge warning">{t.needs.blocks}</span>{/if}</p>{/if}
     <div class="alternatives">

@@ -7,8 +7,9 @@ import { t } from '../lib/texts';
 import { format, isKnownZone, localNow, momentIn, readersZone } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
 import { withFields } from '../policies/amendments';
-import { splitWords } from '../policies/differences';
+import { withColumnNames } from '../policies/lines';
 import { meetingOf } from '../policies/meeting';
+import { splitWords } from '../policies/passages';
 import { partsOfTerm, spoken, termName } from '../policies/text';
 
 export interface Excerpt {
@@ -50,13 +51,16 @@ export function compare(texts: (string | undefined)[], passages: Passage[] = [])
     if (text === undefined) return { excerpts: [] };
     if (!hasPassages) return { excerpts: [{ before: '', runs: mark(text, texts), after: '' }] };
     const excerpts = passages.map(({ before, values, after }) => {
-      const wordings = values.map((value) => String(value).trim());
+      const wordings = values.map((value, index) => withColumnNames(String(value).trim(), texts[index] ?? ''));
       // A heading gets a line of its own.
-      return { before: before.trim().replace(/^#+ (.*)$/, '$1\n'), runs: mark(wordings[side]!, wordings), after: after.trim().replace(/^#+ /, '\n') };
+      return { before: contextOf(before).replace(/^#+ (.*)$/, '$1\n'), runs: mark(wordings[side]!, wordings), after: contextOf(after).replace(/^#+ /, '\n') };
     });
     return { excerpts, whole: text };
   });
 }
+
+/** Part of a neighboring table row would only confuse. */
+const contextOf = (text: string): string => (text.includes('|') ? '' : text.trim());
 
 /** A meeting's rule is stated in its own zone. This is its start in the reader's, if that is another. */
 export function readersTime(content: CalendarEvent, first: string): string[] {

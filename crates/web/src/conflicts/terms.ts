@@ -4,6 +4,7 @@ import { t } from '../lib/texts';
 import { atWall } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
 import { amendmentsOf, contentOn } from '../policies/amendments';
+import { withColumnNames } from '../policies/lines';
 import { partsOf, type Part } from '../policies/text';
 import { lackingIn, readersTime } from './results';
 
@@ -48,7 +49,7 @@ function distinguish(parts: (Part | undefined)[]): string[] {
 
 /** Each text's sentences that another lacks, under their headings. Texts stay whole if that would hide a difference, as of order. */
 function differingSentences(texts: string[]): string[] {
-  const sentences = texts.map((text) => text.split(/(?<=\S{3}[.!?])\s+|\n/).filter((sentence) => sentence.trim() !== ''));
+  const sentences = texts.map((text) => withColumnNames(text, text).split(/(?<=\S{3}[.!?])\s+|\n/).filter((sentence) => sentence.trim() !== ''));
   const excerpts = sentences.map((own) => {
     const isLacking = lackingIn(sentences, own);
     const lines: string[] = [];

@@ -1,4 +1,4 @@
-// Words the choices of a pending change or a dispute, which are whole versions of a policy.
+// Words the choices of a dispute, which are whole versions of a policy.
 
 import { t } from '../lib/texts';
 import { atZonedMoment } from '../lib/time';
@@ -11,18 +11,12 @@ import type { Choice, Offer } from './choices';
 import { mark, type Excerpt } from './results';
 import { differingTerms, type Term } from './terms';
 
-/** The limits for a pending change, whose review has the rest. A dispute is decided on its card, which therefore omits nothing. */
-const TERMS_MAX = 3;
-const LENGTH_MAX = 300;
-
 /** The current version comes first. `hasTerms` is true on a page that shows the policy's terms. */
 export function versionsOf(conflict: Conflict, policy: Policy, hasTerms: boolean): { choices: Choice[]; notes: string[] } {
-  const isDispute = conflict.kind === 'dispute';
   const current = adoptedOf(policy)?.content;
   const offers = (conflict.card?.choices ?? []).map((offer) => ({ offer, content: contentOf(offer, policy) }));
   const versions = offers.filter(({ content }) => content).sort((a, b) => Number(b.content === current) - Number(a.content === current));
-  const all = differingTerms(versions.map(({ content }) => content!));
-  const terms = isDispute ? all : all.slice(0, TERMS_MAX).map(shortened);
+  const terms = differingTerms(versions.map(({ content }) => content!));
 
   const choices = versions.map(({ offer, content }, side): Choice => {
     const isWorkingCopy = offer.keep === 'approve';
@@ -30,10 +24,10 @@ export function versionsOf(conflict: Conflict, policy: Policy, hasTerms: boolean
     const state = isWorkingCopy ? 'proposed' : policy.approved.length > 0 ? 'approved' : 'draft';
     return {
       // No version is approved unseen. New terms need their review, which also has their reasons and effects.
-      offer: { ...offer, may: offer.may && isDispute && !isWorkingCopy && (terms.length > 0 || hasTerms) },
+      offer: { ...offer, may: offer.may && !isWorkingCopy && (terms.length > 0 || hasTerms) },
       name: listOf([...new Set(authors.map(signer))]),
       badge: content === current ? t.needs.current : undefined,
-      note: isWorkingCopy && isDispute ? t.needs.combined : t.policies.states[state],
+      note: isWorkingCopy ? t.needs.combined : t.policies.states[state],
       result: { excerpts: terms.length > 0 ? terms.map((term) => excerptOf(term, side)) : [plain(daysOf(content!))] },
       button: t.needs.keep,
       question: `${t.needs.keepsVersion} ${t.authoring.approves}`,
@@ -42,7 +36,6 @@ export function versionsOf(conflict: Conflict, policy: Policy, hasTerms: boolean
   const withdrawals = offers.filter(({ offer }) => offer.keep === 'withdraw').map(({ offer }) => withdrawal(conflict, offer));
   const rejections = policy.rejected?.filter(({ by }) => conflict.values.some(({ entry }) => entry === by.entry)) ?? [];
   const notes = rejections.map(({ by, reason }) => `${t.rejection.rejectedBy(signer(by), atZonedMoment(by.time))}: ${reason}`);
-  if (all.length > terms.length) notes.push(t.review.omitted(all.length - terms.length));
   return { choices: [...choices, ...withdrawals], notes };
 }
 
@@ -66,6 +59,5 @@ function withdrawal({ title, values }: Conflict, offer: Offer): Choice {
   };
 }
 
-const shortened = ({ label, values }: Term): Term => ({ label, values: values.map((value) => (value.length > LENGTH_MAX ? `${value.slice(0, LENGTH_MAX).replace(/\s\S*$/, '')} …` : value)) });
 const excerptOf = ({ label, values }: Term, side: number): Excerpt => ({ label, before: '', runs: mark(values[side]!, values), after: '' });
 const plain = (text: string): Excerpt => ({ before: '', runs: [{ text, differs: false }], after: '' });

@@ -1,8 +1,10 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
-  import { contentOf, isPolicy, isPolicyMeeting, labelOf, parentOf } from '../calendar/effective';
+  import { contentOf, isAmendment, isPolicy, isPolicyMeeting, labelOf, parentOf } from '../calendar/effective';
   import { explain, get, withQuery } from './api';
   import Dialog from './Dialog.svelte';
+  import { excerptOf, hasAllWords } from './matches';
+  import Matches from './Matches.svelte';
   import { eventHref, href } from './route.svelte';
   import { t } from './texts';
   import { atWall } from './time';
@@ -10,11 +12,13 @@
   import { uniqueBy } from './unique';
 
   let { close }: { close: () => void } = $props();
-  type Found = { uid: string; event: CalendarEvent; approval?: ApprovalStatus; id?: string };
+  type Found = { uid: string; event: CalendarEvent; approval?: ApprovalStatus; id?: string; excerpt?: string };
   const PAUSE_MS = 150;
 
   let words = $state('');
   let found = $state.raw<Found[] | null>(null);
+  /** The words that `found` is for. */
+  let answered = $state('');
   let isCut = $state(false);
   let problem = $state<string | null>(null);
   $effect(() => {
@@ -25,7 +29,8 @@
     const timer = setTimeout(() => {
       get<{ events: Found[]; next?: string }>(withQuery('/v1/search', { words: asked, version: 'effective' }), stop.signal)
         .then(({ events, next }) => {
-          found = distinct(events.map((one) => meant(labeled(one), asked))).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
+          found = distinct(events.map((one) => meant(labeled(one), asked))).map((one) => withExcerpt(one, asked)).sort((a, b) => Number(isDeleted(a)) - Number(isDeleted(b)));
+          answered = asked;
           isCut = next !== undefined;
         })
         .catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
@@ -56,9 +61,20 @@
     return (!says(event) && each.find((it) => says(it.event))) || { uid, event };
   }
 
-  const to = ({ uid, event, id }: Found) => {
+  /** A result that was found by its name needs no excerpt, and opens at its top. */
+  function withExcerpt(result: Found, asked: string): Found {
+    const { title, description = '' } = result.event;
+    if (hasAllWords(`${policyOf(result.event) ?? ''} ${title}`, asked)) return result;
+    return { ...result, excerpt: excerptOf(description, asked) };
+  }
+
+  const to = ({ uid, event, id, excerpt }: Found) => {
     const policy = policyOf(event);
-    if (policy !== undefined) return href('policies', policy);
+    if (policy !== undefined) {
+      // An amendment's passage is in the terms of its own day.
+      const day = isAmendment(uid) ? [event.start!.slice(0, 10)] : [];
+      return href('policies', policy, ...(excerpt ? [...day, 'find', answered] : []));
+    }
     return id ? href('calendar', 'day', event.start!.slice(0, 10), uid, id) : eventHref(uid, event);
   };
 
@@ -80,7 +96,8 @@
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   <ul class="results">
     {#each uniqueBy(found ?? [], 'uid') as it (it.uid)}
-      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span></a></li>
+      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span>
+        {#if it.excerpt}<span class="found"><Matches text={it.excerpt} words={answered} /></span>{/if}</a></li>
     {/each}
   </ul>
   {#if found && isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}

@@ -1,6 +1,5 @@
-<!-- Who approved a policy and why, and its successor. -->
+<!-- Who approved a policy and why. -->
 <script lang="ts">
-  import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
   import type { Policy } from '../lib/types';
@@ -18,13 +17,12 @@
   const reasons = $derived(policy.reasons?.filter((reason) => !isOpenWork(reason, policy)) ?? []);
 </script>
 
-{#if approvers.length > 0 || published || reasons.length > 0 || policy.superseded_by}
+{#if approvers.length > 0 || published || reasons.length > 0}
   <section aria-labelledby={id}>
     <h2 {id}>{t.policies.signatures}</h2>
     {#each approvers as by, index (index)}<p>✓ {t.policies.approvedBy(signer(by), atMoment(by.time))}</p>{/each}
     {#if published}<p>{t.evidence.publishedBy(signer(published.by), atMoment(published.by.time))}</p>{/if}
     <Reasons {reasons} />
-    {#if policy.superseded_by}<p>{policy.terms?.standing === 'superseded' ? t.policies.replacedBy : t.timeline.successor} <a href={href('policies', policy.superseded_by)}>{policy.superseded_by}</a></p>{/if}
     <Revert {policy} {versions} isSmall />
   </section>
 {/if}

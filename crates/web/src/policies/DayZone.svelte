@@ -1,4 +1,4 @@
-<!-- Names the time zone in which a policy's days begin, unless it is the reader's. -->
+<!-- Beside a form's dates, names the time zone in which a policy's days begin, unless it is the reader's. -->
 <script lang="ts">
   import type { PolicySettings } from '../lib/answers';
   import { reading } from '../lib/read.svelte';

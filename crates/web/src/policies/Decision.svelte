@@ -1,7 +1,10 @@
 <!-- The decisions that this user can make on a request, or the reason that they cannot approve it. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import { isPolicy } from '../calendar/effective';
+  import { isRepeated } from '../lib/clicks';
   import { directory } from '../lib/directory.svelte';
+  import ReasonField from '../lib/ReasonField.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import type { Conflict, Policy } from '../lib/types';
@@ -19,22 +22,28 @@
     /** False until the user has read the current version. */
     isRead: boolean;
     isBusy: boolean;
+    /** The reason for the next approval. */
+    reason: string;
     approve: () => void;
     reject: () => void;
     edit: (draft: Draft) => void;
     /** Runs any other action. */
     decide: (action: () => Promise<boolean>) => void;
   }
-  let { policy, conflicts, isRead, isBusy, approve, reject, edit, decide }: Props = $props();
+  let { policy, conflicts, isRead, isBusy, reason = $bindable(), approve, reject, edit, decide }: Props = $props();
 
   const approvers = $derived(directory.offices.filter(({ roles }) => roles.includes('approver')));
   const count = $derived(isPolicy(policy.content) ? proposalsOf(policy.pending_changes).length : 1);
   const mayReject = $derived(policy.may?.includes('reject') && (policy.changed || policy.approved.length === 0));
   const blocked = $derived(describeBlocks(conflicts) || (policy.outdated_amendment && t.review.resolveFirst(requestName(policy.outdated_amendment))));
   const isApprovable = $derived(mayApprove(policy) && !blocked);
+  /** An approver who wrote one of several changes can still approve the others. */
+  const mayApproveOne = $derived(count > 1 && mayReject);
+  const mayGiveReason = $derived(directory.hasLevel4 ? isApprovable || mayApproveOne : false);
+  const hasTypedReason = untrack(() => reason !== '');
   const isAuthor = $derived(authorsOf(policy).some(isOwn));
   // A disabled button would not get the focus back from its dialog.
-  const whenIdle = (action: () => void) => () => isBusy || action();
+  const whenIdle = (action: () => void) => (click: MouseEvent) => isBusy || isRepeated(click) || action();
 
   /** The node's conditions for an approval, in its order. The four-eyes rule is the one that remains. */
   function obstacle(): string {
@@ -56,11 +65,12 @@
     {#if approvers.length > 0 && !blocked}<p><strong>{(isApprover() ? t.review.waitsForOther : t.policies.waitsFor)(approvers.map(({ name }) => name).join(', '))}</strong></p>{/if}
     <p>{obstacle()}</p>
   {/if}
-  <div class="buttons verdicts">
+  <div class="buttons verdicts" class:pinned={isApprovable && conflicts.length === 0}>
     {#if isApprovable}<button type="button" class:primary={count < 2 && conflicts.length === 0 && !policy.disputed} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(approve)}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>{/if}
     {#if mayReject}<button type="button" class="danger" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(reject)}>{count > 1 ? t.review.rejectAll : t.rejection.reject}…</button>{/if}
     {#if withdrawalsOf(policy).includes('decline')}<button type="button" class="danger" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'decline')))}>{t.withdrawal.decline.button}</button>{/if}
   </div>
+  {#if mayGiveReason}<details open={hasTypedReason}><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}
   {#if isApprovable && !isRead && !isBusy}<p class="quiet">{t.review.readFirst}</p>{/if}
   <div class="buttons others">
     {#if isAuthor || !mayApprove(policy)}

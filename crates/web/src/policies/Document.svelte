@@ -1,8 +1,8 @@
-<!-- A policy's own page: its status and text on a day, beside its details. The address can name the day, or a sign-off request. -->
+<!-- A policy's own page: its status and text on a day, beside its details. The address can name the day, a search's words, or a sign-off request. -->
 <script lang="ts">
   import { readConflicts } from '../conflicts/list.svelte';
   import { isOfVersions } from '../conflicts/summary';
-  import type { DutyList } from '../lib/answers';
+  import type { DutyList, Period } from '../lib/answers';
   import { directory } from '../lib/directory.svelte';
   import { reading, type Read } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
@@ -13,7 +13,6 @@
   import { adoptedContent, contentOn, isUnadopted } from './amendments';
   import Approvals from './Approvals.svelte';
   import Conflicts from './Conflicts.svelte';
-  import DayZone from './DayZone.svelte';
   import Details from './Details.svelte';
   import EndedWork from './EndedWork.svelte';
   import { forms } from './forms.svelte';
@@ -42,23 +41,44 @@
 
   const { terms } = $derived(policy);
   const link = (...parts: string[]) => href('policies', route.parts[1]!, ...parts);
+  const allOwed = $derived(directory.hasLevel2 && policy.may?.includes('sign-off') ? owedBy(ownDuties(report.value)) : []);
+  const [owed] = $derived(allOwed);
   const request = $derived(route.parts[2] === 'sign-off' ? route.parts[3] : undefined);
-  const picked = $derived(request === 'original' ? terms?.timeline[0]?.from : route.parts.slice(2).find(isDay));
-  const day = $derived(picked ?? terms?.on ?? '');
-  const period = $derived(terms?.timeline.find(({ from, until }) => from <= day && day <= (until ?? day)));
+  const signing = $derived(allOwed.find((duty) => duty.request === request));
+
+  const today = $derived(terms?.on ?? '');
+  const picked = $derived(isDay(route.parts[2]) ? route.parts[2] : undefined);
+  const words = $derived(route.parts.slice(2).at(-2) === 'find' ? route.parts.at(-1)! : '');
+  const day = $derived(request ? dayToSign(request) : (picked ?? today));
+  const period = $derived(periodOn(day));
+  const isOtherPeriod = $derived(period !== periodOn(today));
+  /** Today's version, approvals and sign-offs say nothing about a past text, least of all on paper. */
+  const isPast = $derived(isOtherPeriod && day < today);
   const adopted = $derived(adoptedContent(policy));
   const content = $derived(contentOn(adopted, day));
   const current = $derived(versions.find(({ current }) => current));
 
-  const [owed] = $derived(directory.hasLevel2 && policy.may?.includes('sign-off') ? owedBy(ownDuties(report.value)) : []);
   const conflicts = readConflicts(() => (login.mayEdit ? policy.uid : undefined));
   /** A first proposal is no conflict, and a browser that is offline has no cards. */
   const hasRequestCard = $derived(conflicts.isLoading ? policy.changed || policy.disputed : conflicts.all.some(isOfVersions));
-  const cards = $derived(conflicts.all.filter(({ kind }) => kind !== 'approval' || !(owed && request)));
+  const cards = $derived(conflicts.all.filter(({ kind }) => kind !== 'approval' || !signing));
   const isToReview = $derived(awaitsDecision(policy) && policy.may?.includes('approve'));
   const duties = reading(() => Boolean(policy.rejected?.length || policy.discarded?.length) && '/v1/duties', (list: DutyList) => list.duties);
   /** Other rejections are history. */
   const needsRevision = $derived((policy.state === 'rejected' && isUnadopted(policy)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === policy.policy));
+
+  function periodOn(date: string): Period | undefined {
+    return terms?.timeline.find(({ from, until }) => from <= date && date <= (until ?? date));
+  }
+
+  /**
+   * An office implements the terms in effect, or those of a request that has yet to take effect. A director who answers January's
+   * request in June therefore reads June's terms, with the amendment of March.
+   */
+  function dayToSign(name: string): string {
+    const first = isDay(name) ? name : (terms?.timeline[0]?.from ?? today);
+    return first > today ? first : today;
+  }
 </script>
 
 <div class="document">
@@ -68,17 +88,27 @@
         <p class="paper">{policy.policy}</p>
         <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
         <p class="days">
-          <PolicyState {policy} standing={terms?.standing} isBrief />
-          <span>{daysOf(content)}</span>
-          {#if terms}<DayZone />{/if}
-          {#if current}<a href={link(`v${current.number}`)}>{versionName(current)}</a>{/if}
+          {#if isOtherPeriod && period}
+            <PeriodBadge {period} {today} />
+            <span>{t.policies.days(atWall(period.from, true), period.until ? atWall(period.until, true) : '')}</span>
+          {:else}
+            {#if !isPast}<PolicyState {policy} standing={terms?.standing} isBrief />{/if}
+            <span>{daysOf(content)}</span>
+          {/if}
+          {#if current && !isPast}<a href={link(`v${current.number}`)}>{versionName(current)}</a>{/if}
           <a class="screen" href={link('history')}>{t.policies.history}</a>
         </p>
       </div>
       {#if login.mayEdit && !request && forms.loaded}<forms.loaded.Actions {policy} day={picked} {edit} {saved} />{/if}
     </header>
-    {#if owed && request}
-      <SignOffForm {policy} {report} {request} {isFresh} />
+    {#if policy.superseded_by}
+      {@const isReplaced = terms?.standing === 'superseded'}
+      <p class="callout" class:replaced={isReplaced}>
+        <span>{isReplaced ? t.policies.replacedBy : t.timeline.successor} <a href={href('policies', policy.superseded_by)}>{policy.superseded_by}</a></span>
+      </p>
+    {/if}
+    {#if signing}
+      <SignOffForm {policy} {report} duty={signing} {isFresh} />
     {:else}
       {#if awaitsDecision(policy) && login.mayEdit && !hasRequestCard}
         <p class="callout screen"><span>{describeRequest(policy)}</span> <a class="button small" class:primary={isToReview} href={link('review')}>{t.needs.read}</a></p>
@@ -91,31 +121,31 @@
       {/if}
     {/if}
     <Conflicts {policy} conflicts={cards} problem={conflicts.problem} {edit} resolved={() => document.getElementById('title')?.focus()} />
-    {#if policy.changed && !cards.every(isOfVersions)}<p class="quiet screen">{t.reading.shownIsProposed}</p>{/if}
     {#if isUnadopted(policy) && !awaitsDecision(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
     {#if needsRevision}<EndedWork {policy} {edit} {saved} />{/if}
-    {#if terms && picked && (day !== terms.on || request)}
+    {#if terms && day !== today}
       <p class="terms-on">
         <strong>{t.reading.termsOn} {atWall(day, true)}</strong>
-        {#if period}<PeriodBadge {period} today={terms.on} />{/if}
         <a class="screen" href={link()}>{t.reading.current}</a>
       </p>
     {/if}
     {#if policy.changed}<p class="quiet" class:paper={login.mayEdit && !request}>{t.reading.withoutPending}</p>{/if}
     <button type="button" class="to-details plain screen" onclick={() => document.getElementById('details')?.focus()}>{t.needs.details} ↓</button>
-    <Terms {content} />
+    <Terms {content} {words} />
   </article>
   <aside id="details" tabindex="-1">
     <Details {content} />
     {#if terms && (terms.timeline.length > 1 || picked)}
-      <section>
+      <section class:screen={isPast}>
         <Periods periods={terms.timeline} content={adopted} {day} today={terms.on} linkTo={link} />
         <p class="screen"><label>{t.reading.termsOn} <input type="date" value={day} oninput={({ currentTarget: { value } }) => isDay(value) && route.replace('policies', route.parts[1]!, value)} /></label></p>
       </section>
     {/if}
-    <Approvals {policy} {versions} />
-    {#if directory.hasLevel2}<SignOff {policy} {report} {isFresh} />{/if}
-    {#if report.value}<Reach {policy} />{/if}
-    {#if !needsRevision && (duties.value || duties.problem)}<EndedWork {policy} {edit} {saved} />{/if}
+    {#if !isPast}
+      <Approvals {policy} {versions} />
+      {#if directory.hasLevel2}<SignOff {policy} {report} {isFresh} showsToday={!isOtherPeriod} />{/if}
+      {#if report.value}<Reach {policy} />{/if}
+    {/if}
+    {#if !needsRevision && (duties.value || duties.problem)}<div class:screen={isPast}><EndedWork {policy} {edit} {saved} /></div>{/if}
   </aside>
 </div>

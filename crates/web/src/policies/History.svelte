@@ -13,7 +13,6 @@
   import { uniqueBy } from '../lib/unique';
   import { signer, timesOf } from '../views/said';
   import Changes from './Changes.svelte';
-  import DayZone from './DayZone.svelte';
   import { effectName } from './differences';
   import { isRevert } from './pending';
   import { versionName, type Numbered } from './progress';
@@ -64,7 +63,7 @@
 <div class="document">
   <article aria-labelledby="title">
     <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{policy.title}</h1>
-    <p class="days"><span>{t.policies.history}</span> {#if policy.terms}<DayZone />{/if}</p>
+    <p class="days"><span>{t.policies.history}</span></p>
     {#if isPolicy(policy.content)}
       <section class="review" aria-labelledby={id}>
         <header><h2 {id}>{t.review.compare}</h2></header>

@@ -1,12 +1,11 @@
 <!-- Each office's progress on each policy. Cells that need no attention, and all cells with many offices, are symbols. Each opens its evidence. -->
 <script lang="ts">
   import type { OverviewOffice } from '../lib/answers';
-  import { href } from '../lib/route.svelte';
   import { scrolls } from '../lib/scrolls';
   import { t } from '../lib/texts';
   import { atWall } from '../lib/time';
   import Evidence from './Evidence.svelte';
-  import type { Row, Viewpoint } from './overview.svelte';
+  import { linkOf, type Row, type Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
   import { STAGES, describeDue, describeProgress, isWell, stagesOf, worstOf } from './progress';
@@ -18,7 +17,6 @@
   /** These need no attention, so they do not accompany a warning. The evidence has them. */
   const RECEIPTS = [t.overview.stages.received, t.overview.stages.confirmed];
   const isDense = $derived(offices.length > LABELED_OFFICES_MAX);
-  const linkOf = ({ policy }: Row) => (viewpoint.isAsKnown ? href('report', viewpoint.day, policy) : href('policies', policy, ...(viewpoint.day ? [viewpoint.day] : [])));
 
   let opened = $state.raw<{ policy: string; offices: OverviewOffice[] } | null>(null);
   const openedRow = $derived(rows.find(({ policy }) => policy === opened?.policy));
@@ -46,7 +44,7 @@
             {@const worst = worstOf(row, offices)}
             <tr>
               <th scope="row">
-                <a href={linkOf(row)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
+                <a href={linkOf(row, viewpoint)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), ...describeDue(row, offices)].filter(Boolean).join(' · ')}</span>
                 <button type="button" class="worst" data-stage={worst.stage} onclick={() => (opened = { policy: row.policy, offices: offices.filter(({ office }) => row.progress[office]) })}>{worst.stage === 'received' && worst.names.length < offices.length ? `${t.overview.leastProgress} · ` : ''}{t.overview.stages[worst.stage]}: {worst.names.length > NAMES_MAX ? t.policies.heldBy(worst.names.length, offices.length) : worst.names.join(', ')}</button>
               </th>

@@ -1,17 +1,19 @@
-<!-- All policies on a day, filtered: as a table by office, or as a timeline. -->
+<!-- All policies on a day, filtered: as a list, a table by office or a timeline. -->
 <script lang="ts">
   import type { PolicySettings } from '../lib/answers';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { atWall, isDay, localNow } from '../lib/time';
-  import DayZone from './DayZone.svelte';
+  import { listRows } from './list.svelte';
   import OfficeTable from './OfficeTable.svelte';
   import { readOverview } from './overview.svelte';
+  import PolicyList from './PolicyList.svelte';
   import { FILTERS, byUrgency, downloadCsv, matches } from './progress';
   import Timeline from './Timeline.svelte';
 
-  let { isTimeline }: { isTimeline: boolean } = $props();
+  /** `tab` is the first part of the address. */
+  let { tab }: { tab: string } = $props();
   const id = $props.id();
 
   const KNOWN = 'known-';
@@ -30,7 +32,7 @@
   });
   function choose(change: Partial<typeof chosen>) {
     const { picked, isAsKnown, filter, office, words } = { ...chosen, ...change };
-    route.replace(isTimeline ? 'timeline' : 'compliance', picked ? (isAsKnown ? KNOWN : '') + picked : 'now', filter, office || 'all', ...(words ? [words] : []));
+    route.replace(tab, picked ? (isAsKnown ? KNOWN : '') + picked : 'now', filter, office || 'all', ...(words ? [words] : []));
   }
 
   /** Titles match at once. The node searches the texts when the user pauses. */
@@ -56,6 +58,7 @@
   const found = $derived(sorted.filter(isFound));
   const groups = $derived(FILTERS.map((filter) => ({ filter, rows: found.filter((row) => matches(row, filter, chosen.office)) })));
   const rows = $derived(groups.find(({ filter }) => filter === chosen.filter)!.rows);
+  const listed = $derived(tab === 'list' ? listRows(rows, day, chosen.office) : undefined);
   const caption = $derived([t.overview.count(rows.length, atWall(day, true)), isAsKnown && t.review.asKnown, chosen.filter !== 'all' && t.overview.filters[chosen.filter], chosen.office && columns[0]?.name, chosen.words.trim() && `“${chosen.words.trim()}”`].filter(Boolean).join(' · '));
   const isEmpty = $derived(overview.isComplete && !picked && overview.rows.length + overview.drafts.length === 0);
 </script>
@@ -77,12 +80,11 @@
     <label for={id}>{t.review.inEffectOn}</label>
     <input {id} type="date" value={picked} oninput={({ currentTarget: { value, validity } }) => (isDay(value) || (value === '' && !validity.badInput)) && choose({ picked: value })} />
     {#if picked !== '' && picked < today}<label><input type="checkbox" checked={isAsKnown} onchange={() => choose({ isAsKnown: !isAsKnown })} /> {t.review.asKnown}</label>{/if}
-    <DayZone />
   </span>
   <span class="end">
     {#if !overview.isLive}<button type="button" onclick={() => (overview.refresh(), search.refresh())}>{t.overview.refresh}</button>{/if}
     <button type="button" disabled={!isComplete} onclick={() => print()}>{t.report.print}</button>
-    <button type="button" disabled={!isComplete} onclick={() => downloadCsv(rows, columns, day)}>{t.overview.export}</button>
+    <button type="button" disabled={!isComplete} onclick={() => downloadCsv(listed?.map(({ row }) => row) ?? rows, columns, day)}>{t.overview.export}</button>
   </span>
 </div>
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
@@ -98,8 +100,10 @@
 {/if}
 <p class="quiet" role="status" hidden={isEmpty}>{isComplete ? caption : problem ? '' : t.overview.loading(overview.rows.length)}</p>
 {#if rows.length > 0}
-  {#key `${chosen.words} ${chosen.filter} ${chosen.office} ${picked}`}
-    {#if isTimeline}<Timeline {rows} {day} />{:else}<OfficeTable {rows} offices={columns} {viewpoint} />{/if}
+  {#key `${searched} ${chosen.filter} ${chosen.office} ${picked}`}
+    {#if listed}<PolicyList {listed} {viewpoint} office={chosen.office} words={searched} />
+    {:else if tab === 'timeline'}<Timeline {rows} {day} />
+    {:else}<OfficeTable {rows} offices={columns} {viewpoint} />{/if}
   {/key}
 {:else if isComplete && drafts.length === 0}
   <p class="empty">{overview.rows.length > 0 ? t.search.none : isAsKnown ? t.report.none : t.policies.none}</p>

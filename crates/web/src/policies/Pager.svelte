@@ -10,6 +10,10 @@
   let wanted = $state(0);
   const pages = $derived(Math.max(1, Math.ceil(items.length / PAGE)));
   const page = $derived(Math.min(wanted, pages - 1));
+
+  export function rewind(): void {
+    wanted = 0;
+  }
 </script>
 
 {@render children(printing.isActive ? items : items.slice(page * PAGE, (page + 1) * PAGE))}

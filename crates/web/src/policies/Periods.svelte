@@ -3,17 +3,19 @@
   import type { Period } from '../lib/answers';
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
-  import { atWall } from '../lib/time';
+  import { atWall, dayAfter } from '../lib/time';
   import type { CalendarEvent } from '../lib/types';
-  import { amendmentsOf } from './amendments';
+  import { amendmentsOf, contentOn } from './amendments';
   import { differenceOfParagraphs } from './differences';
   import Differences from './Differences.svelte';
   import PeriodBadge from './PeriodBadge.svelte';
-  import { amendmentParts, originalParts } from './text';
+  import { amendmentParts, originalParts, textOf } from './text';
 
   /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of listing their changed paragraphs. */
   let { periods, content, day, today = day, linkTo }: { periods: Period[]; content: CalendarEvent; day: string; today?: string; linkTo?: (day: string) => string } = $props();
   const id = $props.id();
+
+  const textOn = (date: string): string => textOf(contentOn(content, date));
 
   const SECTIONS_MAX = 3;
   function sectionsOf({ paragraphs = [] }: Period) {
@@ -40,7 +42,7 @@
         {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
         {#each partsOf(period, index) as { key, name, value } (key)}
           {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : [t.reading.textAmended, sectionsOf(period)].filter(Boolean).join(': ')}</p>
-          {:else if key === 'text' && index > 0}<Differences changes={[differenceOfParagraphs(period.paragraphs ?? [])]} />
+          {:else if key === 'text' && index > 0}<Differences changes={[differenceOfParagraphs(period.paragraphs ?? [], textOn(dayAfter(from, -1)), textOn(from))]} />
           {:else if key === 'text'}<details><summary>{name}</summary><p>{value}</p></details>{:else}<p>{name}: {value}</p>{/if}
         {:else}
           <!-- A report lacks the content of a published policy with a pending change. -->

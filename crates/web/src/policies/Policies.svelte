@@ -2,6 +2,7 @@
 <script module lang="ts">
   import { adoptStyles } from '../lib/Lazy.svelte';
   import css from './overview.css?inline';
+  import './styles';
 
   adoptStyles(css);
 </script>
@@ -17,9 +18,9 @@
   import PolicyPage from './PolicyPage.svelte';
   import Report from './Report.svelte';
 
-  const TABS = { policies: t.overview.byOffice, timeline: t.policies.timeline, report: t.report.title };
-  const tab = $derived(route.view === 'compliance' ? 'policies' : route.view);
-  const isList = $derived(route.view === 'compliance' || route.view === 'timeline' || route.parts.join() === 'policies');
+  const TABS = { list: t.calendar.list, compliance: t.overview.byOffice, timeline: t.policies.timeline, report: t.report.title };
+  const tab = $derived(route.view === 'policies' ? 'list' : route.view);
+  const isList = $derived(route.view === 'policies' ? route.parts.length === 1 : route.view !== 'report');
   const unsaved = typed('policy', { number: '', form: formOf({}) });
   let isAdding = $state(false);
   /** The last list, with its filters. */
@@ -33,7 +34,7 @@
   $effect(() => {
     if (login.mayEdit) void forms.load();
   });
-  const tabHref = (view: string) => (view === 'report' || list.length === 1 ? href(view) : href(view === 'policies' ? 'compliance' : view, ...list.slice(1)));
+  const tabHref = (view: string) => (view === 'report' ? href(view) : href(view, ...list.slice(1)));
 </script>
 
 {#if route.view === 'policies' && route.parts[1]}
@@ -47,6 +48,6 @@
     {#if login.mayEdit}<button type="button" class="primary screen end" onclick={() => (isAdding = true)}>{t.policies.publish}</button>{/if}
   </header>
   {#if login.mayEdit && !isAdding && (unsaved.now.number || unsaved.now.form.title || unsaved.now.form.text)}<p class="note screen">{t.authoring.unsaved(t.policies.publish)}</p>{/if}
-  {#if tab === 'report'}<Report />{:else}<Overview isTimeline={tab === 'timeline'} />{/if}
+  {#if tab === 'report'}<Report />{:else}<Overview {tab} />{/if}
   {#if isAdding && forms.loaded}<forms.loaded.NewPolicy close={() => (isAdding = false)} />{/if}
 {/if}

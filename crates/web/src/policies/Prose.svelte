@@ -10,10 +10,19 @@
 <script lang="ts">
   import Linked from '../lib/Linked.svelte';
   import { isWebAddress } from '../lib/links';
+  import Matches from '../lib/Matches.svelte';
   import { scrolls } from '../lib/scrolls';
 
-  /** `level` is that of the text's main headings on the page. */
-  let { text, level = 2 }: { text: string; level?: number } = $props();
+  interface Props {
+    text: string;
+    /** The level of the text's main headings on the page. */
+    level?: number;
+    /** A search's words, which are marked. */
+    words?: string;
+    /** Called whenever the formatted text has changed on the page. */
+    rendered?: (prose: HTMLElement) => void;
+  }
+  let { text, level = 2, words = '', rendered }: Props = $props();
   void load();
 
   const blocks = $derived.by(() => {
@@ -54,9 +63,9 @@
     {:else if token.type === 'codespan'}<code>{token.text}</code>
     {:else if token.type === 'br'}<br />
     {:else if token.type === 'hr'}<hr />
-    {:else if token.type !== 'space'}<svelte:element this={depth === 0 ? 'p' : 'span'} class="verbatim">{token.raw}</svelte:element>
+    {:else if token.type !== 'space'}<svelte:element this={depth === 0 ? 'p' : 'span'} class="verbatim">{#if words}<Matches text={token.raw} {words} />{:else}{token.raw}{/if}</svelte:element>
     {/if}
   {/each}
 {/snippet}
 
-<div class="text prose">{#if blocks}{@render render(blocks, 0)}{:else}<p class="verbatim"><Linked {text} /></p>{/if}</div>
+<div class="text prose" {@attach (prose) => blocks && rendered?.(prose)}>{#if blocks}{@render render(blocks, 0)}{:else}<p class="verbatim"><Linked {text} /></p>{/if}</div>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { isPolicy } from '../calendar/effective';
   import type { Effect, Effects, HistoryEntry, PolicyReview, Signature } from '../lib/answers';
+  import { isRepeated } from '../lib/clicks';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
@@ -13,7 +14,6 @@
   import { adoptedOf, contentOn } from './amendments';
   import Changes from './Changes.svelte';
   import { datesOf } from './dates';
-  import DayZone from './DayZone.svelte';
   import Details from './Details.svelte';
   import { differencesOf, differencesOfTerms, requestName } from './differences';
   import Differences from './Differences.svelte';
@@ -85,7 +85,6 @@
       <section class="review" aria-labelledby={id}>
         <header>
           <h2 {id}>{t.review.changes}</h2>
-          {#if hasEffects}<DayZone />{/if}
           <a href={href('policies', route.parts[1]!, 'proposed')}>{t.reading.readProposed}</a>
         </header>
         {#if proposals.length > 1}
@@ -97,7 +96,7 @@
                 {@const obstacle = obstacleOf(proposal, proposals, conflicts)}
                 {#if obstacle}<p class="note screen">{obstacle}</p>{/if}
                 <div class="buttons screen">
-                  {#if !obstacle && (policy.may.includes('approve') || !(wrotePublished || proposal.by.some(isOwn)))}<button type="button" class="small" class:primary={conflicts.length === 0} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || approve(proposal)}>{t.review.approveOne}</button>{/if}
+                  {#if !obstacle && (policy.may.includes('approve') || !(wrotePublished || proposal.by.some(isOwn)))}<button type="button" class="small" class:primary={conflicts.length === 0} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
                   <button type="button" class="danger small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || reject(proposal)}>{t.review.rejectOne}…</button>
                 </div>
               {/if}
@@ -119,7 +118,7 @@
     {#if !adopted}
       {@const content = contentOn(policy.content, '')}
       <section class="review" aria-labelledby={id}>
-        <header><h2 {id}>{t.review.wholeVersion}</h2> <span class="quiet">{daysOf(content)}</span> {#if hasEffects}<DayZone />{/if}</header>
+        <header><h2 {id}>{t.review.wholeVersion}</h2> <span class="quiet">{daysOf(content)}</span></header>
         <Details {content} />
         <Terms {content} level={3} />
         {#if policy.terms}<Periods periods={policy.terms.timeline} content={policy.content} day={policy.terms.on} />{/if}

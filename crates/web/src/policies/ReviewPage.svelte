@@ -2,7 +2,6 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import { isPolicy } from '../calendar/effective';
-  import ConflictCard from '../conflicts/ConflictCard.svelte';
   import { readConflicts } from '../conflicts/list.svelte';
   import { isOfVersions } from '../conflicts/summary';
   import type { DutyList, EventHistory } from '../lib/answers';
@@ -43,9 +42,6 @@
   const duties = reading(() => isApprover() && '/v1/duties', (list: DutyList) => list.duties);
   const conflicts = readConflicts(() => policy.uid);
   const clashes = $derived(conflicts.all.filter((conflict) => !isOfVersions(conflict)));
-  /** The review already lists the change, so its card opens only on request. */
-  const pending = $derived(conflicts.all.find(({ kind }) => kind === 'approval'));
-  let isComparing = $state(false);
   const queue = $derived(duties.value?.filter(({ kind, subject }) => kind === 'approve' && subject !== policy.policy) ?? []);
 
   const fresh = $state<Seen>({ version: untrack(() => policy.version), at: 0, entry: undefined });
@@ -79,7 +75,12 @@
     else if (isMade) document.getElementById('decision')?.focus();
     return isMade;
   }
-  const approve = (only?: Proposal) => decide(() => decisions.approve(policy, only), 'approved');
+
+  const approvalReason = typed(`${untrack(() => pathOf(policy))}/approve`, '');
+  async function approve(only?: Proposal): Promise<void> {
+    const given = approvalReason.now.trim() || undefined;
+    if (await decide(() => decisions.approve(policy, only, given), 'approved')) approvalReason.now = '';
+  }
 
   /** The version, and the changes in it, for which the dialog is open. */
   let rejecting = $state.raw<{ seen: Policy; only: Proposal | undefined }>();
@@ -124,16 +125,10 @@
           <div class="buttons"><button type="button" onclick={() => (acknowledge(policy.version), document.getElementById('title')?.focus())}>{t.policies.haveRead}</button></div>
         </section>
       {/if}
-      <Conflicts {policy} conflicts={conflicts.all.filter((conflict) => conflict !== pending)} problem={conflicts.problem} {edit} resolved={afterChoice(isRead)} />
+      <Conflicts {policy} conflicts={conflicts.all.filter(({ kind }) => kind !== 'approval')} problem={conflicts.problem} {edit} resolved={afterChoice(isRead)} />
       <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {wrotePublished} {approve} reject={startRejecting} />
-      {#if pending}
-        <details class="screen" bind:open={isComparing}>
-          <summary class="quiet">{t.review.sideBySide}</summary>
-          {#if isComparing}<ConflictCard conflict={pending} {policy} resolved={afterChoice(isRead)} />{/if}
-        </details>
-      {/if}
     {/if}
   </article>
-  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} {approve} reject={startRejecting} {edit} {decide} /></aside>{/if}
+  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} bind:reason={approvalReason.now} {approve} reject={startRejecting} {edit} {decide} /></aside>{/if}
 </div>
 {#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only?.title} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = undefined)} />{/if}

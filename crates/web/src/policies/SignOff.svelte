@@ -18,8 +18,15 @@
   import { attempt, pathOf } from './requests';
   import SignOffForm from './SignOffForm.svelte';
 
-  /** `isFresh` is false while the policy comes from the browser's cache. */
-  let { policy, report, isFresh }: { policy: Policy; report: Read<PolicyReport | undefined>; isFresh: boolean } = $props();
+  interface Props {
+    policy: Policy;
+    report: Read<PolicyReport | undefined>;
+    /** False while the policy comes from the browser's cache. */
+    isFresh: boolean;
+    /** Whether the page shows today's terms, which a sign-off without a request covers. */
+    showsToday: boolean;
+  }
+  let { policy, report, isFresh, showsToday }: Props = $props();
   const id = 'sign-offs';
 
   const has = (office: OfficeDuties, ...states: DutyState[]) => office.duties.some(({ state }) => states.includes(state));
@@ -76,7 +83,7 @@
           {/if}
         </details>
       {/if}
-      {#if !owes && !latest && policy.may?.includes('sign-off')}
+      {#if showsToday && !owes && !latest && policy.may?.includes('sign-off')}
         <SignOffForm {policy} {report} {isFresh} />
       {:else if policy.terms?.standing === 'not_applicable'}
         <p class="quiet">{t.signOff.notHere}</p>

@@ -10,7 +10,6 @@
   import { adoptedOf, amendedDay, amendmentsOf, contentOn } from './amendments';
   import Changes from './Changes.svelte';
   import { datesOf } from './dates';
-  import DayZone from './DayZone.svelte';
   import Details from './Details.svelte';
   import { differencesOfEvents } from './differences';
   import Differences from './Differences.svelte';
@@ -41,7 +40,7 @@
     <article aria-labelledby="title">
       <p class="paper">{policy.policy}</p>
       <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
-      <p class="days"><span>{daysOf(content)}</span> {#if start}<DayZone />{/if}</p>
+      <p class="days"><span>{daysOf(content)}</span></p>
       <p class="note"><strong>{number === undefined ? t.reading.proposed : listed ? versionName(listed) : t.reading.version(number)}</strong> · <a href={href('policies', route.parts[1]!)}>{t.reading.current}</a>{#if number === undefined}&nbsp;· <a href={href('policies', route.parts[1]!, 'review')}>{t.needs.read}</a>{/if}</p>
       {#if previous}
         <details class="changes review">

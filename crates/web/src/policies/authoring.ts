@@ -1,5 +1,7 @@
 // The forms with which authors change policies. They load on demand, so that reading a policy does not wait for them.
 
+import './styles';
+
 export { default as ConflictCard } from '../conflicts/ConflictCard.svelte';
 export { default as Actions } from './Actions.svelte';
 export { removeAmendment } from './carry';

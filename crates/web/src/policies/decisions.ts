@@ -4,12 +4,12 @@ import { change } from '../calendar/writes';
 import { conflictsOf } from '../conflicts/list.svelte';
 import { isOfVersions, isOutdated, summaryOf } from '../conflicts/summary';
 import { get, inTurn, withQuery } from '../lib/api';
-import { confirm, type Question } from '../lib/confirm.svelte';
+import { confirm } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
 import { replacing } from '../lib/patch';
 import { surprisesOf, writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
-import type { JsonObject, Policy } from '../lib/types';
+import type { Conflict, JsonObject, Policy } from '../lib/types';
 import { signer } from '../views/said';
 import { adoptedOf } from './amendments';
 import type { Proposal } from './pending';
@@ -18,18 +18,30 @@ import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
 
 export const propose = (policy: Policy) => attempt(() => writeChecked('POST', `${pathOf(policy)}/propose`, {}, ifMatch(policy)), t.policies.proposed(policy.title));
 
-/** Without `only`, it approves the whole working copy. */
-export async function approve(policy: Policy, only: Proposal | undefined): Promise<boolean> {
-  const [path, body, headers] = [`${pathOf(policy)}/approve`, { only: only?.names }, ifMatch(policy)];
-  const text = only ? `${only.title}. ${t.review.othersStay} ${t.authoring.approves}` : t.authoring.approves;
+/** Without `only`, it approves the whole working copy. The review has shown the change, so it asks only if there is a warning. */
+export async function approve(policy: Policy, only: Proposal | undefined, reason: string | undefined): Promise<boolean> {
+  const path = `${pathOf(policy)}/approve`;
+  const body = { only: only?.names };
+  const headers = ifMatch(policy);
+
   const conflicts = await conflictsOf(policy.uid).catch(notices.fail);
   if (!Array.isArray(conflicts)) return false;
-  const warnings = conflicts.filter((conflict) => !isOutdated(conflict) && !isOfVersions(conflict)).map((conflict) => {
-    const [current, ...others] = conflict.values.map(signer);
-    return `${summaryOf(conflict)} ${conflict.kind === 'field' && current ? t.needs.notIncluded(current, others.join(', ')) : ''}`;
-  });
-  const answer = await ask({ title: policy.title, text, warnings: [...new Set(warnings)], action: t.policies.sign }, path, body, headers);
-  return answer !== null && attempt(() => send(path, { ...body, ...answer }, headers), t.policies.signed(policy.title));
+  const surprises = await dryRun(path, body, headers);
+  if (!surprises) return false;
+
+  const clashes = conflicts.filter((conflict) => !isOutdated(conflict) && !isOfVersions(conflict));
+  const warnings = [...new Set(clashes.map(describeClash)), ...surprises];
+  if (warnings.length > 0) {
+    const text = only && `${only.title}. ${t.review.othersStay}`;
+    if (!(await confirm({ title: policy.title, text, warnings, action: t.policies.sign }))) return false;
+  }
+  return attempt(() => send(path, { ...body, reason }, headers), t.policies.signed(policy.title));
+}
+
+function describeClash(conflict: Conflict): string {
+  const [current, ...others] = conflict.values.map(signer);
+  if (conflict.kind !== 'field' || !current) return summaryOf(conflict);
+  return `${summaryOf(conflict)} ${t.needs.notIncluded(current, others.join(', '))}`;
 }
 
 /** Calls `left` with the version that remains. */
@@ -41,7 +53,9 @@ export function reject(policy: Policy, only: Proposal | undefined, reason: strin
 export async function withdraw(policy: Policy, kind: Withdrawal): Promise<boolean> {
   const [{ title }, { button, done }, path] = [policy, t.withdrawal[kind], `${pathOf(policy)}/${verbOf(kind)}`];
   const text = kind === 'policy' ? t.policies.sure(title) : kind === 'request' ? t.authoring.retracts : t.rejection.cancels;
-  const answer = await ask({ title, text, action: button, isDanger: true }, path);
+  const warnings = await dryRun(path);
+  if (!warnings) return false;
+  const answer = await confirm({ title, text, warnings, action: button, isDanger: true, hasReason: true });
   if (!answer) return false;
   return attempt(async () => {
     // The proposal may have been approved meanwhile.
@@ -59,8 +73,12 @@ export async function discardChange(policy: Policy): Promise<boolean> {
   return inTurn(discard).then(() => true, (error: unknown) => (notices.fail(error), false));
 }
 
-/** Asks with the node's warnings. If the dry run fails, so would the decision. */
-async function ask(question: Question, ...request: [path: string, body?: object, headers?: Record<string, string>]) {
-  const warnings = await surprisesOf('POST', ...request).catch((error: unknown) => notices.fail(isStale(error) ? t.policies.stale : error));
-  return Array.isArray(warnings) ? confirm({ ...question, hasReason: true, warnings: [...(question.warnings ?? []), ...warnings] }) : null;
+/** The node's warnings. If the dry run fails, so would the decision: it then shows the error, and returns null. */
+async function dryRun(...request: [path: string, body?: object, headers?: Record<string, string>]): Promise<string[] | null> {
+  try {
+    return await surprisesOf('POST', ...request);
+  } catch (error) {
+    notices.fail(isStale(error) ? t.policies.stale : error);
+    return null;
+  }
 }

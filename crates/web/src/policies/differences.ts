@@ -1,26 +1,14 @@
-// Formats the node's effects. The node decides what changed; this file only words it, and marks the words of a changed text.
+// Formats the node's effects. The node decides what changed; this file only words it.
 
-import { diffArrays } from 'diff';
 import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
 import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
 import { atWall, isDay } from '../lib/time';
 import type { CalendarEvent } from '../lib/types';
-import type { Attachment } from './documents';
+import { linesOf, type Line } from './lines';
+import { changedPassages, changedWords, replacedLines, type Passage, type Piece } from './passages';
 import { listOf } from './schedule';
 import { partsOf as partsOfEvent, partsOfTerm, termName, type Part } from './text';
-
-export interface Piece {
-  text: string;
-  is: 'same' | 'added' | 'removed';
-  file?: Attachment | undefined;
-}
-
-/** A changed value, or changed paragraphs with the heading above them. */
-export interface Passage {
-  heading?: string | undefined;
-  pieces: Piece[];
-}
 
 export interface Difference {
   key: string;
@@ -29,9 +17,6 @@ export interface Difference {
   scope?: string;
   passages: Passage[];
 }
-
-/** Beyond this many changed words or lines, a passage counts as rewritten. */
-const maxEditLength = 1000;
 
 export const requestName = (request: string): string => (isDay(request) ? t.timeline.amendment(atWall(request, true)) : t.timeline.original);
 
@@ -57,13 +42,26 @@ export const differencesOfTerms = (terms: ChangedTerm[]): Difference[] =>
 /** The node compares only policies, so two versions of any other event are compared here. */
 export const differencesOfEvents = (before: CalendarEvent, after: CalendarEvent): Difference[] => markParts(partsOfEvent(before), partsOfEvent(after));
 
-/** The paragraphs that an amendment changes, as a timeline lists them. */
-export function differenceOfParagraphs(paragraphs: ChangedParagraph[]): Difference {
-  const passages = [...new Set(paragraphs.map(({ heading }) => heading))].map((heading) => {
-    const side = (added: boolean) => paragraphs.filter((one) => one.heading === heading && one.added === added).map(({ text }) => text).join('\n');
-    return { heading: heading ?? undefined, pieces: changedWords(side(false), side(true)) };
+/** The paragraphs that an amendment changes, as a timeline lists them. The texts before and after it supply the column names of rows. */
+export function differenceOfParagraphs(paragraphs: ChangedParagraph[], before: string, after: string): Difference {
+  const removed = locate(paragraphs.filter(({ added }) => !added), before);
+  const added = locate(paragraphs.filter(({ added }) => added), after);
+
+  const headings = new Set(paragraphs.map(({ heading }) => heading ?? undefined));
+  const passages = [...headings].flatMap((heading) => {
+    const isInSection = (line: Line) => line.heading === heading;
+    return replacedLines(removed.filter(isInSection), added.filter(isInSection));
   });
   return { key: 'text', name: t.policies.text, passages };
+}
+
+function locate(paragraphs: ChangedParagraph[], markdown: string): Line[] {
+  const rows = linesOf(markdown).filter(({ columns }) => columns);
+  return paragraphs.map(({ text, heading }) => {
+    const alike = rows.filter((row) => row.text.trim() === text.trim());
+    const row = alike.find((candidate) => candidate.heading === heading) ?? alike[0];
+    return { ...row, text, heading: heading ?? undefined };
+  });
 }
 
 function partsOf(effect: Effect, side: number, first: string): Part[] {
@@ -103,33 +101,10 @@ function markParts(before: Part[], after: Part[]): Difference[] {
     const [was, is] = both.map((part) => (readAlike && part?.exact ? `${part.value} (${part.exact})` : (part?.value ?? ''))) as [string, string];
     const [oldFile, newFile] = both.map((part) => part?.file);
     if (was === is && oldFile?.href === newFile?.href) return [];
-    if (key === 'text' || key === 'title') return { key, name, passages: changedParagraphs(was, is) };
+    if (key === 'text' || key === 'title') return { key, name, passages: changedPassages(was, is) };
     const added = was === is ? t.documents.replaced(is) : is;
     // Part of a date or an amount would be misleading.
     const pieces: Piece[] = [{ text: was, is: 'removed', file: oldFile }, { text: ' → ', is: 'same' }, { text: added || t.policies.unset, is: 'added', file: newFile }];
     return { key, name, passages: [{ pieces: was ? pieces : pieces.slice(2) }] };
   });
-}
-
-function changedParagraphs(before: string, after: string): Passage[] {
-  const linesOf = (text: string) => text.split(/\r?\n/).filter((line) => line.trim() !== '');
-  const runs = diffArrays(linesOf(before), linesOf(after), { maxEditLength });
-  if (!runs) return [{ pieces: changedWords(before, after) }];
-  const passages: Passage[] = [];
-  let heading: string | undefined;
-  for (const [index, { added, removed, value }] of runs.entries()) {
-    if (removed && runs[index + 1]?.added) continue;
-    const old = removed ? value : runs[index - 1]?.removed ? runs[index - 1]!.value : [];
-    if (added || removed) passages.push({ heading, pieces: changedWords(old.join('\n'), added ? value.join('\n') : '') });
-    if (!removed) heading = value.filter((line) => /^#+ /.test(line)).at(-1)?.replace(/^#+ /, '') ?? heading;
-  }
-  return passages.length > 0 ? passages : [{ pieces: [{ text: t.reading.onlySpacing, is: 'same' }] }];
-}
-
-/** A number such as 1,200.50 is one word. */
-export const splitWords = (text: string): string[] => text.match(/\d+(?:[.,:]\d+)*|[\p{L}\p{M}]+|\s+|./gu) ?? [];
-
-function changedWords(before: string, after: string): Piece[] {
-  const pieces = diffArrays(splitWords(before), splitWords(after), { maxEditLength })?.map(({ value, added, removed }): Piece => ({ text: value.join(''), is: added ? 'added' : removed ? 'removed' : 'same' }));
-  return pieces ?? [{ text: before, is: 'removed' }, { text: '\n', is: 'same' }, { text: after, is: 'added' }];
 }

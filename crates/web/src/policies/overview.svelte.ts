@@ -4,6 +4,7 @@ import { untrack } from 'svelte';
 import type { DraftSummary, Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
 import { explain, get, withQuery } from '../lib/api';
 import { onePage, reading, type Fetch } from '../lib/read.svelte';
+import { href } from '../lib/route.svelte';
 import { endOf } from '../lib/time';
 
 /** The bits of an office's progress on one policy. */
@@ -52,7 +53,13 @@ function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
 /** Records the path, so that one date's answer is never shown under another date. */
 const withPath: Fetch = async (path, signal) => `[${JSON.stringify(path)},${await onePage(path, signal)}]`;
 
-const queryOf = ({ day, isAsKnown }: Viewpoint) => ({ on: day, as_of: isAsKnown ? endOf(day) : '' });
+export const queryOf = ({ day, isAsKnown }: Viewpoint) => ({ on: day, as_of: isAsKnown ? endOf(day) : '' });
+
+/** Opens a policy as of the viewpoint, at the passage with these words. Only the report can ignore what was written later. */
+export function linkOf({ policy }: Row, { day, isAsKnown }: Viewpoint, words = ''): string {
+  if (isAsKnown) return href('report', day, policy);
+  return href('policies', policy, ...(day ? [day] : []), ...(words ? ['find', words] : []));
+}
 
 const officesOf = (pages: Page[]) => Object.values(Object.fromEntries(pages.flatMap((page) => page.offices).map((office) => [office.office, office]))).sort((a, b) => a.name.localeCompare(b.name));
 

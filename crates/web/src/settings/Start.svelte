@@ -52,7 +52,7 @@
     <li class="card">
       <h2>{t.authoring.first}</h2>
       <p>{t.authoring.firstWhy}</p>
-      <a class="button primary" href={href('compliance', 'new')} onclick={finish}>{t.policies.publish}</a>
+      <a class="button primary" href={href('list', 'new')} onclick={finish}>{t.policies.publish}</a>
     </li>
   {/if}
 </ol>

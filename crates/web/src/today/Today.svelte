@@ -7,14 +7,12 @@
   import { filter } from '../calendar/filter.svelte';
   import { readSchedule } from '../calendar/schedule.svelte';
   import LazyCard from '../conflicts/LazyCard.svelte';
-  import { isOfPolicy } from '../conflicts/summary';
   import { directory } from '../lib/directory.svelte';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atMoment, dayAfter, format, localNow, wall } from '../lib/time';
   import type { Conflict } from '../lib/types';
-  import DayZone from '../policies/DayZone.svelte';
   import type { Need } from './needs';
   import { readNews } from './since';
   import type { Waiting } from './waiting.svelte';
@@ -31,7 +29,6 @@
   const schedule = readSchedule(() => ({ from: today, to: dayAfter(today, 2) }), () => login.hasCalendar);
   const next = $derived(schedule.entries.filter((it) => filter.passes(it) && !it.isCancelled && it.response !== 'declined' && it.end > now));
   const flags = $derived(schedule.flags.filter((it) => days.includes(it.day)));
-  const hasPolicyDays = $derived(flags.length > 0 || waiting.needs.some(({ hasPolicyDay, conflict }) => hasPolicyDay || (conflict && isOfPolicy(conflict))));
 
   const news = readNews(() => !login.isUser || (waiting.mine.agenda.askedAt > 0 && Boolean(directory.me)), (uid) => !login.isUser || uid.startsWith('policy-') || waiting.mine.has(uid));
   /** A cached list belongs to an earlier visit. */
@@ -70,7 +67,6 @@
 <div class="morning">
   <header>
     <h1>{format({ weekday: 'long', day: 'numeric', month: 'long' }).format(wall(today))}</h1>
-    {#if hasPolicyDays}<DayZone />{/if}
   </header>
   <section class="needs" aria-labelledby="needs">
     <h2 id="needs" tabindex="-1" bind:this={heading}>{t.today.needsYou}</h2>

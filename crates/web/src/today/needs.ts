@@ -26,7 +26,6 @@ export interface Need {
   /** Its card replaces the text and the choices. */
   conflict?: Conflict;
   isUrgent?: boolean;
-  hasPolicyDay?: boolean;
   /** Where the event is. */
   href?: string | undefined;
 }
@@ -41,7 +40,7 @@ export function needOfDuty(duty: UserDuty): Need {
     case 'sign_off': {
       const isUrgent = (duty.days_left ?? 0) < 0;
       const amendment = duty.request === 'original' ? '' : ` ${t.needs.ofAmendment(atWall(duty.request ?? '', true))}`;
-      return { id, title, isUrgent, hasPolicyDay: true, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atWall(duty.due ?? '', true)) + amendment, choices: [open(t.needs.signOff)] };
+      return { id, title, isUrgent, text: (isUrgent ? t.needs.overdue : t.needs.due)(title, atWall(duty.due ?? '', true)) + amendment, choices: [open(t.needs.signOff)] };
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);

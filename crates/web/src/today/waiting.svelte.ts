@@ -64,7 +64,7 @@ export class Waiting {
   }
 
   #notify({ id, text }: Need) {
-    if (route.view !== 'today' && route.view !== 'policies') notices.show({ text, href: href('today') });
+    if (!['today', 'policies', 'list', 'compliance'].includes(route.view)) notices.show({ text, href: href('today') });
     this.#notifyDesktop(id, text);
   }
 

@@ -1,0 +1,53 @@
+// Splits a Markdown text into lines that know their section and table, so that one line can be shown without the others.
+
+export interface Line {
+  text: string;
+  /** The nearest heading above it. */
+  heading?: string | undefined;
+  /** The column names, if the line is in a table. All lines of a table share one array. */
+  columns?: string[] | undefined;
+  /** Whether it is a table's first line, or the dashes below that. */
+  isHeader?: boolean;
+}
+
+/** Omits blank lines. */
+export function linesOf(markdown: string): Line[] {
+  const texts = markdown.split(/\r?\n/);
+  const lines: Line[] = [];
+  let heading: string | undefined;
+  let columns: string[] | undefined;
+  let firstRow = 0;
+
+  for (const [index, text] of texts.entries()) {
+    if (!text.includes('|')) {
+      columns = undefined;
+    } else if (!columns && isDelimiter(texts[index + 1] ?? '')) {
+      columns = cellsOf(text);
+      firstRow = index + 2;
+    }
+
+    if (text.trim() !== '') lines.push({ text, heading, columns, isHeader: index < firstRow });
+    heading = /^#+ (.*)/.exec(text)?.[1] ?? heading;
+  }
+  return lines;
+}
+
+export function cellsOf(row: string): string[] {
+  const inner = row.trim().replace(/^\||(?<!\\)\|$/g, '');
+  return inner.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|'));
+}
+
+/** Words the table rows in an excerpt of a text, where a table has no room: `| London | £200 |` becomes "City: London · Hotel: £200". */
+export function withColumnNames(excerpt: string, markdown: string): string {
+  const rows = linesOf(markdown).filter(({ columns }) => columns);
+  const byText = new Map(rows.map((row) => [row.text.trim(), row]));
+
+  return excerpt.split('\n').flatMap((text) => {
+    const row = byText.get(text.trim());
+    if (!row) return text;
+    if (row.isHeader) return isDelimiter(text) ? [] : cellsOf(text).join(' · ');
+    return cellsOf(text).map((cell, index) => (row.columns![index] ? `${row.columns![index]}: ${cell}` : cell)).join(' · ');
+  }).join('\n');
+}
+
+const isDelimiter = (text: string): boolean => text.includes('|') && cellsOf(text).every((cell) => /^:?-+:?$/.test(cell));

@@ -1,0 +1,75 @@
+// The list of policies: each one's next date, and the order that the user chose.
+
+import type { Standing } from '../lib/answers';
+import { readersLocale, t } from '../lib/texts';
+import type { Row } from './overview.svelte';
+
+export const COLUMNS = { number: t.policies.number, title: t.policies.name, status: t.systems.state, start: t.policies.first, next: t.overview.nextDate };
+export type Column = keyof typeof COLUMNS;
+
+export interface NamedDate {
+  name: string;
+  date: string;
+}
+
+export interface Listed {
+  row: Row;
+  standing: Standing;
+  next: NamedDate | undefined;
+}
+
+/** It outlasts a visit to a policy. */
+export const order = $state<{ column: Column; isDescending: boolean }>({ column: 'next', isDescending: false });
+
+/** Choosing the same column again reverses the order. */
+export function sortBy(column: Column): void {
+  order.isDescending = order.column === column && !order.isDescending;
+  order.column = column;
+}
+
+/** The rows as seen on a day, in the chosen order. With an office's key, only that office's standing and sign-offs count. */
+export function listRows(rows: Row[], day: string, office: string): Listed[] {
+  const listed = rows.map((row) => {
+    const standing = row.progress[office]?.standing ?? row.standing;
+    const isOver = standing === 'cancelled' || standing === 'superseded';
+    return { row, standing, next: isOver ? undefined : nextDate(row, day, office) };
+  });
+  return listed.sort((a, b) => compareKeys(keyOf(a), keyOf(b)) || collator.compare(a.row.title, b.row.title));
+}
+
+function nextDate({ start, end, deadlines, amendments = [], progress }: Row, day: string, office: string): NamedDate | undefined {
+  const offices = office ? [progress[office]] : Object.values(progress);
+  const dates = [
+    { name: t.overview.takesEffect, date: start },
+    ...amendments.map((date) => ({ name: t.overview.amendment, date })),
+    ...offices.map((own) => ({ name: t.terms.due, date: own?.dueOn })),
+    ...Object.entries(deadlines).map(([name, date]) => ({ name, date })),
+    { name: t.policies.last, date: end },
+  ];
+
+  let next: NamedDate | undefined;
+  for (const { name, date } of dates) {
+    if (!date || date < day) continue;
+    if (!next || date < next.date) next = { name, date };
+  }
+  return next;
+}
+
+/** HR-2 comes before HR-10. */
+const collator = new Intl.Collator(readersLocale, { numeric: true });
+
+function keyOf({ row, standing, next }: Listed): string {
+  switch (order.column) {
+    case 'number': return row.policy;
+    case 'title': return row.title;
+    case 'status': return t.timeline.standings[standing];
+    case 'start': return row.start ?? '';
+    case 'next': return next?.date ?? '';
+  }
+}
+
+/** Rows without a value come last in both directions. */
+function compareKeys(a: string, b: string): number {
+  if (a === '' || b === '') return b.length - a.length;
+  return order.isDescending ? collator.compare(b, a) : collator.compare(a, b);
+}
