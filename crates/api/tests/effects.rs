@@ -52,13 +52,13 @@ fn every_write_returns_the_effects_that_its_dry_run_predicts() {
         ("POST /v1/publish", publication("A", json!({ "limit": 60 })), "limit: 50 -> 60"),
         ("PATCH /v1/events/policy-A", limit, "limit: 60 -> 70"),
         ("POST /v1/events/policy-A/restore", json!({ "as_of": first }), "limit: 70 -> 50"),
-        ("POST /v1/policies/A/propose", json!({}), "in force -> draft"),
-        ("POST /v1/policies/A/retract", json!({}), "draft -> in force"),
-        ("POST /v1/policies/A/revoke", json!({}), "in force -> canceled"),
-        ("POST /v1/policies/A/approve", json!({}), "canceled -> in force"),
+        ("POST /v1/policies/A/propose", json!({}), "in force -> not adopted"),
+        ("POST /v1/policies/A/retract", json!({}), "not adopted -> in force"),
+        ("POST /v1/policies/A/revoke", json!({}), "in force -> revoked"),
+        ("POST /v1/policies/A/approve", json!({}), "revoked -> in force"),
         ("POST /v1/publish", publication("A", json!({ "limit": 80 })), "50 -> 80 (if approved)"),
         ("POST /v1/policies/A/approve", json!({}), "limit: 50 -> 80"),
-        ("POST /v1/policies/A/withdraw", json!({}), "in force -> canceled"),
+        ("POST /v1/policies/A/withdraw", json!({}), "in force -> revoked"),
         ("POST /v1/erasures", erase, "limit: 80 -> none"),
     ];
     for (request, body, effect) in writes {

@@ -165,7 +165,7 @@ fn an_undo_names_what_it_cannot_undo() {
     for action in ["approve", "revoke"] {
         post(&node, &format!("/v1/policies/A/{action}"), &json!({}));
     }
-    assert!(has_warning("these cannot be undone: withdrawals"));
+    assert!(has_warning("these cannot be undone: revocations"));
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn a_range_lists_the_policies_in_force_on_its_days() {
         let list = get(&node, &format!("/v1/policies?from={from}&to={to}")).json();
         assert_eq!(column(&list["policies"], "policy"), expected, "{from}");
     }
-    assert_eq!(get(&node, "/v1/report?format=text").text.matches("(in effect)").count(), 2);
+    assert_eq!(get(&node, "/v1/report?format=text").text.matches("(in force)").count(), 2);
 }
 
 #[test]

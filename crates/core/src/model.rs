@@ -33,6 +33,7 @@ mod schemas;
 mod single_import;
 mod stage;
 mod status;
+pub(crate) mod status_words;
 pub(crate) mod systems;
 mod term_edits;
 mod timeline;

@@ -31,7 +31,8 @@ const WORDS: [(Status, &str, &str); 3] = [
     (
         Status::Draft,
         "draft proposed proposal introduced unapproved entwurf brouillon projet borrador",
-        "pending|pending approval|awaiting approval|in development|under development|in progress|not adopted|not approved|tabled",
+        "pending|pending approval|awaiting approval|in development|under development|in progress|not adopted|not approved|tabled|\
+         change pending|rejected proposal|revoked proposal|revoked with edits",
     ),
     (
         Status::Ended,

@@ -124,7 +124,7 @@ pub enum Call {
         #[command(subcommand)]
         call: Option<ConflictsCall>,
     },
-    /// Publish, approve and withdraw policies
+    /// Publish, approve and revoke policies
     ///
     ///   fasti policy publish policy_start --policy YSP-2024 --start 2024-04-01 --title "Youth sports"
     ///   fasti policy approve YSP-2024

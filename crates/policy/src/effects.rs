@@ -18,6 +18,7 @@ use self::offices::{Duty, OfficeChanges};
 pub use self::surprises::Named;
 use super::fields::AMENDMENTS;
 use super::timeline::Timeline;
+use crate::standing_words::StandingWords;
 
 /// The maximum length of a list of effects.
 const EFFECTS_MAX: usize = 100;
@@ -137,6 +138,8 @@ pub struct Facts {
     pub offices: Vec<Office>,
     /// False for a draft or a first proposal, which has no past.
     pub has_applied: bool,
+    /// The words for its standings in an effect's text.
+    pub words: StandingWords,
 }
 
 /// A member of the network.
@@ -218,7 +221,7 @@ impl<'a> Comparison<'a> {
         }
         for (change, offices) in &self.offices.standings {
             let values = || change.standings.map(|standing| json!(standing));
-            list.push(|| detailed(change.effect(policy, self.offices.names(offices)), &values));
+            list.push(|| detailed(self.offices.standing_effect(change, policy, offices), &values));
         }
         for (change, offices) in &self.offices.duties {
             let values = || change.duties.map(|duty| duty.map_or(Value::Null, Duty::value));

@@ -97,6 +97,7 @@ pub mod schemas;
 pub mod selection;
 pub mod sender_time;
 mod skips;
+mod standing_words;
 mod succession;
 pub mod term_edits;
 pub mod text;
@@ -115,7 +116,6 @@ use serde_json::{Value, json};
 
 #[doc(hidden)]
 pub use self::amendments::published_amendments;
-#[doc(hidden)]
 pub use self::cells::{CANCELED_MARK, UNADOPTED_MARK, cell_digests};
 pub use self::days::{complete_edit, new_first_day};
 #[doc(hidden)]
@@ -133,6 +133,8 @@ pub use self::parts::family as part_family;
 pub use self::payload::{amended_fields, name_in_payload, payload, published};
 #[doc(hidden)]
 pub use self::skips::skip_meetings;
+#[doc(hidden)]
+pub use self::standing_words::StandingWords;
 pub use self::succession::{end_by, fit_span};
 pub use self::timeline::Standing;
 

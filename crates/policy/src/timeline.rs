@@ -31,9 +31,9 @@ pub enum Standing {
     Superseded,
     /// Its last day has passed.
     Ended,
-    /// It was canceled or withdrawn.
+    /// It was canceled, revoked, or rejected as a first proposal.
     Cancelled,
-    /// It is a draft or a first proposal.
+    /// It is not adopted: a draft or a first proposal.
     Draft,
     /// The office is outside its audience.
     NotApplicable,

@@ -384,7 +384,7 @@ class SyncEngine:
     def withdraw(
         self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
     ) -> Policy:
-        """Withdraws the caller's open proposal, if there is one.
+        """Retracts the caller's open proposal, if there is one.
 
         Otherwise it ends the approval, and calendars show the policy as canceled.
         """
@@ -405,7 +405,7 @@ class SyncEngine:
     def revoke(
         self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
     ) -> Policy:
-        """Withdraws the policy at every office from today on."""
+        """Revokes the policy at every office from today on."""
         return self._decide(policy_id, "revoke", {}, None, dry_run, reason)
 
     def sign_off(

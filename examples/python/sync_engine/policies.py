@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Any, Literal, Self
 
 from .effects import Effect, effects_in
-from .timeline import OfficeDuties, SignOffRequest, Standing
+from .timeline import OfficeDuties, SignOffRequest, Stage, Standing
 
 Json = Mapping[str, Any]
 
@@ -127,9 +127,16 @@ class Policy:
     """The surprising ones among them."""
     reasons: tuple[Reason, ...] = ()
     """Those for the open work, the decisions in effect and the latest entry."""
+    stage: Stage | None = None
+    """What approvers have decided. Prefer it to `state`. None up to Fasti 0.6."""
+    change_pending: bool = False
+    """Like `pending`, but also true for a revoked policy that is proposed again."""
+    standing: Standing | None = field(default=None, compare=False)
+    """Whether it binds this office today. None in a report, which has its own."""
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
+        status = json.get("compliance") or json
         return cls(
             policy_id=json["policy"],
             uid=json["uid"],
@@ -154,6 +161,9 @@ class Policy:
             omitted_effects=json.get("omitted_effects", 0),
             warnings=tuple(json.get("warnings", ())),
             reasons=tuple(map(Reason.from_json, json.get("reasons", ()))),
+            stage=status.get("stage"),
+            change_pending=status.get("change_pending", json["changed"]),
+            standing=(json.get("terms") or {}).get("standing"),
         )
 
 

@@ -8,6 +8,7 @@ from typing import Any, Literal, Self
 from .documents import Document
 
 Json = Mapping[str, Any]
+Stage = Literal["draft", "proposed", "rejected", "published", "approved", "revoked"]
 Standing = Literal[
     "in_force",
     "upcoming",
@@ -58,6 +59,8 @@ class Terms:
     timeline: tuple[Period, ...]
     notes: tuple[str, ...] = ()
     """For a past day, says that the deadlines are today's."""
+    stage: Stage | None = None
+    """What approvers have decided. None from Fasti 0.6 and earlier."""
 
     @property
     def documents(self) -> tuple[Document, ...]:
@@ -74,6 +77,7 @@ class Terms:
             payload=json["payload"],
             timeline=tuple(map(Period.from_json, json["timeline"])),
             notes=tuple(json.get("notes", ())),
+            stage=json.get("stage"),
         )
 
 

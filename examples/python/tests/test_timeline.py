@@ -75,6 +75,7 @@ class TimelineTest(unittest.TestCase):
         engine.revoke("WHY", dry_run=True, reason="Tried")
         revoked = engine.revoke("WHY", reason="Repealed")
         self.assertEqual(reasons(revoked), [("withdrawn", "Repealed")])
+        self.assertEqual((revoked.stage, revoked.standing), ("revoked", "cancelled"))
         with self.assertRaisesRegex(RequestError, "at most 2000 bytes"):
             engine.suspend("WHY", reason="x" * 2001)
 

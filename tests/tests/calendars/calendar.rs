@@ -107,7 +107,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
         ],
     );
     let proposed = warns(&denver, &["policy", "propose", "YSP"], "out of force");
-    assert!(proposed.contains("state      proposed"));
+    assert!(proposed.contains("stage      proposed"));
     refuses(&denver, &["policy", "approve", "YSP"], "only approvers can approve policies");
     refuses(&core, &["policy", "approve", "OTHER"], "not found");
     cluster.wait_until_equal().unwrap();
@@ -135,7 +135,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     );
     cluster.wait_until_equal().unwrap();
     let shown = says(&core, &["policy", "show", "YSP"]);
-    assert!(shown.contains("approved, changed since"), "{shown}");
+    assert!(shown.contains("approved, change pending"), "{shown}");
     assert!(shown.contains("Title: approved Youth sports, now Sports"), "{shown}");
     assert!(shown.contains("pending    edited by Denver at "), "{shown}");
     let update = ["policy", "publish", "policy_update", "--policy", "YSP", "--offices", "Core"];
@@ -158,7 +158,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     cluster.wait_until_equal().unwrap();
     let shown = says(&denver, &["policy", "show", "YSP"]);
     assert!(shown.contains("superseded") && shown.contains("superseded by  NEW"), "{shown}");
-    assert!(says(&core, &["policy", "withdraw", "NEW"]).contains("withdrawn"));
+    assert!(says(&core, &["policy", "withdraw", "NEW"]).contains("revoked"));
 }
 
 #[test]

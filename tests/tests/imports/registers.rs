@@ -36,7 +36,7 @@ fn each_run_states_its_effect_and_the_flags_settle_its_doubts() {
             says(cluster.nodes[0].dir(), &[&["policy", "import", &case(name)], flags].concat());
         assert!(output.contains(expected), "{output}");
     };
-    import("3-status.csv", &["--dry-run"], "effect: 1 in force, 1 ended, 1 draft\n");
+    import("3-status.csv", &["--dry-run"], "effect: 1 in force, 1 ended, 1 not adopted\n");
     import("3-status.csv", &["--status=draft=skip"], "effect: 1 in force, 1 ended\n");
     import("3-status.csv", &["--header-row=1"], "continues the source \"3-status.csv\"\n");
     import("2-finance.csv", &[], "effect: 2 in force\n");

@@ -49,6 +49,7 @@ fn a_meeting_moves_only_after_approval_and_is_reported() {
         "Seattle Wednesday at 11:00 Monday at 09:00 ✔ every calendar follows",
         "✔ every calendar shows Mondays at 09:00",
         "moves the meeting to Thursdays at 14:00",
+        "Stage: approved, change pending.",
         "✔ the change is pending, so every calendar keeps Mondays at 09:00",
         "✔ every calendar now shows Thursdays at 14:00",
         "Mondays at 09:00 no 5 of 5 offices -",

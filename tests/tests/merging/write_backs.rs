@@ -129,5 +129,5 @@ fn the_proposer_of_a_change_to_a_superseded_policy_is_not_listed_as_its_signer()
     run(&["policy", "approve", "B"]);
     publish(json!({"policy_id": "A", "start_date": "2020-02-01"}));
     let list = run(&["policy", "list"]);
-    assert!(list.contains("superseded, changed since") && !list.contains("Boston"), "{list}");
+    assert!(list.contains("approved, change pending") && !list.contains("Boston"), "{list}");
 }

@@ -280,11 +280,15 @@ fn a_past_schedule_and_a_comparison_name_their_versions() {
     run(core, "policy four-eyes off");
     publish(core, "P", json!({ "title": "Gifts", "start_date": "2020-01-01" }));
     run(core, "policy approve P");
-    assert!(notes("2020-06-01").starts_with("receipts and confirmations are as of the report's"));
+    let backdated = notes("2020-06-01");
+    assert!(backdated.starts_with("first approved on "), "{backdated}");
+    assert!(backdated.contains("use --as-of 2020-06-01"), "{backdated}");
+    assert!(notes("2090-01-01").starts_with("receipts and confirmations are as of the report's"));
     run(core, "policy publish policy_update --policy P --from 2021-01-01 --title Meals");
     run(core, "policy approve P");
     assert!(notes("2020-12-31").contains("includes a later amendment from 2021-01-01"));
     assert!(notes("2021-01-01").contains("was adopted after 2021-01-01"));
+    assert!(notes("2021-01-01").contains("the title, days, offices, approval and counts are of"));
     assert!(!notes("2090-01-01").contains("version"));
     let text = run(core, "report --schedule --to 2020-12-31");
     assert!(text.contains("of version 2") && text.contains("as of the report's time"), "{text}");
@@ -336,17 +340,17 @@ fn a_proposal_has_one_row_for_each_office() {
     assert_eq!(rows(), ["latest_version true false"]);
 }
 
-fn words(line: &str) -> Vec<&str> {
+pub(super) fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
 #[track_caller]
-fn run(node: &Node, line: &str) -> String {
+pub(super) fn run(node: &Node, line: &str) -> String {
     node.call(&words(line)).unwrap()
 }
 
 /// Returns the warnings.
-fn publish(node: &Node, id: &str, mut payload: Value) -> String {
+pub(super) fn publish(node: &Node, id: &str, mut payload: Value) -> String {
     payload["policy_id"] = json!(id);
     let response = node
         .api()
@@ -356,7 +360,7 @@ fn publish(node: &Node, id: &str, mut payload: Value) -> String {
 }
 
 /// The named cells of each row of a command's CSV.
-fn columns(node: &Node, line: &str, names: &str) -> Vec<String> {
+pub(super) fn columns(node: &Node, line: &str, names: &str) -> Vec<String> {
     let text = run(node, &format!("{line} --format csv"));
     let rows =
         csv::Reader::from_reader(text.as_bytes()).into_deserialize::<BTreeMap<String, String>>();

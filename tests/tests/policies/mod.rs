@@ -5,6 +5,7 @@ mod cloud_events;
 mod compliance;
 pub(crate) mod documents;
 mod evidence;
+mod lifecycle;
 mod office_lists;
 pub(crate) mod publish_subscribe;
 mod reasons;

@@ -65,8 +65,7 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
     let verified = says(ohio.dir(), &["report", "verify", bundle.to_str().unwrap()]);
     for report in [run(ohio, "report --policy A"), verified] {
         let text = Vec::from_iter(report.split_whitespace()).join(" ");
-        for phrase in ["withdrawn by Ohio", "Unfunded", "Removal of the amendment from 2025-01-01"]
-        {
+        for phrase in ["revoked by Ohio", "Unfunded", "Removal of the amendment from 2025-01-01"] {
             assert_eq!(text.matches(phrase).count(), 1, "{phrase}: {report}");
         }
         // Only the rejection lists the refused amendment.
@@ -104,8 +103,8 @@ Dry run: nothing was changed.
     );
     assert!(String::from_utf8_lossy(&output.stderr).contains("lifts a stay of \"A\": Texas"));
     for (command, phrase) in [
-        ("policy revoke A", "in force -> canceled"),
-        ("policy propose A", "in force -> draft"),
+        ("policy revoke A", "in force -> revoked"),
+        ("policy propose A", "in force -> not adopted"),
         ("event cancel policy-A", "suspended -> canceled"),
         ("event edit policy-A title=Meals", "Title: \"A\" -> \"Meals\""),
         ("event erase policy-A", "in force -> none"),
@@ -219,7 +218,7 @@ fn commands_take_a_policy_from_draft_to_revocation() {
         node,
         "policy publish policy_start --policy A --start 2020-01-01 --title Meels --implement-by 2020-02-01 --draft",
     );
-    assert_prints(node, "policy terms A", "draft at Ohio");
+    assert_prints(node, "policy terms A", "not adopted at Ohio");
     assert!(!run(node, "policy list").contains("published"));
     run(node, "policy propose A");
     update("--title Meals");
@@ -557,5 +556,5 @@ fn an_erasures_plan_says_that_a_policy_goes_out_of_force() {
     assert_prints(texas, "policy terms A", "in force");
     run(ohio, "event erase --past policy-A --yes");
     cluster.wait_until_equal().unwrap();
-    assert_prints(texas, "policy terms A", "draft");
+    assert_prints(texas, "policy terms A", "not adopted");
 }

@@ -241,8 +241,8 @@ pub(crate) async fn four_eyes(
     Ok((done, NoContent))
 }
 
-pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Withdraw a proposal or an approval")
-    .details("A proposer withdraws only the proposal. For any other approver, this ends the approval and cancels the policy in calendars. Prefer `retract` or `revoke`, which each do one of these.")
+pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Retract a proposal, or else revoke the policy")
+    .details("A proposer retracts only the proposal. For any other approver, this ends the approval and cancels the policy in calendars. Prefer `retract` or `revoke`, which each do one of these.")
     .path(POLICY)
     .errors(&[404, 412, 413]);
 
@@ -284,7 +284,7 @@ pub(crate) async fn reinstate(
     Ok((done, decide(&app, mode, reason.attach(Reinstate { policy })).await?))
 }
 
-pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Withdraw a policy from today on")
+pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Revoke a policy from today on")
     .details("Both the office and the user need the approver role. Earlier days keep their terms.")
     .path(POLICY)
     .errors(&[404, 409, 412, 422]);

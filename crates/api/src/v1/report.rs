@@ -4,6 +4,7 @@ mod assembly;
 mod compliance;
 mod csv;
 mod evidence;
+mod hindsight;
 mod html;
 mod overview;
 mod progress;
@@ -29,7 +30,7 @@ use self::assembly::whole;
 use self::csv::csv;
 use self::html::{CSP, html};
 pub(crate) use self::overview::{OVERVIEW, overview};
-use self::schedule::Days;
+use self::schedule::{Days, Selection};
 pub use self::text::{dated_text, text};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Query;
@@ -42,6 +43,8 @@ use crate::v1::backup;
 
 /// Most entries that a report may be as of: as many as an acknowledgement names, several times.
 const ENTRIES_MAX: usize = 1000;
+
+const BYTE_ORDER_MARK: char = '\u{feff}';
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -67,6 +70,9 @@ pub(crate) struct ReportParameters {
     from: Option<String>,
     /// Like `on`, for the days up to and including this one.
     to: Option<String>,
+    /// Only for CSV: start with a byte order mark, which Excel needs to read accents.
+    #[serde(default)]
+    bom: bool,
 }
 
 impl ReportParameters {
@@ -144,8 +150,11 @@ pub(crate) async fn report(
     Query(asked): Query<ReportParameters>,
 ) -> Result<(Option<Extension<Did>>, ReportResponse), Problem> {
     let days = asked.schedule_days()?;
-    let as_of = asked.as_of.map_or(Ok(AsOf::Now), |text| as_of(&text))?;
-    let policy = asked.policy;
+    if asked.bom && !matches!(asked.format, Some(Format::Csv)) {
+        return Err(Problem::malformed("a byte order mark needs the format csv"));
+    }
+    let as_of = asked.as_of.as_deref().map_or(Ok(AsOf::Now), as_of)?;
+    let policy = asked.policy.clone();
     if let None | Some(Format::Json) = asked.format {
         let limit = Paging::new(asked.limit, None).limit(LIMIT_MAX)?;
         let report = assembly::streamed(&app, policy, as_of, limit, asked.after).await?;
@@ -172,12 +181,10 @@ pub(crate) async fn report(
         None => None,
     };
     let report = whole(&app, ReportQuery { policy, as_of, after: None }, on).await?;
-    let (format, is_schedule) = (asked.format.unwrap_or(Format::Json), asked.schedule);
-    let rendering = move || match format {
-        _ if !is_schedule => render(&report, format),
-        Format::Csv => Ok(ReportResponse::Csv(Csv(schedule::csv(&report, days.as_ref()).into()))),
-        _ => Ok(ReportResponse::Text(PlainText(schedule::text(&report, days.as_ref()).into()))),
-    };
+    let systems = app.handle.status().await?.systems;
+    let offices_with_systems = systems.iter().map(|system| system.office).collect();
+    let selection = Selection { days, offices_with_systems };
+    let rendering = move || render(&report, &asked, &selection);
     let report = app.handle.aside(rendering).await??;
     Ok((Some(audit::did("exported a report")), report))
 }
@@ -193,13 +200,27 @@ async fn nearest_day(app: &AppState, as_of: &AsOf, days: &Days) -> Result<Date, 
     Ok(today.map_err(|_| Problem::unexpected())?.clamp(*days.start(), *days.end()))
 }
 
-fn render(report: &DatedReport, format: Format) -> Result<ReportResponse, Problem> {
-    Ok(match format {
-        Format::Csv => ReportResponse::Csv(Csv(csv(report).into())),
+fn render(
+    report: &DatedReport,
+    asked: &ReportParameters,
+    selection: &Selection,
+) -> Result<ReportResponse, Problem> {
+    Ok(match asked.format.unwrap_or(Format::Json) {
+        Format::Csv => {
+            let mut table =
+                if asked.schedule { schedule::csv(report, selection) } else { csv(report) };
+            if asked.bom {
+                table.insert(0, BYTE_ORDER_MARK);
+            }
+            ReportResponse::Csv(Csv(table.into()))
+        }
+        Format::Text if asked.schedule => {
+            ReportResponse::Text(PlainText(schedule::text(report, selection).into()))
+        }
         Format::Text => ReportResponse::Text(PlainText(dated_text(report).into())),
         Format::Html => {
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
-            ReportResponse::Html((policy, Html(html(report).into())))
+            ReportResponse::Html((policy, Html(html(report, selection).into())))
         }
         Format::Json | Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
     })

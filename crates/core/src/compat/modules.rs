@@ -103,7 +103,7 @@ pub mod policy {
     };
     pub use fasti_policy::{
         ChangedParagraph, DutyState, EffectKind, Effects, FieldOutcome, OutcomeKind, POLICIES,
-        PolicyEffect, PolicyEvent, PolicyKind, Standing, differences,
+        PolicyEffect, PolicyEvent, PolicyKind, Standing, StandingWords, differences,
     };
 
     /// The released items of [`fasti_policy::documents`].

@@ -16,7 +16,7 @@ const STAGES_TAG: &str = "+stages";
 
 /// The tags of this release's bundles, in the order in which they are written.
 const TAGS: &[&str] =
-    &[ADOPTED_TAG, NAMES_TAG, GRACE_TAG, SELECTIONS_TAG, TIMELINES_TAG, REPORT_TAG];
+    &[STAGES_TAG, ADOPTED_TAG, NAMES_TAG, GRACE_TAG, SELECTIONS_TAG, TIMELINES_TAG, REPORT_TAG];
 
 /// The rules that have changed between releases, each with the release that introduced it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

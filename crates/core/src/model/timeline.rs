@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_policy::{ChangedParagraph, DutyState, Effects, Standing, text};
+use fasti_policy::{ChangedParagraph, DutyState, Effects, Standing, StandingWords, text};
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    ApprovalView, Approve, PolicyView, ReasonView, Reject, SignOff, SignOffView, SignatureView,
+    ApprovalView, Approve, PolicyStage, PolicyView, ReasonView, Reject, SignOff, SignOffView,
+    SignatureView,
 };
 
 requests! {
@@ -24,7 +25,7 @@ requests! {
         /// The policy ID, or an event's UID.
         policy: String,
     } for Office;
-    /// Withdraw a policy from today on.
+    /// Revoke a policy from today on.
     Revoke {
         /// The policy ID, or an event's UID.
         policy: String,
@@ -108,6 +109,10 @@ pub struct TermsView {
     pub on: String,
     /// The time zone in which days begin.
     pub time_zone: String,
+    /// What approvers have decided. Nodes of release 0.6 and earlier omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "PolicyStage")]
+    pub stage: Option<PolicyStage>,
     /// Whether the terms bind the office on that day.
     pub standing: Standing,
     /// Whether approvers decided differently at the same time. The terms then lack changes that only the other decision
@@ -162,13 +167,23 @@ pub struct PeriodView {
 }
 
 impl std::fmt::Display for PeriodView {
-    /// One line, such as `from 2025-01-01: in force; weekly: 1128`. Long values are shortened.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.write(f, StandingWords::Released)
+    }
+}
+
+impl PeriodView {
+    /// One line, such as `from 2025-01-01: in force; weekly: 1128`. Long values are shortened.
+    pub fn line(&self, words: StandingWords) -> String {
+        std::fmt::from_fn(|f| self.write(f, words)).to_string()
+    }
+
+    fn write(&self, f: &mut std::fmt::Formatter<'_>, words: StandingWords) -> std::fmt::Result {
         const CHARS_MAX: usize = 200;
         const PARAGRAPHS_MAX: usize = 20;
         match &self.until {
-            Some(until) => write!(f, "{} to {until}: {}", self.from, self.standing)?,
-            None => write!(f, "from {}: {}", self.from, self.standing)?,
+            Some(until) => write!(f, "{} to {until}: {}", self.from, words.of(self.standing))?,
+            None => write!(f, "from {}: {}", self.from, words.of(self.standing))?,
         }
         if let Some(successor) = &self.superseded_by {
             write!(f, " by {successor}")?;
@@ -196,6 +211,13 @@ pub struct DatedPolicy {
     /// Its approval.
     #[serde(flatten)]
     pub policy: PolicyView,
+    /// What approvers have decided. Nodes of release 0.6 and earlier omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "PolicyStage")]
+    pub stage: Option<PolicyStage>,
+    /// Whether a change to a published, approved or revoked policy awaits a decision. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub change_pending: bool,
     /// Null for an event without a first day.
     pub terms: Option<TermsView>,
     /// The version that applies while a change is pending, unless `approved` has it. For a revoked policy with
@@ -314,6 +336,13 @@ pub struct Compliance {
     pub time_zone: String,
     /// The policy's title on that day.
     pub title: String,
+    /// What approvers have decided. Absent in a bundle from release 0.6 or earlier.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "PolicyStage")]
+    pub stage: Option<PolicyStage>,
+    /// Whether a change to a published, approved or revoked policy awaits a decision. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub change_pending: bool,
     /// The standing at the office that it binds most.
     pub standing: Standing,
     /// How its terms were adopted, even if it has been revoked since. Absent in a bundle from release 0.5 or earlier.
@@ -559,6 +588,8 @@ pub struct DraftSummary {
     pub title: String,
     /// The approval state.
     pub state: super::PolicyState,
+    /// What approvers have decided.
+    pub stage: PolicyStage,
     /// The text, for searching.
     #[serde(skip)]
     pub text: String,

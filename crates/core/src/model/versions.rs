@@ -37,6 +37,10 @@ pub struct HistoryEntry {
     /// The edit or decision.
     #[serde(flatten)]
     pub edit: WrittenView,
+    /// For the decision `withdrawn`: which act it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Withdrawal")]
+    pub withdrawal: Option<Withdrawal>,
     /// For a policy: its effects on its day, as far as its author could know them.
     #[serde(flatten)]
     pub effects: Effects,
@@ -61,8 +65,23 @@ pub struct ReasonView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Decision")]
     pub decision: Option<Decision>,
+    /// For the decision `withdrawn`: which act it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Withdrawal")]
+    pub withdrawal: Option<Withdrawal>,
     /// The author's text.
     pub reason: String,
+}
+
+/// The two acts that share the decision `withdrawn`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Withdrawal {
+    /// An approver ended the policy.
+    Revoked,
+    /// An author ended a proposal.
+    Retracted,
 }
 
 /// Selects a version of a policy.

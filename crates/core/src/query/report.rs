@@ -305,8 +305,9 @@ fn describe(
                 && !Status::has_cancellation(&policy.content)
             {
                 let text = policy::text::of(&policy.content).unwrap_or_default().to_owned();
+                let stage = record.stage();
                 let PolicyView { policy, title, state, .. } = record.into_view();
-                drafts.push(DraftSummary { policy, title, state, text });
+                drafts.push(DraftSummary { policy, title, state, stage, text });
             }
             continue;
         }

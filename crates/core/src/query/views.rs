@@ -31,7 +31,7 @@ use fasti_replication::statement::{MEMBER_EDITS, Role, Statement};
 use crate::model::lists::Page;
 use crate::model::{
     Act, Decision, Deliveries, EventView, FormerMemberView, KeptView, MemberStatus, NodeSummary,
-    OfficeLinks, UnusedTicket, WrittenView,
+    OfficeLinks, UnusedTicket, Withdrawal, WrittenView,
 };
 use crate::query::viewer::Context;
 use crate::state::CalendarState;
@@ -132,6 +132,14 @@ fn decision(what: &What) -> Decision {
         What::Withdrawn | What::TakenBack => Decision::Withdrawn,
         What::Superseded(_) => Decision::Replaced,
         What::Rejected { .. } => Decision::Rejected,
+    }
+}
+
+pub(crate) fn withdrawal(what: &What) -> Option<Withdrawal> {
+    match what {
+        What::Withdrawn => Some(Withdrawal::Revoked),
+        What::TakenBack => Some(Withdrawal::Retracted),
+        _ => None,
     }
 }
 

@@ -10,6 +10,7 @@ use fasti_policy::{self as policy, selection};
 use fasti_replication::statement::Role;
 use jiff::civil::Date;
 
+use crate::model::status_words::standing_words;
 use crate::state::approvals::{Ignoring, substance};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -37,6 +38,7 @@ impl Snapshot {
             timeline: record.timeline().clone(),
             offices: offices(record, content),
             has_applied,
+            words: standing_words(record.scope.rules.has_stages.then(|| record.stage())),
         };
 
         let adopted = match record.adopted() {

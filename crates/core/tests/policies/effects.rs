@@ -325,9 +325,12 @@ fn a_first_proposal_and_an_erasure_warn_that_the_policy_goes_out_of_force() {
     let mut network = Network::new(json!({}));
     let outcome =
         network.ask(network.core, Propose { policy: "A".into(), condition: Condition::Always });
-    assert_warns(&outcome.warnings, &[&["out of force", "from 2023-01-01: in force -> draft"]]);
+    assert_warns(
+        &outcome.warnings,
+        &[&["out of force", "from 2023-01-01: in force -> not adopted"]],
+    );
     let (effects, warnings) = network.approve("A", &[]);
-    assert_eq!(effects.last().unwrap(), "All offices, from 2023-01-01: draft -> in force");
+    assert_eq!(effects.last().unwrap(), "All offices, from 2023-01-01: not adopted -> in force");
     assert_warns(&warnings, &[]);
     let outcome =
         network.ask(network.core, Erase { uids: ["policy-A".into()].into(), keep: false });

@@ -89,7 +89,7 @@ pub enum PolicyCall {
         #[arg(long, value_name = "CHANGE")]
         only: Vec<String>,
     },
-    /// Withdraw your proposal or, as an approver without one, the policy's approval
+    /// Retract your proposal or, as an approver without one, revoke the policy; prefer `retract` or `revoke`
     Withdraw {
         /// The policy ID, such as YSP-2024
         policy: String,
@@ -137,7 +137,7 @@ pub enum PolicyCall {
         #[command(flatten)]
         reason: ReasonArgs,
     },
-    /// Withdraw a policy from today on; requires an approver office
+    /// Revoke a policy from today on; requires an approver office
     Revoke {
         /// The policy ID, such as YSP-2024
         policy: String,
@@ -390,7 +390,7 @@ pub enum EventCall {
     /// Export events and tasks as an iCalendar file (.ics)
     ///
     ///   fasti event export > all.ics
-    ///   fasti event export --calendar policies --output policies.ics
+    ///   fasti event export --calendar policies --effective --output policies.ics
     #[command(verbatim_doc_comment)]
     Export(ExportArgs),
 }
@@ -630,16 +630,19 @@ pub struct ReportArgs {
     /// Report on one policy [default: all policies]
     #[arg(long)]
     pub policy: Option<String>,
-    /// Report as of a date (end of day, UTC), a UTC date-time, or comma-separated entry hashes [default: now]
+    /// As known then: ignore everything entered after a date (end of day, UTC), a UTC date-time, or comma-separated entry hashes [default: now]
     #[arg(long, value_name = "WHEN")]
     pub as_of: Option<AsOf>,
     /// The output format
     #[arg(long, default_value = "text")]
     pub format: ReportFormat,
+    /// With --format csv: start with a byte order mark, which Excel needs to read accents
+    #[arg(long, requires = "format", conflicts_with = "person")]
+    pub bom: bool,
     /// Print only the approved schedule, as text or CSV: one row for each approved or published policy
     #[arg(long)]
     pub schedule: bool,
-    /// With --schedule: only the policies that are in force or suspended on this day
+    /// In effect on this day, as known now: limits --schedule to the policies that are in force or suspended then
     #[arg(long, value_parser = day, value_name = "DAY", requires = "schedule", conflicts_with_all = ["from", "to", "person"])]
     pub on: Option<Date>,
     /// Instead, export the records about a person, by name or email address, with other people redacted
@@ -744,6 +747,9 @@ pub struct ExportArgs {
     /// Leave out private and confidential events
     #[arg(long)]
     pub omit_private: bool,
+    /// Export policies as this office's calendars show them, without drafts and pending changes [default: working copies]
+    #[arg(long)]
+    pub effective: bool,
 }
 
 /// The format of exported events.

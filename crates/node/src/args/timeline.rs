@@ -63,7 +63,7 @@ impl TimelineArgs {
 /// `fasti policy list`
 #[derive(Debug, Default, Args)]
 pub struct PolicyListArgs {
-    /// A past or future day [default: today in the network's time zone]
+    /// In effect on this past or future day, as known now [default: today in the network's time zone]
     #[arg(long, value_parser = day, value_name = "DATE")]
     pub(crate) on: Option<Date>,
     /// An office's name or key [default: this office]
@@ -76,13 +76,13 @@ pub struct PolicyListArgs {
 pub struct TermsQueryArgs {
     /// The policy ID, such as YSP-2024
     pub(crate) policy: String,
-    /// The day [default: today in the network's time zone, or the day of --as-of]
+    /// In effect on this past or future day [default: today in the network's time zone, or the day of --as-of]
     #[arg(long, value_parser = day, value_name = "DATE")]
     pub(crate) on: Option<Date>,
     /// An office's name or key [default: this office]
     #[arg(long)]
     pub(crate) office: Option<String>,
-    /// Answer as known at the end of this day or at this time, in UTC
+    /// As known then: ignore everything entered after this day or time, in UTC
     #[arg(long, value_name = "WHEN")]
     pub(crate) as_of: Option<Moment>,
 }

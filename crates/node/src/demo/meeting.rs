@@ -2,6 +2,7 @@
 //! single meeting of another policy.
 
 use anyhow::{Context as _, ensure};
+use fasti_core::command::DatedPolicy;
 use jiff::ToSpan as _;
 use jiff::civil::{Date, Weekday};
 use serde_json::{Value, json};
@@ -70,16 +71,18 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     let dates = json!({"policy_id": POLICY, "title": TITLE, "start_date": "2024-04-01", "end_date": "2024-06-30"});
     publish(author, "policy_start", dates, &MONDAYS)?;
     act_on_policy(author, "propose")?;
+    show.say(&format!("{name} proposes {POLICY}, \"{TITLE}\". {}", stage(author)?));
     cluster.wait_until_equal()?;
     act_on_policy(core, "approve")?;
     cluster.wait_until_equal()?;
-    show.say(&format!("{name} proposes {POLICY}, \"{TITLE}\". The core platform approves it."));
+    show.say(&format!("The core platform approves it. {}", stage(author)?));
     expect_everywhere(show, cluster, "every calendar shows", &MONDAYS)?;
 
     cluster.divide(&[others, isolated])?;
     wait_for("the partition", || Ok(author.api().get("/v1/status")?["peers"] == json!([])))?;
     publish(author, "policy_update", json!({"policy_id": POLICY}), &THURSDAYS)?;
     show.say(&format!("{name} loses its connection and moves the meeting to {}.", THURSDAYS.shown));
+    show.say(&stage(author)?);
     expect_everywhere(show, cluster, "the change is pending, so every calendar keeps", &MONDAYS)?;
 
     cluster.divide(&[&all])?;
@@ -87,10 +90,20 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     cluster.wait_until_equal()?;
     act_on_policy(core, "approve")?;
     cluster.wait_until_equal()?;
-    show.say(&format!("{name} reconnects. The core platform approves the change."));
+    show.say(&format!(
+        "{name} reconnects. The core platform approves the change. {}",
+        stage(author)?
+    ));
     expect_everywhere(show, cluster, "every calendar now shows", &THURSDAYS)?;
 
     report(show, cluster)
+}
+
+/// A sentence with the policy's stage at an office.
+fn stage(node: &Node) -> anyhow::Result<String> {
+    let answer = node.api().get(&format!("/v1/policies/{POLICY}"))?;
+    let policy: DatedPolicy = serde_json::from_value(answer)?;
+    Ok(format!("Stage: {}.", policy.stage_view()))
 }
 
 fn publish(node: &Node, kind: &str, mut payload: Value, slot: &Slot) -> anyhow::Result<()> {
@@ -153,7 +166,7 @@ fn report(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
         Ok(versions.iter().all(is_received) && versions.last().is_some_and(is_signed_off))
     })?;
     show.aside(&format!("{}: fasti report --policy {POLICY}", core.name));
-    let heading = ["approved version", "meeting", "in effect", "received by", "signed off by"];
+    let heading = ["approved version", "meeting", "adopted now", "received by", "signed off by"];
     let mut rows = vec![heading.map(String::from).to_vec()];
     for (version, slot) in versions.iter().zip([MONDAYS, THURSDAYS]) {
         let offices = version["offices"].as_array().into_iter().flatten();

@@ -1,6 +1,7 @@
 //! The compliance report proves who has the policy's current version.
 
 use anyhow::Context as _;
+use fasti_core::command::TermsView;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -24,6 +25,11 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
             && confirmed.clone().all(|office| !office["confirmed"].is_null()))
     })?;
     show.aside(&format!("{}: fasti report --policy {POLICY}", core.name));
+    let terms: TermsView =
+        serde_json::from_value(core.api().get(&format!("/v1/policies/{POLICY}/terms"))?)?;
+    let stage = terms.stage.context("a policy without a stage")?;
+    let standing = terms.standing_words().of(terms.standing);
+    show.say(&format!("Stage: {stage}. Standing today: {standing}."));
     let heading = ["office", "received", "system confirmed", "signed off"];
     let mut rows = vec![heading.map(String::from).to_vec()];
     for office in current["offices"].as_array().context("a report without offices")? {

@@ -9,12 +9,14 @@ use serde_json::{Value, json};
 
 use super::{Answers, Days, EffectKind, Facts, Office, PolicyEffect, office_list};
 use crate::duties::{DutyState, Request};
+use crate::standing_words::StandingWords;
 use crate::timeline::{Standing, Timeline};
 
 /// Each change has the positions of its offices among the members.
 pub(super) struct OfficeChanges<'a> {
     members: &'a [Office],
     groups: Vec<Group<'a>>,
+    words: [StandingWords; 2],
     pub(super) standings: BTreeMap<StandingChange, BTreeSet<usize>>,
     pub(super) duties: BTreeMap<DutyChange, BTreeSet<usize>>,
 }
@@ -83,7 +85,8 @@ impl<'a> OfficeChanges<'a> {
                 offices.extend(&group.positions);
             }
         }
-        Self { members, groups, standings, duties }
+        let words = sides.map(|side| side.map_or(StandingWords::Plain, |facts| facts.words));
+        Self { members, groups, words, standings, duties }
     }
 
     /// `None` for all offices.
@@ -98,14 +101,22 @@ impl<'a> OfficeChanges<'a> {
         groups.peek()?;
         Some(groups.flat_map(|group| &group.positions).copied().collect())
     }
-}
 
-impl StandingChange {
-    pub(super) fn effect(&self, policy: &str, offices: Option<Vec<String>>) -> PolicyEffect {
-        let values = self.standings.map(|standing| standing.map(|standing| standing.to_string()));
-        let subject = format!("{}, {}", office_list(offices.as_deref()), self.days);
-        let field = (EffectKind::Standing, "standing");
-        effect(policy, field, offices, self.days, &subject, values)
+    /// The effect's text has the words for people, and its `before` and `after` keep the released ones.
+    pub(super) fn standing_effect(
+        &self,
+        change: &StandingChange,
+        policy: &str,
+        positions: &BTreeSet<usize>,
+    ) -> PolicyEffect {
+        let offices = self.names(positions);
+        let subject = format!("{}, {}", office_list(offices.as_deref()), change.days);
+        let in_words = |words: [StandingWords; 2]| {
+            let values = [0, 1].map(|side| Some(words[side].of(change.standings[side]?)));
+            let field = (EffectKind::Standing, "standing");
+            effect(policy, field, offices.clone(), change.days, &subject, values)
+        };
+        PolicyEffect { text: in_words(self.words).text, ..in_words([StandingWords::Released; 2]) }
     }
 }
 

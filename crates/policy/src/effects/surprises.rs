@@ -121,8 +121,9 @@ impl Check<'_> {
     ) -> Option<String> {
         use Standing::{Draft, InForce, NotApplicable, Suspended, Upcoming};
         let (id, days) = (&self.before.id, change.days);
-        let line =
-            |days| StandingChange { days, ..*change }.effect(id, self.offices.names(offices)).text;
+        let line = |days| {
+            self.offices.standing_effect(&StandingChange { days, ..*change }, id, offices).text
+        };
         match change.standings {
             [Some(Suspended), Some(InForce)] if !self.names_end_of_stay(after?, days.from) => {
                 Some(format!(

@@ -4,7 +4,7 @@ use fasti_core::command::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, ReasonView, SignOffRecord,
     UncheckedApproval,
 };
-use fasti_core::policy::DutyState;
+use fasti_core::policy::{DutyState, StandingWords};
 
 use super::times;
 use super::wording::{Naming, Section, dated, reported, signer};
@@ -16,6 +16,7 @@ const NOT_LISTED: [&str; 6] =
 /// The phrases about the whole policy, each with a label.
 fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
     let Compliance { standing, day, time_zone, fields, conflicts, .. } = compliance;
+    let standing = compliance.standing_words().of(*standing);
     let mut facts = vec![("standing", format!("{standing} on {day} ({time_zone})"))];
     let fields = fields.iter().filter(|field| !NOT_LISTED.contains(&field.name.as_str()));
     facts.extend(fields.map(|field| ("term", format!("{}: {}", field.label, field.text))));
@@ -36,10 +37,9 @@ fn dated_facts(compliance: &Compliance) -> Vec<(&'static str, String)> {
 }
 
 pub(super) fn reasons(compliance: &Compliance, naming: Naming) -> Vec<String> {
-    let describe = |ReasonView { by, decision, reason, .. }: &ReasonView| {
-        let action = serde_json::json!(decision);
-        let action = action.as_str().unwrap_or("edited");
-        format!("{action} by {} at {}: {reason:?}", naming(by), dated(by))
+    let describe = |ReasonView { by, decision, withdrawal, reason, .. }: &ReasonView| {
+        let act = decision.map_or("edited", |decision| decision.word(*withdrawal));
+        format!("{act} by {} at {}: {reason:?}", naming(by), dated(by))
     };
     compliance.reasons.iter().map(describe).collect()
 }
@@ -61,12 +61,12 @@ pub(super) fn without_four_eyes(compliance: &Compliance, naming: Naming) -> Vec<
 }
 
 pub(super) fn timeline(compliance: &Compliance) -> Vec<String> {
-    compliance.timeline.iter().map(ToString::to_string).collect()
+    compliance.timeline.iter().map(|period| period.line(compliance.standing_words())).collect()
 }
 
 /// Empty if the office has the policy's timeline.
-pub(super) fn own_timeline(office: &OfficeDuties) -> Vec<String> {
-    office.timeline.iter().map(ToString::to_string).collect()
+pub(super) fn own_timeline(office: &OfficeDuties, words: StandingWords) -> Vec<String> {
+    office.timeline.iter().map(|period| period.line(words)).collect()
 }
 
 pub(super) fn flags(compliance: &Compliance, naming: Naming) -> Vec<String> {
@@ -157,16 +157,17 @@ pub(super) fn facts(section: Section<'_>) -> Vec<(&'static str, String)> {
     let phrases =
         |(label, all): (_, Vec<String>)| all.into_iter().map(move |phrase| (label, phrase));
     let dated = section.compliance.into_iter().flat_map(dated_facts);
-    labeled.into_iter().flat_map(phrases).chain(dated).chain(withdrawals(section)).collect()
+    labeled.into_iter().flat_map(phrases).chain(dated).chain(revocations(section)).collect()
 }
 
-fn withdrawals(section: Section<'_>) -> Vec<(&'static str, String)> {
+fn revocations(section: Section<'_>) -> Vec<(&'static str, String)> {
     let all = section.compliance.into_iter().flat_map(|compliance| &compliance.refusals);
-    let describe = |by| ("withdrawn", format!("by {} at {}", signer(by), dated(by)));
+    let label = if section.has_stage() { "revoked" } else { "withdrawn" };
+    let describe = |by| (label, format!("by {} at {}", signer(by), dated(by)));
     all.filter(|refusal| refusal.version.is_none()).map(|refusal| describe(&refusal.by)).collect()
 }
 
-/// Qualifies a successor that was withdrawn or suspended before it replaced anything.
+/// Qualifies a successor that was revoked or suspended before it replaced anything.
 pub(super) fn successor_caveat(compliance: Option<&Compliance>) -> &'static str {
     let applies = compliance.is_none_or(|compliance| {
         let own = compliance.offices.iter().flat_map(|office| &office.timeline);

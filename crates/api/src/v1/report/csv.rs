@@ -24,7 +24,7 @@ const HEADER: &str = "policy,state,changed,version,title,start,end,approved_by,a
     signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
     changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline,\
     evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes,effects,reasons,\
-    basis,describes,revoked_by,revoked_at\r\n";
+    basis,describes,revoked_by,revoked_at,stage,change_pending\r\n";
 
 const EVIDENCE_COLUMNS: usize = 15;
 
@@ -54,8 +54,9 @@ struct VersionCells {
 fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance, latest: usize) {
     let (policy, revocation) = (section.policy, section.revocation());
     let audience = || compliance.offices.iter().chain(&compliance.former_offices);
-    let duties =
-        BTreeMap::from_iter(audience().map(|office| (office.office, duty_cells(section, office))));
+    let duties = BTreeMap::from_iter(
+        audience().map(|office| (office.office, duty_cells(section, compliance, office))),
+    );
     let versions = Vec::from_iter(
         (0..policy.versions.len()).map(|position| version_cells(section, compliance, position)),
     );
@@ -66,6 +67,8 @@ fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance,
     ]
     .map(|phrases| phrases.join("; "));
     let revoked = revocation.map(|by| [office_first(by), utc(by.time)]).unwrap_or_default();
+    let stage = word(compliance.stage);
+    let change_pending = compliance.change_pending.to_string();
     let no_duties = Default::default();
     let mut row = |position: usize,
                    office: Option<(&String, OfficeId)>,
@@ -90,6 +93,8 @@ fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance,
             describes,
             &revoked[0],
             &revoked[1],
+            &stage,
+            &change_pending,
         ])));
     };
     // The holders' rows also carry the evidence for the latest version, unless they describe its revocation.
@@ -167,14 +172,14 @@ fn holder_cells(HolderView { since, entry, .. }: &HolderView) -> [String; 3] {
 }
 
 /// The office's standing, its worst duty, its requests and its sign-offs.
-fn duty_cells(section: Section<'_>, office: &OfficeDuties) -> [String; 5] {
+fn duty_cells(section: Section<'_>, compliance: &Compliance, office: &OfficeDuties) -> [String; 5] {
     let worst = office.duties.iter().map(|duty| duty.state).min();
     [
         word(office.standing),
         word(worst),
         duties(office).join("; "),
         sign_offs(section, office, office_first).join("; "),
-        own_timeline(office).join(" | "),
+        own_timeline(office, compliance.standing_words()).join(" | "),
     ]
 }
 

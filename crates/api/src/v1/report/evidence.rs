@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals};
+use fasti_core::command::{
+    AdoptionBasis, Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals,
+};
 use fasti_core::policy::{DutyState, Standing};
 
 use super::progress::has_signed_off;
@@ -10,15 +12,23 @@ use super::wording::{Section, dated, evidence_key, short_key, signer, utc};
 
 pub(super) fn heading(section: Section<'_>, position: usize) -> String {
     let version = &section.policy.versions[position];
+    let basis = section.compliance.and_then(|compliance| compliance.basis);
+    let is_unadopted = section.has_stage() && basis == Some(AdoptionBasis::Proposed);
+    let act = match version.approved {
+        true => "approved",
+        false if is_unadopted => "written",
+        false => "published",
+    };
     let label = match section.compliance.map(|compliance| compliance.standing) {
+        _ if is_unadopted => " (not adopted)",
         _ if !version.current => "",
+        Some(Standing::InForce) if section.has_stage() => " (in force)",
         Some(Standing::InForce) => " (in effect)",
         _ => " (current)",
     };
     format!(
-        "{}{label}, {} by {} at {}",
+        "{}{label}, {act} by {} at {}",
         section.version_at(position),
-        if version.approved { "approved" } else { "published" },
         signer(&version.by),
         dated(&version.by)
     )

@@ -10,8 +10,8 @@ use super::compliance::{
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::schedule;
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, displayed_state, erased,
-    field_names, missing, pending, proposals, rejections, sections, signer, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
+    missing, pending, proposals, rejections, sections, signer, utc,
 };
 
 /// What the page may load: nothing.
@@ -25,7 +25,10 @@ const STYLE: &str = "body{font:11pt/1.4 system-ui,sans-serif;margin:2rem auto;pa
     .schedule{font-size:.75em}.schedule td{min-width:0;border-top:1px solid #ccc}@media(min-width:62rem){.schedule td{min-width:6em}}@page{margin:18mm}@media print{body{margin:0;padding:0}}";
 
 /// A page without scripts and without anything from elsewhere, to be printed.
-pub(super) fn html(whole @ DatedReport { report, compliance, .. }: &DatedReport) -> String {
+pub(super) fn html(
+    whole @ DatedReport { report, compliance, .. }: &DatedReport,
+    selection: &schedule::Selection,
+) -> String {
     let mut out = String::new();
     let _ = write!(
         out,
@@ -38,7 +41,7 @@ pub(super) fn html(whole @ DatedReport { report, compliance, .. }: &DatedReport)
         name = escaped(&report.name),
         network = report.network,
     );
-    html_schedule(&mut out, &schedule::rows(whole, None));
+    html_schedule(&mut out, &schedule::rows(whole, selection));
     for section in sections(report, compliance) {
         html_policy(&mut out, section);
     }
@@ -85,7 +88,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         "<section><h2>{} · {} <span class=\"state\">{}</span></h2>",
         escaped(&view.policy),
         escaped(content(section, "title")),
-        displayed_state(policy)
+        section.stage()
     );
     let (start, end) = (day(section, "start"), day(section, "end"));
     if !start.is_empty() {
@@ -118,7 +121,7 @@ fn html_policy(out: &mut String, section: Section<'_>) {
         let _ = writeln!(out, "<p>Proposed by {} at {}</p>", escaped(&signer(by)), dated(by));
     }
     for change in changes(section) {
-        let _ = writeln!(out, "<p class=\"missing\">Changed since: {}</p>", escaped(&change));
+        let _ = writeln!(out, "<p class=\"missing\">Change pending: {}</p>", escaped(&change));
     }
     for author in pending(policy, signer) {
         let _ = writeln!(out, "<p>Pending change {}</p>", escaped(&author));
@@ -174,12 +177,14 @@ fn html_duties(out: &mut String, section: Section<'_>, compliance: &Compliance) 
         "<table><caption>Duties</caption><thead><tr><th>Office</th><th>Standing</th><th>Requests</th>\
          <th>Sign-offs</th></tr></thead><tbody>\n",
     );
+    let words = compliance.standing_words();
     for office in notable_offices(compliance) {
         let [timeline, duties, sign_offs] =
-            [own_timeline(office), duties(office), sign_offs(section, office, signer)].map(
+            [own_timeline(office, words), duties(office), sign_offs(section, office, signer)].map(
                 |lines| lines.iter().map(|line| escaped(line)).collect::<Vec<_>>().join("<br>"),
             );
-        let (name, standing) = (escaped(&office_label(compliance, office)), office.standing);
+        let name = escaped(&office_label(compliance, office));
+        let standing = words.of(office.standing);
         let _ = writeln!(
             out,
             "<tr><td>{name}</td><td>{standing}<br>{timeline}</td><td>{duties}</td><td>{sign_offs}</td></tr>"

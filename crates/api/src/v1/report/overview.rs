@@ -6,7 +6,8 @@ use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
 use fasti_calendar::Zone;
 use fasti_core::command::{
-    AsOf, DraftSummary, OfficeDuties, PolicyRange, PolicyState, ReadScope, ReportDetail,
+    AsOf, DraftSummary, OfficeDuties, PolicyRange, PolicyStage, PolicyState, ReadScope,
+    ReportDetail,
 };
 use fasti_core::domain::{Policy, Status};
 use fasti_core::policy::{DutyState, Standing};
@@ -77,6 +78,11 @@ pub(crate) struct OverviewPolicy {
     policy: String,
     title: String,
     state: PolicyState,
+    /// What approvers have decided.
+    #[schemars(with = "PolicyStage")]
+    stage: Option<PolicyStage>,
+    /// Like `changed`, but also true for a revoked policy that is proposed again.
+    change_pending: bool,
     /// The standing at the office that the policy binds most.
     standing: Standing,
     /// Whether a change is pending.
@@ -211,6 +217,8 @@ impl Overview {
             policy: view.policy.clone(),
             title: compliance.title.clone(),
             state: view.state,
+            stage: compliance.stage,
+            change_pending: compliance.change_pending,
             standing: compliance.standing,
             changed: view.changed,
             disputed: view.disputed,

@@ -13,6 +13,8 @@ use super::wording::Section;
 pub(super) struct Progress {
     pub(super) received: BTreeSet<OfficeId>,
     pub(super) confirmed: BTreeSet<OfficeId>,
+    /// Offices sign no confirmation of a revocation.
+    pub(super) is_of_revocation: bool,
 }
 
 impl Progress {
@@ -20,10 +22,10 @@ impl Progress {
     pub(super) fn of(section: Section<'_>, standing: Standing) -> Self {
         if standing == Standing::Cancelled && section.revocation().is_some() {
             let holders = section.policy.holders.iter().filter(|holder| holder.since.is_some());
-            // Offices sign no confirmation of a revocation.
             return Self {
                 received: holders.map(|holder| holder.office).collect(),
                 confirmed: BTreeSet::new(),
+                is_of_revocation: true,
             };
         }
         let select = |evidence: fn(&OfficeEvidence) -> &Option<EvidenceView>| {
@@ -35,6 +37,7 @@ impl Progress {
         Self {
             received: select(|office| &office.received),
             confirmed: select(|office| &office.confirmed),
+            is_of_revocation: false,
         }
     }
 }

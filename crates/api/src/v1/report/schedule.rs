@@ -1,27 +1,30 @@
 //! The approved schedule: one row for each adopted policy, as text or CSV. The HTML report opens with it.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
 use fasti_calendar::encoding::one_line;
+use fasti_core::OfficeId;
 use fasti_core::command::{
     AdoptionBasis, Compliance, DatedReport, OfficeDuties, PeriodView, SignatureView,
 };
 use fasti_core::policy::Standing;
-use jiff::Timestamp;
 use jiff::civil::Date;
 
 use super::compliance::office_label;
+use super::hindsight;
 use super::progress::{Progress, has_signed_off};
 use super::wording::{Section, as_of_words, clean, day, missing, sections, signer, utc, word};
 use crate::http::csv;
 
 /// The names of [`Row::cells`].
-pub(super) const HEADINGS: [&str; 12] = [
+pub(super) const HEADINGS: [&str; 13] = [
     "Policy",
     "Title",
     "First day",
     "Last day",
+    "Stage",
     "Standing",
     "Offices",
     "Approved by",
@@ -32,7 +35,7 @@ pub(super) const HEADINGS: [&str; 12] = [
     "Notes",
 ];
 const CSV_HEADER: &str = "policy,title,first_day,last_day,standing,offices,basis,approved_by,approved_at,\
-                          office_count,received,confirmed,signed_off,notes\r\n";
+                          office_count,received,confirmed,signed_off,notes,stage,change_pending,can_confirm\r\n";
 /// A longer cell shifts the rest of its own row, and does not widen the others.
 const COLUMN_CHARS_MAX: usize = 50;
 /// Qualifies a schedule for given days.
@@ -41,28 +44,47 @@ const COUNTS_NOTE: &str =
 
 pub(super) type Days = RangeInclusive<Date>;
 
+/// A schedule's inputs besides the report.
+pub(super) struct Selection {
+    /// Limits it to the policies that are in force or suspended on one of these days.
+    pub(super) days: Option<Days>,
+    /// The offices that have a subscribed system now. The log does not record subscriptions.
+    pub(super) offices_with_systems: BTreeSet<OfficeId>,
+}
+
 /// One adopted policy.
 pub(super) struct Row<'a> {
-    /// The ID, the title, and the first and last day.
-    terms: [&'a str; 4],
+    policy: &'a str,
+    compliance: &'a Compliance,
+    first_day: &'a str,
+    last_day: &'a str,
     standing: Standing,
     offices: String,
     /// `None` if it was published without one.
     approval: Option<&'a SignatureView>,
-    office_count: usize,
-    /// The numbers of offices that received, confirmed and signed off.
-    progress: [usize; 3],
+    counts: Counts,
     notes: Vec<String>,
 }
 
-/// All adopted policies, or those that are in force or suspended on one of these days.
-pub(super) fn rows<'a>(report: &'a DatedReport, days: Option<&Days>) -> Vec<Row<'a>> {
+/// Numbers of offices in a row's audience.
+#[derive(Clone, Copy, Default)]
+struct Counts {
+    offices: usize,
+    received: usize,
+    confirmed: usize,
+    /// Those that have confirmed or have a system. A headquarters without one must not leave "3 of 4" forever.
+    can_confirm: usize,
+    signed_off: usize,
+}
+
+pub(super) fn rows<'a>(report: &'a DatedReport, selection: &Selection) -> Vec<Row<'a>> {
     sections(&report.report, &report.compliance)
-        .filter_map(|section| Row::of(section, days))
+        .filter_map(|section| Row::of(section, selection))
         .collect()
 }
 
-pub(super) fn text(report: &DatedReport, days: Option<&Days>) -> String {
+pub(super) fn text(report: &DatedReport, selection: &Selection) -> String {
+    let days = selection.days.as_ref();
     let period = match days.map(|days| (*days.start(), *days.end())) {
         None => String::new(),
         Some((first, last)) if first == last => format!(" on {first}"),
@@ -73,10 +95,11 @@ pub(super) fn text(report: &DatedReport, days: Option<&Days>) -> String {
     let mut out = format!("Approved schedule{period}\nas of {}\n", as_of_words(&report.report));
     if days.is_some() {
         let _ = writeln!(out, "{COUNTS_NOTE}");
+        out.push_str("later approvals and corrections count too; --as-of gives the schedule as known then\n");
     }
     out.push('\n');
     let mut lines = vec![HEADINGS.map(str::to_uppercase)];
-    lines.extend(rows(report, days).iter().map(|row| row.cells().map(|cell| one_line(&cell))));
+    lines.extend(rows(report, selection).iter().map(|row| row.cells().map(|cell| one_line(&cell))));
     if lines.len() == 1 {
         return clean(&(out + "No approved or published policy applies.\n"));
     }
@@ -96,19 +119,13 @@ pub(super) fn text(report: &DatedReport, days: Option<&Days>) -> String {
     clean(&out)
 }
 
-pub(super) fn csv(report: &DatedReport, days: Option<&Days>) -> String {
+pub(super) fn csv(report: &DatedReport, selection: &Selection) -> String {
     let mut out = String::from(CSV_HEADER);
-    for mut row in rows(report, days) {
-        row.notes.extend(days.map(|_| COUNTS_NOTE.to_owned()));
-        let approval = match row.approval {
-            Some(by) => [word(AdoptionBasis::Approved), signer(by), utc(by.time)],
-            None => [word(AdoptionBasis::Published), String::new(), String::new()],
-        };
-        let counts =
-            [row.office_count].into_iter().chain(row.progress).map(|count| count.to_string());
-        let cells =
-            row.terms.map(String::from).into_iter().chain([word(row.standing), row.offices]);
-        out.push_str(&csv::row(cells.chain(approval).chain(counts).chain([row.notes.join("; ")])));
+    for mut row in rows(report, selection) {
+        if selection.days.is_some() {
+            row.notes.push(COUNTS_NOTE.to_owned());
+        }
+        out.push_str(&csv::row(row.csv_cells()));
     }
     out
 }
@@ -116,63 +133,121 @@ pub(super) fn csv(report: &DatedReport, days: Option<&Days>) -> String {
 impl<'a> Row<'a> {
     /// The cells for readers.
     pub(super) fn cells(&self) -> [String; HEADINGS.len()] {
-        let [id, title, first, last] = self.terms.map(String::from);
-        let [received, confirmed, signed_off] =
-            self.progress.map(|count| format!("{count} of {}", self.office_count));
-        let by = self.approval.map_or_else(|| "none (published)".into(), signer);
-        let at = self.approval.map(|by| utc(by.time)).unwrap_or_default();
-        let (standing, offices, notes) =
-            (self.standing.to_string(), self.offices.clone(), self.notes.join("; "));
-        [id, title, first, last, standing, offices, by, at, received, confirmed, signed_off, notes]
+        let Counts { offices, received, confirmed, can_confirm, signed_off } = self.counts;
+        [
+            self.policy.to_owned(),
+            self.compliance.title.clone(),
+            self.first_day.to_owned(),
+            self.last_day.to_owned(),
+            word(self.compliance.stage),
+            self.compliance.standing_words().of(self.standing),
+            self.offices.clone(),
+            self.approval.map_or_else(|| "none (published)".into(), signer),
+            self.approval.map(|by| utc(by.time)).unwrap_or_default(),
+            format!("{received} of {offices}"),
+            if can_confirm == 0 { "-".into() } else { format!("{confirmed} of {can_confirm}") },
+            format!("{signed_off} of {offices}"),
+            self.notes.join("; "),
+        ]
     }
 
-    fn of(section: Section<'a>, days: Option<&Days>) -> Option<Self> {
+    /// The cells under [`CSV_HEADER`].
+    fn csv_cells(&self) -> Vec<String> {
+        let basis = match self.approval {
+            Some(_) => AdoptionBasis::Approved,
+            None => AdoptionBasis::Published,
+        };
+        vec![
+            self.policy.to_owned(),
+            self.compliance.title.clone(),
+            self.first_day.to_owned(),
+            self.last_day.to_owned(),
+            word(self.standing),
+            self.offices.clone(),
+            word(basis),
+            self.approval.map(signer).unwrap_or_default(),
+            self.approval.map(|by| utc(by.time)).unwrap_or_default(),
+            self.counts.offices.to_string(),
+            self.counts.received.to_string(),
+            self.counts.confirmed.to_string(),
+            self.counts.signed_off.to_string(),
+            self.notes.join("; "),
+            word(self.compliance.stage),
+            self.compliance.change_pending.to_string(),
+            self.counts.can_confirm.to_string(),
+        ]
+    }
+
+    fn of(section: Section<'a>, selection: &Selection) -> Option<Self> {
         let compliance =
             section.compliance.filter(|compliance| compliance.adopted_version.is_some())?;
         let version = section.latest()?;
+        let days = selection.days.as_ref();
         let standing = match days {
             Some(days) => standing_in(&compliance.timeline, days)
                 .filter(|standing| *standing <= Standing::Suspended)?,
             None => compliance.standing,
         };
         let offices = audience(section, compliance, days);
-        let is_limited = compliance.fields.iter().any(|field| field.name == "fasti:offices");
-        let label =
-            |(office, own): &(&OfficeDuties, Standing)| match office_label(compliance, office) {
-                name if *own == standing => name,
-                name => format!("{name} ({own})"),
-            };
-        let is_uniform = !is_limited && offices.iter().all(|(_, own)| *own == standing);
-        let progress = Progress::of(section, standing);
-        let count = |has: &dyn Fn(&OfficeDuties) -> bool| {
-            offices.iter().filter(|(office, _)| has(office)).count()
+        let last_day = day(section, "end");
+        let is_open_ended = last_day.parse().ok() == Some(Date::MAX);
+
+        let mut all_notes = match days {
+            Some(days) => hindsight::notes(section, compliance, *days.end()),
+            None => Vec::new(),
         };
-        let first = compliance.timeline.first().map_or("", |period| &period.from);
-        let last = Some(day(section, "end")).filter(|last| last.parse().ok() != Some(Date::MAX));
-        let later = days.and_then(|days| later_version(section, compliance, *days.end()));
+        all_notes.extend(notes(section, compliance));
+
         Some(Self {
-            terms: [
-                &section.policy.policy.policy,
-                &compliance.title,
-                first,
-                last.unwrap_or_default(),
-            ],
+            policy: &section.policy.policy.policy,
+            compliance,
+            first_day: compliance.timeline.first().map_or("", |period| &period.from),
+            last_day: if is_open_ended { "" } else { last_day },
             standing,
-            offices: if is_uniform {
-                "All".into()
-            } else {
-                Vec::from_iter(offices.iter().map(label)).join(", ")
-            },
+            offices: office_list(compliance, &offices, standing),
             approval: version.approved.then_some(&version.by),
-            office_count: offices.len(),
-            progress: [
-                count(&|office| progress.received.contains(&office.office)),
-                count(&|office| progress.confirmed.contains(&office.office)),
-                count(&has_signed_off),
-            ],
-            notes: later.into_iter().chain(notes(section, compliance)).collect(),
+            counts: Counts::of(&offices, &Progress::of(section, standing), selection),
+            notes: all_notes,
         })
     }
+}
+
+impl Counts {
+    fn of(
+        offices: &[(&OfficeDuties, Standing)],
+        progress: &Progress,
+        selection: &Selection,
+    ) -> Self {
+        let mut counts = Self { offices: offices.len(), ..Self::default() };
+        for (office, _) in offices {
+            let has_confirmed = progress.confirmed.contains(&office.office);
+            let has_system = selection.offices_with_systems.contains(&office.office);
+            let is_awaited = has_system && !progress.is_of_revocation;
+
+            counts.received += usize::from(progress.received.contains(&office.office));
+            counts.confirmed += usize::from(has_confirmed);
+            counts.can_confirm += usize::from(has_confirmed || is_awaited);
+            counts.signed_off += usize::from(has_signed_off(office));
+        }
+        counts
+    }
+}
+
+/// "All", or the offices' names, each with its standing if that differs from the row's.
+fn office_list(
+    compliance: &Compliance,
+    offices: &[(&OfficeDuties, Standing)],
+    standing: Standing,
+) -> String {
+    let is_limited = compliance.fields.iter().any(|field| field.name == "fasti:offices");
+    if !is_limited && offices.iter().all(|(_, own)| *own == standing) {
+        return "All".into();
+    }
+    let label = |(office, own): &(&OfficeDuties, Standing)| match office_label(compliance, office) {
+        name if *own == standing => name,
+        name => format!("{name} ({})", compliance.standing_words().of(*own)),
+    };
+    Vec::from_iter(offices.iter().map(label)).join(", ")
 }
 
 /// The offices in the audience on those days or else on the report's day, each with its most binding standing.
@@ -208,27 +283,6 @@ fn standing_in(periods: &[PeriodView], days: &Days) -> Option<Standing> {
     periods.iter().filter(overlaps).map(|period| period.standing).min()
 }
 
-/// A row has the latest version. This says so if an earlier one may have adopted the terms up to the `last` day.
-fn later_version(section: Section<'_>, compliance: &Compliance, last: Date) -> Option<String> {
-    let position = compliance
-        .latest
-        .filter(|position| *position > 0 || section.policy.omitted_versions > 0)?;
-    let mut amendments = compliance.amendments.iter().filter_map(|day| day.parse::<Date>().ok());
-    let cause = if let Some(from) = amendments.find(|from| *from > last) {
-        format!("includes a later amendment from {from}")
-    } else {
-        let time = Timestamp::from_millisecond(section.latest()?.by.time).ok()?;
-        if time.in_tz(&compliance.time_zone).is_ok_and(|time| time.date() <= last) {
-            return None;
-        }
-        format!("was adopted after {last}")
-    };
-    Some(format!(
-        "the approval and counts are of version {}, which {cause} (the full report has the earlier versions)",
-        section.version_at(position)
-    ))
-}
-
 /// The changes of standing that the first and last day do not show, and the open decisions.
 fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
     let (policy, mut notes, mut previous) = (section.policy, Vec::new(), Standing::InForce);
@@ -236,6 +290,7 @@ fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
         if std::mem::replace(&mut previous, *standing) != *standing && *standing != Standing::Ended
         {
             let by = superseded_by.as_ref().map(|id| format!(" by {id}")).unwrap_or_default();
+            let standing = compliance.standing_words().of(*standing);
             notes.push(format!("{standing}{by} from {from}"));
         }
     }
@@ -249,6 +304,6 @@ fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
         )
     }));
     notes.extend(policy.policy.disputed.then(|| "disputed".into()));
-    notes.extend(policy.policy.changed.then(|| "a change is pending".into()));
+    notes.extend(compliance.change_pending.then(|| "a change is pending".into()));
     notes
 }

@@ -10,8 +10,8 @@ use super::compliance::{
 };
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, displayed_state, erased,
-    field_names, missing, pending, proposals, rejections, sections, signer, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
+    missing, pending, proposals, rejections, sections, signer, utc,
 };
 
 /// As wide as the narrowest terminal that people use.
@@ -39,12 +39,8 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
     wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
     for section @ Section { policy, compliance } in sections(report, compliance) {
         let view = &policy.policy;
-        let title = format!(
-            "{}  {}  ({})",
-            view.policy,
-            content(section, "title"),
-            displayed_state(policy)
-        );
+        let title =
+            format!("{}  {}  ({})", view.policy, content(section, "title"), section.stage());
         out.push('\n');
         wrap(&mut out, "", &title);
         let (start, end) = (day(section, "start"), day(section, "end"));
@@ -72,7 +68,12 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
             }
         }
         if let Some(by) = &view.superseded_by {
-            wrap(&mut out, "  replaced  ", &format!("by {by}{}", successor_caveat(compliance)));
+            let caveat = successor_caveat(compliance);
+            if section.has_stage() {
+                wrap(&mut out, "  successor ", &format!("superseded by {by}{caveat}"));
+            } else {
+                wrap(&mut out, "  replaced  ", &format!("by {by}{caveat}"));
+            }
         }
         for by in proposals(policy) {
             wrap(&mut out, "  proposed  ", &format!("by {} at {}", signer(by), dated(by)));
@@ -95,15 +96,19 @@ fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
             wrap(&mut out, "  written   ", &line);
         }
         if let Some(compliance) = compliance {
+            let words = compliance.standing_words();
             for office in notable_offices(compliance) {
                 wrap(
                     &mut out,
                     "  office    ",
-                    &format!("{}: {}", office_label(compliance, office), office.standing),
+                    &format!("{}: {}", office_label(compliance, office), words.of(office.standing)),
                 );
-                for line in
-                    [own_timeline(office), duties(office), sign_offs(section, office, signer)]
-                        .concat()
+                for line in [
+                    own_timeline(office, words),
+                    duties(office),
+                    sign_offs(section, office, signer),
+                ]
+                .concat()
                 {
                     wrap(&mut out, INDENT, &line);
                 }

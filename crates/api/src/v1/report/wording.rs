@@ -25,6 +25,20 @@ impl<'a> Section<'a> {
         self.policy.versions.get(self.compliance?.latest?)
     }
 
+    /// Whether the report has stages and their words. The text of a bundle from release 0.6 or earlier stays as it was.
+    pub(super) fn has_stage(self) -> bool {
+        self.compliance.is_some_and(|compliance| compliance.stage.is_some())
+    }
+
+    /// The stage and the open decisions, such as "approved, change pending".
+    pub(super) fn stage(self) -> String {
+        match self.compliance.and_then(|compliance| compliance.stage_view(&self.policy.policy)) {
+            Some(view) => view.to_string(),
+            // An older bundle has only the state, whose `draft` means "never proposed".
+            None => state(self.policy).replacen("draft", "published", 1),
+        }
+    }
+
     /// The withdrawal that the policy's `holders` have, if it is revoked.
     pub(super) fn revocation(self) -> Option<&'a SignatureView> {
         self.compliance?.revoked.as_ref()
@@ -90,7 +104,7 @@ pub(super) fn as_of_words(report: &ReportView) -> String {
     }
 }
 
-/// Where a policy stands, in words.
+/// The released `state` with its flags, for the CSV column of that name and for older bundles.
 pub(super) fn state(policy: &PolicyReport) -> String {
     let mut words = word(policy.policy.state);
     if policy.policy.disputed {
@@ -105,11 +119,6 @@ pub(super) fn state(policy: &PolicyReport) -> String {
 /// The API's word for a value of an enum. Empty for `None`.
 pub(super) fn word(value: impl serde::Serialize) -> String {
     serde_json::json!(value).as_str().unwrap_or_default().to_owned()
-}
-
-/// [`state`] for readers. A report has no drafts, so the state `draft` means that the policy was simply published.
-pub(super) fn displayed_state(policy: &PolicyReport) -> String {
-    state(policy).replacen("draft", "published", 1)
 }
 
 /// A string member of the reported content.

@@ -95,7 +95,10 @@ pub(super) fn of(
         due.or_else(|| requests.first().map(|request| request.due.to_string()))
     });
     let versions = record.versions().listed.iter().filter(|_| is_full);
+    let status = scope.rules.has_stages.then(|| record.stage_view());
     Compliance {
+        stage: status.map(|status| status.stage),
+        change_pending: status.is_some_and(|status| status.pending),
         basis: None,
         adopted_version: None,
         revoked: None,

@@ -65,12 +65,14 @@ impl ReadPlan {
                     .map(|at| past.effects_of(at, self.sees_drafts(), Detail::Text));
                 let Annotation { time, reason, .. } =
                     at.map(|at| Annotation::read(log.graph(), at)).unwrap_or_default();
-                let reason = match at.and_then(|at| Some(&decisions?.said.get(&at)?.what)) {
+                let decision = at.and_then(|at| Some(&decisions?.said.get(&at)?.what));
+                let reason = match decision {
                     Some(What::Rejected { reason, .. }) => reason.clone(),
                     _ => reason,
                 };
                 HistoryEntry {
                     edit,
+                    withdrawal: decision.and_then(views::withdrawal),
                     effects: effects.unwrap_or_default(),
                     changed: time.map(|micros| micros.div_euclid(1000)),
                     reason: Some(reason).filter(|text| is_public && !text.is_empty()),

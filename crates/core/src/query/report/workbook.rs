@@ -18,7 +18,7 @@ use crate::query::views;
 use crate::state::rules::record::PolicyRecord;
 
 const CANCELED: &str = "Yes";
-const PENDING: &str = "Pending approval";
+const PENDING: &str = "Change pending";
 
 /// The cells in the columns [`CANCELED_MARK`] and [`UNADOPTED_MARK`].
 type Marks = [Option<&'static str>; 2];
@@ -118,10 +118,13 @@ fn unadopted_mark(record: &PolicyRecord<'_>) -> Option<&'static str> {
         record.timeline().standing_among(&members, record.today) >= Standing::Superseded
     };
     Some(match record.stage() {
-        _ if record.lifecycle.is_hidden() => "Draft",
-        PolicyStage::Draft | PolicyStage::Proposed => "Proposed",
-        PolicyStage::Revoked if record.lifecycle.was_adopted() && !record.is_edited() => "Revoked",
-        PolicyStage::Rejected | PolicyStage::Revoked => "Not approved",
+        PolicyStage::Draft => "Draft",
+        PolicyStage::Proposed => "Proposed",
+        // A bare "Rejected" or "Revoked" would be imported as terms that once applied.
+        PolicyStage::Rejected => "Rejected proposal",
+        PolicyStage::Revoked if !record.lifecycle.was_adopted() => "Revoked proposal",
+        PolicyStage::Revoked if record.is_edited() => "Revoked with edits",
+        PolicyStage::Revoked => "Revoked",
         _ if record.reviewed()?.changed => PENDING,
         _ if record.view().superseded_by.is_none() => return None,
         _ if is_replaced() => "Superseded",

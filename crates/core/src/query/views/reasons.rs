@@ -63,7 +63,14 @@ fn describe(record: &PolicyRecord<'_>, entries: BTreeSet<Index>) -> Vec<ReasonVi
         }
         let reason = Annotation::read(log.graph(), *at).reason;
         let decision = what.map(super::decision);
-        (!reason.is_empty()).then(|| ReasonView { by: signature(log, *at), decision, reason })
+        let withdrawal =
+            if record.scope.rules.has_stages { what.and_then(super::withdrawal) } else { None };
+        (!reason.is_empty()).then(|| ReasonView {
+            by: signature(log, *at),
+            decision,
+            withdrawal,
+            reason,
+        })
     };
     entries[entries.len().saturating_sub(ENTRIES_MAX)..].iter().filter_map(view).collect()
 }

@@ -78,9 +78,12 @@ pub(crate) fn dated(
             after: change.after.clone(),
             by: approval::authors(scope.log, change.edits.iter().copied()),
         }));
+    let status = record.stage_view();
     let policy = super::policies::view(record, actor);
     DatedPolicy {
         policy,
+        stage: Some(status.stage),
+        change_pending: status.pending,
         terms,
         adopted,
         content_today,
@@ -116,6 +119,7 @@ pub(crate) fn view(
         office: scope.log.current_name(&office.first_key()),
         on: day.to_string(),
         time_zone: zone_name(scope),
+        stage: Some(record.stage()),
         standing: record.timeline().standing(office, day),
         disputed: record.reviewed().is_some_and(|view| view.disputed),
         fields: fields_on(record, day, &payload),

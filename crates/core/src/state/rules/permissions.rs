@@ -87,22 +87,22 @@ pub(crate) fn check_withdrawal(
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
     if log.levels().active() >= REJECTIONS.level && is_proposal_replaced(log, policy, actor) {
         return Err(CommandError::NotAllowed(format!(
-            "your proposal for policy {:?} has already ended, because another user proposed again; to withdraw the policy \
+            "your proposal for policy {:?} has already ended, because another user proposed again; to revoke the policy \
              itself, an approver must first reject that proposal",
             policies::label(log, calendars, uid)
         )));
     }
     if withdraws_as_proposer(log, calendars, actor, uid) {
-        return actor.require(UserRole::Editor, "withdraw proposals");
+        return actor.require(UserRole::Editor, "retract proposals");
     }
     if !policy.proposals.iter().any(|at| log.acts_for(&policy.said[at].by)) {
-        check_approver(log, actor, "withdraw another user's proposal or an approval")?;
+        check_approver(log, actor, "end another user's proposal or revoke a policy")?;
     }
     let is_approved = policy.approvals().next().is_some();
     let is_superseded =
         policy.decisions.iter().any(|at| matches!(policy.said[at].what, What::Superseded(_)));
     if is_approved || is_superseded {
-        actor.require(UserRole::Approver, "withdraw approvals")?;
+        actor.require(UserRole::Approver, "revoke policies")?;
     }
     if !is_approved && policy.proposals.is_empty() {
         return Err(CommandError::NotAllowed(format!(

@@ -354,7 +354,7 @@ fn pending_effect(record: &PolicyRecord<'_>) -> Option<&'static str> {
         return Some("the policy is a draft, which reaches no calendar or subscriber");
     }
     if lifecycle.is_refused() {
-        return Some("an approver has withdrawn or rejected the policy, so it binds no office");
+        return Some("an approver has revoked or rejected the policy, so it binds no office");
     }
 
     match record.stage() {

@@ -195,7 +195,7 @@ impl Selection<'_> {
                 }
                 Statement::Approval(Approval::Reject(_)) => Some("rejections"),
                 Statement::Approval(Approval::Withdraw(ended)) if is_revocation(&ended.uid, at) => {
-                    Some("withdrawals")
+                    Some("revocations")
                 }
                 Statement::SignOff(_) | Statement::SignOffRequests(..) => Some("sign-offs"),
                 Statement::Erase(_) => Some("erasures"),

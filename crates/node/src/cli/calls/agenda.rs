@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::command::{ConflictKind, PolicyState, PolicyView, Version};
+use fasti_core::command::{ConflictKind, DatedPolicy, StageView, Version};
 use jiff::civil::{Date, DateTime};
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
@@ -86,6 +86,9 @@ pub(crate) fn occurrences(
             it["event"] = instance(&series["event"], &it["recurrence_id"]);
         }
         it["etag"] = etag;
+        if let Some(approval) = series.get("approval") {
+            it["approval"] = approval.clone();
+        }
         if let Some(found) = collisions.remove(&key(it)) {
             it["collisions"] = found.into();
         }
@@ -108,23 +111,21 @@ fn instance(series: &Value, id: &Value) -> Value {
 /// What is to be seen of events besides when they are.
 struct Marks {
     conflicts: BTreeSet<String>,
-    changed: BTreeSet<String>,
-    approved: BTreeSet<String>,
+    stages: BTreeMap<String, StageView>,
 }
 
 impl Marks {
     fn of(client: &Client) -> anyhow::Result<Self> {
-        let policies: Vec<PolicyView> = read(&client.get("/v1/policies")?["policies"])?;
+        let policies: Vec<DatedPolicy> = read(&client.get("/v1/policies")?["policies"])?;
         let conflicts = conflicts::all(client)?;
-        let of = |wanted: fn(&PolicyView) -> bool| {
-            policies.iter().filter(|it| wanted(it)).map(|it| it.uid.clone()).collect()
-        };
         // Of a policy that was edited since it was approved just that is said.
         let conflicts = conflicts.into_iter().filter(|it| it.kind != ConflictKind::Approval);
         Ok(Self {
             conflicts: conflicts.map(|it| it.uid).collect(),
-            changed: of(|it| it.changed),
-            approved: of(|it| it.state == PolicyState::Approved),
+            stages: policies
+                .iter()
+                .map(|dated| (dated.policy.uid.clone(), dated.stage_view()))
+                .collect(),
         })
     }
 }
@@ -157,8 +158,12 @@ fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
     let text = |name: &str| clean(event[name].as_str().unwrap_or_default());
     let collisions = it["collisions"].as_array().into_iter().flatten();
     let collisions = Vec::from_iter(collisions.map(collision));
-    let mut notes = Vec::new();
+    let stage = marks.stages.get(uid);
+    let stage_words = stage.map(StageView::to_string);
+    let mut notes: Vec<(&str, _)> = Vec::new();
     match event["status"].as_str() {
+        // The status only reflects the stage: a revoked policy is a canceled event.
+        _ if stage.is_some_and(|view| !view.stage.is_adopted()) => {}
         Some("cancelled") => notes.push(("cancelled", RED)),
         Some("tentative") => notes.push(("tentative", YELLOW)),
         _ => {}
@@ -166,11 +171,9 @@ fn line(it: &Value, day: Date, marks: &Marks, width: usize) -> String {
     if event["@type"] == "Task" {
         notes.push((if event["progress"] == "completed" { "done" } else { "to do" }, PLAIN));
     }
-    match (marks.changed.contains(uid), marks.approved.contains(uid)) {
-        (true, false) => notes.push(("change pending", YELLOW)),
-        (true, true) => notes.push(("approved, change pending", YELLOW)),
-        (false, true) => notes.push(("approved", GREEN)),
-        (false, false) => {}
+    if let (Some(view), Some(words)) = (stage, &stage_words) {
+        let is_settled = view.stage.is_adopted() && !view.pending && !view.disputed;
+        notes.push((words, if is_settled { GREEN } else { YELLOW }));
     }
     if marks.conflicts.contains(uid) {
         notes.push(("conflict", RED));

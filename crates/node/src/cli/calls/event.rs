@@ -8,6 +8,7 @@ mod erase_person;
 mod files;
 mod history;
 mod list;
+mod unadopted;
 
 use std::io::Read as _;
 use std::path::Path;
@@ -19,6 +20,7 @@ use jiff::ToSpan as _;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
+use self::unadopted::Mark;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, Local, Period, Zone};
 use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
@@ -43,10 +45,12 @@ pub(crate) fn call(
             written(&client()?.post(&path, &event)?, json)
         }
         EventCall::Show { uid, as_of } => {
+            let needs_mark = as_of.is_none() && !json;
             let query = as_of.map(|point| format!("?as_of={}", path_segment(point.as_str())));
             let path = path(&uid) + &query.unwrap_or_default();
             let (event, etag) = client()?.ask("GET", &path, None, None)?;
-            Ok(shown(&uid, &event, &etag, json))
+            let mark = if needs_mark { unadopted::of_event(&client()?, &uid)? } else { None };
+            Ok(shown(&uid, &event, &etag, mark.as_ref(), json))
         }
         EventCall::List { from, to } => list::list(&client()?, [from, to], json),
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
@@ -76,7 +80,8 @@ pub(crate) fn call(
             }
             warnings.iter().for_each(|text| warning(text));
             let effects = effects.filter(|_| !json).map(|text| format!("Effects: {text}\n"));
-            Ok(shown(&uid, &answer, &etag, json) + &effects.unwrap_or_default())
+            let mark = if json { None } else { unadopted::of_event(&client()?, &uid)? };
+            Ok(shown(&uid, &answer, &etag, mark.as_ref(), json) + &effects.unwrap_or_default())
         }
         EventCall::Rsvp { uid, response, attendee, occurrence } => {
             let id = occurrence.map(|id| id.to_string());
@@ -116,11 +121,11 @@ pub(crate) fn all(
     client.all(&format!("/v1/events?limit={PAGE}{range}"), "events")
 }
 
-fn shown(uid: &str, event: &Value, etag: &str, json: bool) -> String {
+fn shown(uid: &str, event: &Value, etag: &str, mark: Option<&Mark>, json: bool) -> String {
     if json {
         return pretty(&json!({ "uid": uid, "etag": etag, "event": event }));
     }
-    let mut facts = vec![("when", cell(when(event))), ("status", status(event))];
+    let mut facts = vec![("when", cell(when(event))), ("status", status(event, mark))];
     if let Some(calendar) = event["fasti:calendar"].as_str() {
         facts.push(("calendar", cell(calendar)));
     }
@@ -180,7 +185,13 @@ fn start(event: &Value) -> String {
     }
 }
 
-fn status(event: &Value) -> Cell {
+fn status(event: &Value, mark: Option<&Mark>) -> Cell {
+    if let Some(Mark { words, .. }) = mark {
+        return match event["status"].as_str() {
+            Some("cancelled") => styled(format!("cancelled ({words})"), YELLOW),
+            _ => styled(words, YELLOW),
+        };
+    }
     match event["status"].as_str() {
         Some("cancelled") => styled("cancelled", RED),
         Some("tentative") => styled("tentative", YELLOW),

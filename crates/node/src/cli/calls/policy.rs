@@ -2,8 +2,8 @@
 
 use fasti_api::path_segment;
 use fasti_core::command::{
-    ConflictKind, ConflictView, DatedPolicy, Object, PolicySettingsView, PolicyState, PolicyView,
-    SignatureView, TermsView,
+    ConflictKind, ConflictView, DatedPolicy, Object, PolicySettingsView, PolicyStage, PolicyView,
+    SignatureView, StageView, TermsView,
 };
 use fasti_core::policy::{Standing, Term, fields};
 use jiff::civil::Date;
@@ -15,8 +15,8 @@ use crate::args::{
 };
 use crate::cli::client::{Client, Refused, explained_path, parameters, read, write_path};
 use crate::cli::print::{
-    Cell, DRY_RUN, GREEN, RED, YELLOW, card, cell, clean, effects, paragraphs, pretty, signer,
-    styled, table, time, warning, warnings, word, written,
+    Cell, DRY_RUN, GREEN, PLAIN, RED, YELLOW, card, cell, clean, effects, paragraphs, pretty,
+    signer, styled, table, time, warning, warnings, written,
 };
 
 /// The option of `fasti policy publish` that sets each term.
@@ -266,7 +266,8 @@ fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<St
         return Ok(pretty(&answer));
     }
     let terms: TermsView = read(&answer)?;
-    let mut facts = term_facts(&terms);
+    let mut facts = Vec::from_iter(terms.stage.map(|stage| ("stage", cell(stage.as_str()))));
+    facts.extend(term_facts(&terms));
     let dispute =
         "approvers decided differently, and only one decision applies; see fasti conflicts";
     facts.extend(terms.disputed.then(|| ("disputed", styled(dispute, RED))));
@@ -309,13 +310,17 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
         );
     }
     let is_dated = !query.is_empty();
-    let row = |DatedPolicy { policy, terms, .. }: &DatedPolicy| {
-        let (by, when) = signatures(policy).into_iter().next().unwrap_or_default();
-        let standing = terms.as_ref().map(|terms| terms.standing.to_string()).unwrap_or_default();
+    let row = |dated @ DatedPolicy { policy, terms, .. }: &DatedPolicy| {
+        let status = dated.stage_view();
+        let (by, when) = signatures(policy, status.stage).into_iter().next().unwrap_or_default();
+        let standing = terms
+            .as_ref()
+            .map(|terms| terms.standing_words().of(terms.standing))
+            .unwrap_or_default();
         let day = |name| terms.as_ref().and_then(|terms| terms.payload.get(name)?.as_str());
         [
             cell(&policy.policy),
-            state(policy, terms.as_ref()),
+            stage(status),
             cell(title(policy, terms.as_ref())),
             cell(by),
             cell(when),
@@ -325,7 +330,7 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
         ]
     };
     let names =
-        ["POLICY", "STATE", "TITLE", "SIGNED BY", "SIGNED AT", "STANDING", "FIRST DAY", "LAST DAY"];
+        ["POLICY", "STAGE", "TITLE", "SIGNED BY", "SIGNED AT", "STANDING", "FIRST DAY", "LAST DAY"];
     let mut text = table(names, policies.iter().map(row).collect());
     let terms = policies.iter().filter_map(|policy| policy.terms.as_ref());
     if let Some(TermsView { office, on, .. }) = terms.clone().next().filter(|_| is_dated) {
@@ -344,10 +349,11 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
         return Ok(effects(answer)? + DRY_RUN);
     }
     let dated: DatedPolicy = read(answer)?;
+    let status = dated.stage_view();
     let (changes, edits) = (pending_changes(&dated), since_proposal(&dated));
     let DatedPolicy { policy, terms, pending_changes: separate, reasons, collisions, .. } = dated;
-    let mut facts = vec![("state", state(&policy, terms.as_ref()))];
-    for (by, when) in signatures(&policy) {
+    let mut facts = vec![("stage", stage(status))];
+    for (by, when) in signatures(&policy, status.stage) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
     }
     facts.extend(terms.iter().flat_map(term_facts));
@@ -357,11 +363,19 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     facts.extend(
         policy.changed_by.iter().map(|by| ("pending", cell(format!("edited by {}", user(by))))),
     );
+    if status.stage != PolicyStage::Proposed {
+        let proposers = policy.proposed.iter().flat_map(|version| &version.by);
+        facts.extend(proposers.map(|by| ("proposed", cell(format!("by {}", user(by))))));
+    }
+    let subject = if status.stage.is_adopted() { "a change, " } else { "" };
     for rejection in &policy.rejected {
-        facts.push(("rejected", cell(format!("by {}: {}", user(&rejection.by), rejection.reason))));
+        facts.push((
+            "rejected",
+            cell(format!("{subject}by {}: {}", user(&rejection.by), rejection.reason)),
+        ));
     }
     facts.extend(reasons.iter().map(|found| {
-        let action = found.decision.map_or_else(|| "edited".into(), word);
+        let action = found.decision.map_or("edited", |decision| decision.word(found.withdrawal));
         ("reason", cell(format!("{action} by {}: {}", user(&found.by), found.reason)))
     }));
     facts.extend(changes.into_iter().map(|change| ("changed", cell(change))));
@@ -390,36 +404,22 @@ fn shown(answer: &Value, json: bool) -> anyhow::Result<String> {
     Ok(card(title(&policy, terms.as_ref()), facts) + &effects(answer)?)
 }
 
-fn state(policy: &PolicyView, terms: Option<&TermsView>) -> Cell {
-    // In the API, the state `draft` means only that the policy was never proposed.
-    let is_published = policy.state == PolicyState::Draft
-        && terms.is_some_and(|terms| terms.standing != Standing::Draft);
-    let state = if is_published { "published".to_owned() } else { word(policy.state) };
-    if policy.disputed {
-        return styled(format!("{state}, disputed"), RED);
-    }
-    match (policy.state, policy.changed) {
-        (PolicyState::Approved | PolicyState::Superseded, true) => {
-            styled(format!("{state}, changed since"), YELLOW)
-        }
-        (PolicyState::Approved, false) => styled(state, GREEN),
-        (PolicyState::Proposed, _) => styled(state, YELLOW),
-        (
-            PolicyState::Draft
-            | PolicyState::Superseded
-            | PolicyState::Withdrawn
-            | PolicyState::Rejected,
-            _,
-        ) => cell(state),
-    }
+fn stage(view: StageView) -> Cell {
+    let style = match view.stage {
+        _ if view.disputed => RED,
+        _ if view.pending => YELLOW,
+        PolicyStage::Proposed => YELLOW,
+        PolicyStage::Approved => GREEN,
+        _ => PLAIN,
+    };
+    styled(view.to_string(), style)
 }
 
-/// Who signed what stands, and when.
-fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
-    let PolicyView { approved, proposed, .. } = policy;
-    let standing = if policy.state == PolicyState::Proposed { proposed } else { approved };
-    let by = standing.iter().flat_map(|it| &it.by);
-    by.map(|it| (signer(&it.name, it.person.as_deref()), time(it.time))).collect()
+/// The signers of a first proposal, or else of the approval, each with the time.
+fn signatures(policy: &PolicyView, stage: PolicyStage) -> Vec<(String, String)> {
+    let versions = if stage == PolicyStage::Proposed { &policy.proposed } else { &policy.approved };
+    let signers = versions.iter().flat_map(|version| &version.by);
+    signers.map(|by| (signer(&by.name, by.person.as_deref()), time(by.time))).collect()
 }
 
 /// The adopted title on the day of the terms. Only a policy without an adopted version shows its working copy's.
@@ -434,10 +434,12 @@ pub(super) fn title<'a>(policy: &'a PolicyView, terms: Option<&'a TermsView>) ->
 fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
     let TermsView { standing, office, on, fields, notes, timeline, .. } = terms;
     let style = if *standing == Standing::InForce { GREEN } else { YELLOW };
+    let words = terms.standing_words();
+    let standing = words.of(*standing);
     let mut facts = vec![("standing", styled(format!("{standing} at {office} on {on}"), style))];
     facts.extend(fields.iter().map(|field| (field.label.as_str(), paragraphs(&field.text))));
     facts.extend(notes.iter().map(|note| ("note", styled(note, YELLOW))));
-    facts.extend(timeline.iter().map(|period| ("timeline", cell(period.to_string()))));
+    facts.extend(timeline.iter().map(|period| ("timeline", cell(period.line(words)))));
     facts
 }
 

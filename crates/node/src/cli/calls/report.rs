@@ -136,6 +136,7 @@ fn path(format: &str, args: &ReportArgs) -> String {
         ("policy", args.policy.as_deref()),
         ("as_of", as_of),
         ("schedule", args.schedule.then_some("true")),
+        ("bom", args.bom.then_some("true")),
         ("on", on.as_deref()),
         ("from", from.as_deref()),
         ("to", to.as_deref()),

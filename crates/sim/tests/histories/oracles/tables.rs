@@ -14,6 +14,7 @@ use crate::histories::world::{World, items, text};
 
 const CSV: Fault = Fault(Rule::OutputsAgree, "a row of the CSV report");
 const SCHEDULE: Fault = Fault(Rule::OutputsAgree, "the schedule");
+const STAGE: Fault = Fault(Rule::OutputsAgree, "a policy's stage");
 const WORKBOOK: Fault = Fault(Rule::OutputsAgree, "the workbook's marks");
 
 /// Cells by the names of their columns.
@@ -28,12 +29,18 @@ pub(crate) fn check(
     for row in csv_rows(world, office, "") {
         check_report_row(&row, &snapshot.policies[&row["policy"]], findings);
     }
+    check_stages(world, office, snapshot, findings);
     check_schedule(world, office, snapshot, findings);
     check_workbook(world, office, snapshot, findings);
 }
 
 /// A row's digest, approval and receipt are those of one version.
 fn check_report_row(row: &Row, report: &Value, findings: &mut Findings) {
+    let compliance = &report["compliance"];
+    findings.compare(CSV, "Its stage", text(&compliance["stage"]), row["stage"].as_str());
+    let is_pending = compliance["change_pending"] == true;
+    findings.compare(CSV, "A change is pending", is_pending, row["change_pending"] == "true");
+
     let has_evidence = !row["evidence_version"].is_empty();
     let matches = |version: &Value| {
         let approval = if version["approved"] == true { text(&version["by"]["entry"]) } else { "" };
@@ -49,6 +56,32 @@ fn check_report_row(row: &Row, report: &Value, findings: &mut Findings) {
         let cells = ["policy", "version", "evidence_version", "approved_at", "received_at"];
         let cells = cells.map(|name| (name, &row[name]));
         findings.add(CSV, format!("No single version has {cells:?}"));
+    }
+}
+
+/// The list, the overview and the report have one stage, and only a published or approved policy binds.
+fn check_stages(world: &mut World, office: Office, snapshot: &Snapshot, findings: &mut Findings) {
+    for path in ["/v1/policies", "/v1/report/overview"] {
+        let list = world.find(office.operator(), path);
+        for listed in items(&list["policies"]) {
+            let policy = text(&listed["policy"]);
+            let Some(report) = snapshot.policies.get(policy) else { continue };
+            let stage = text(&report["compliance"]["stage"]);
+            findings.compare(STAGE, &format!("{policy} in {path}"), stage, text(&listed["stage"]));
+        }
+    }
+
+    for (policy, report) in &snapshot.policies {
+        let stage = text(&report["compliance"]["stage"]);
+        let standing = text(&report["compliance"]["standing"]);
+        let fits = match stage {
+            "draft" | "proposed" => standing == "draft",
+            "rejected" | "revoked" => ["cancelled", "not_applicable"].contains(&standing),
+            _ => standing != "draft",
+        };
+        if !fits {
+            findings.add(STAGE, format!("{policy} is {stage}, with the standing {standing}"));
+        }
     }
 }
 

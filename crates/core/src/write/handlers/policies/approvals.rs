@@ -115,16 +115,16 @@ pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandE
 
 /// Withdraws the policy, even if it has an open proposal.
 pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
-    check_approver(tx.log(), tx.actor(), "withdraw policies")?;
+    check_approver(tx.log(), tx.actor(), "revoke policies")?;
     let uid = find_public(tx, id, &Condition::Always)?.uid;
     let record = tx.policy(&uid);
     if record.lifecycle.is_refused() {
-        return Err(CommandError::NotAllowed(format!("policy {id:?} is already withdrawn")));
+        return Err(CommandError::NotAllowed(format!("policy {id:?} is already revoked")));
     }
     if !record.lifecycle.was_approved() {
         tx.log().levels().require(
             tx.log().graph(),
-            Feature { name: "withdrawing unapproved policies", ..TIMELINES },
+            Feature { name: "revoking unapproved policies", ..TIMELINES },
         )?;
     }
     tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)

@@ -6,6 +6,7 @@ use fasti_policy::duties::{Request, may_sign};
 use fasti_policy::{DutyState, TIMELINES, documents};
 use fasti_replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
 
+use crate::model::status_words::standing_words;
 use crate::model::{
     AnswerRequests, AnsweredRequests, DutyView, PolicyView, RequestView, RetractSignOff,
     SignOffView,
@@ -30,7 +31,7 @@ pub(crate) fn sign_off(
             let problem = match timeline.covers(&origin, today) {
                 true => format!(
                     "has no version in effect to sign off ({})",
-                    timeline.standing(&origin, today)
+                    standing_words(Some(record.stage())).of(timeline.standing(&origin, today))
                 ),
                 false => "does not apply to this office".into(),
             };

@@ -53,7 +53,7 @@ pub(super) fn plan(
         Approval::Withdraw(withdraw)
     } else {
         return Err(refusal(
-            "the proposal is not withdrawn, because withdrawing it at feature level 1 would cancel the policy",
+            "the proposal is not retracted, because at feature level 1 that would revoke the policy",
         ));
     };
     Ok(Some(Reversal { statement, effect: "only the proposal ends".into() }))
@@ -133,7 +133,7 @@ fn reverse_decisions(
                 || !earlier.is_empty() && without.approvals().count() < without.decisions.len() =>
         {
             Err(refusal(
-                "the approval settled a dispute; approve another version or withdraw the policy",
+                "the approval settled a dispute; approve another version or revoke the policy",
             ))
         }
         Some(content) => Ok(Some(Reversal {

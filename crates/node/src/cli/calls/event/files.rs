@@ -8,7 +8,7 @@ use fasti_calendar::ical;
 use fasti_core::command::Object;
 use serde_json::{Value, json};
 
-use super::automerge;
+use super::{automerge, unadopted};
 use crate::args::{ExportArgs, ExportFormat};
 use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
@@ -16,35 +16,33 @@ use crate::cli::client::{Client, parameters, read};
 use crate::cli::print;
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
-    let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
-    let (mut events, mut private, mut next) = (Vec::new(), 0, Some(String::new()));
-    while let Some(after) = next {
-        let query = parameters(&[
-            ("omit_private", args.omit_private.then_some("true")),
-            ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
-        ]);
-        let mut page =
-            client.get(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
-        let private_uids = BTreeSet::from_iter(print::texts(&page["private"]));
-        for view in page["events"].as_array_mut().into_iter().flatten() {
-            let Value::Object(event) = view["event"].take() else { continue };
-            if is_wanted(event.get("fasti:calendar")) {
-                private += u64::from(private_uids.contains(&print::plain(&view["uid"])));
-                events.push(without_room_mark(event));
-            }
-        }
-        next = read(&page["next"])?;
-    }
+    let Selected { events, private, reviewed } = select(client, args)?;
     if private > 0 {
         print::warning(&format!(
             "the export has the text of {}; add --omit-private before you hand it over",
             counted(private, "private or confidential event", "private or confidential events")
         ));
     }
+    if !args.effective && !reviewed.is_empty() {
+        let mut marks = unadopted::all(client)?;
+        let exported = Vec::from_iter(reviewed.iter().filter_map(|uid| marks.remove(uid)));
+        if let Some(warning) = unadopted::export_warning(&exported) {
+            print::warning(&warning);
+        }
+    }
+
     let bytes = match args.format {
         ExportFormat::Ics => ical::write(&events).into_bytes(),
-        ExportFormat::Automerge => automerge::document(&events, &conflicts::all(client)?)?,
+        ExportFormat::Automerge => {
+            let mut conflicts = conflicts::all(client)?;
+            if args.effective {
+                // A conflict's values are those of the working copy.
+                conflicts.retain(|conflict| !reviewed.contains(&conflict.uid));
+            }
+            automerge::document(&events, &conflicts)?
+        }
     };
+
     let Some(file) = &args.output else {
         if std::io::stdout().is_terminal() {
             if args.format == ExportFormat::Automerge {
@@ -61,6 +59,47 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         true => print::pretty(&json!({ "exported": count, "private": private, "file": file })),
         false => format!("{count} event{} exported to {file}\n", if count == 1 { "" } else { "s" }),
     })
+}
+
+/// The events for an export.
+#[derive(Default)]
+struct Selected {
+    events: Vec<Object>,
+    /// The number of private and confidential ones.
+    private: u64,
+    /// The UIDs of those that await a decision or have had one.
+    reviewed: BTreeSet<String>,
+}
+
+fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
+    let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
+    let mut selected = Selected::default();
+    let mut next = Some(String::new());
+    while let Some(after) = next {
+        let query = parameters(&[
+            ("omit_private", args.omit_private.then_some("true")),
+            ("version", args.effective.then_some("effective")),
+            ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
+        ]);
+        let mut page =
+            client.get(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
+        let private_uids = BTreeSet::from_iter(print::texts(&page["private"]));
+
+        for view in page["events"].as_array_mut().into_iter().flatten() {
+            let Value::Object(event) = view["event"].take() else { continue };
+            if !is_wanted(event.get("fasti:calendar")) {
+                continue;
+            }
+            let uid = print::plain(&view["uid"]);
+            selected.private += u64::from(private_uids.contains(&uid));
+            if view["approval"].is_object() {
+                selected.reviewed.insert(uid);
+            }
+            selected.events.push(without_room_mark(event));
+        }
+        next = read(&page["next"])?;
+    }
+    Ok(selected)
 }
 
 /// In a file, a booked room is an ordinary location. An import recognizes it by its name.

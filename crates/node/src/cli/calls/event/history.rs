@@ -6,7 +6,7 @@ use serde_json::json;
 use super::path;
 use crate::args::RestoreEventArgs;
 use crate::cli::client::{Client, read, write_path};
-use crate::cli::print::{cell, clean, pretty, signer, table, time, word, written};
+use crate::cli::print::{cell, clean, pretty, signer, table, time, written};
 
 pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<String> {
     let answer = client.joined(&format!("{}/history?limit=1000", path(uid)), "edits", true)?;
@@ -14,11 +14,11 @@ pub(super) fn history(client: &Client, uid: &str, json: bool) -> anyhow::Result<
         return Ok(pretty(&answer));
     }
     let edits: Vec<HistoryEntry> = read(&answer["edits"])?;
-    let row = |HistoryEntry { edit: it, effects, .. }: &HistoryEntry| {
+    let row = |HistoryEntry { edit: it, effects, withdrawal, .. }: &HistoryEntry| {
         let by = signer(&it.by.name, it.by.person.as_deref());
         let entry = it.by.entry.to_string();
         let what = match it.decision {
-            Some(decision) => word(decision),
+            Some(decision) => decision.word(*withdrawal).into(),
             None if effects.effects.is_empty() => it.fields.join(", "),
             None => "edited".into(),
         };

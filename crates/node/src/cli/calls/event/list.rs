@@ -1,5 +1,6 @@
 //! `fasti event list`
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::{all, start, status};
+use super::{all, start, status, unadopted};
 use crate::args::{Local, Zone};
 use crate::cli::calls::agenda::occurrences;
 use crate::cli::client::Client;
@@ -50,12 +51,15 @@ pub(super) fn list(
     if events.is_empty() {
         return Ok("no events\n".into());
     }
+    let has_reviewed = events.iter().any(|(_, view)| view["approval"].is_object());
+    let marks = if has_reviewed { unadopted::all(client)? } else { BTreeMap::new() };
     let row = |item: &(Option<DateTime>, Value)| {
         let (view, event) = (&item.1, &item.1["event"]);
         let when =
             json!({ "start": shown_start(item), "showWithoutTime": event["showWithoutTime"] });
         let title = cell(event["title"].as_str().unwrap_or_default());
-        [cell(start(&when)), title, status(event), cell(plain(&view["uid"]))]
+        let uid = plain(&view["uid"]);
+        [cell(start(&when)), title, status(event, marks.get(&uid)), cell(uid)]
     };
     let mut text = table(["DATE", "TITLE", "STATUS", "UID"], events.iter().map(row).collect());
     if events.iter().any(|(local, _)| local.is_some()) {

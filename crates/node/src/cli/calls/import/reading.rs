@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::policy::Standing;
+use fasti_core::policy::{Standing, StandingWords};
 use fasti_import::{Continued, Report, SheetReading, typed_name};
 use serde_json::json;
 
@@ -30,7 +30,7 @@ pub(super) fn effect(report: &Report) -> String {
     });
     let standings = BTreeMap::from_iter(standings)
         .into_iter()
-        .map(|(standing, count)| format!("{count} {standing}"));
+        .map(|(standing, count)| format!("{count} {}", StandingWords::Plain.of(standing)));
     let changes = [
         (report.into_force, "goes into force", "go into force"),
         (report.out_of_force, "goes out of force", "go out of force"),

@@ -1,0 +1,53 @@
+//! Notes for a schedule of past days, whose rows have what is known now.
+//!
+//! For example, a policy is approved in September with January 1 as its first day. The schedule for June lists it as in
+//! force, although no office could have followed it then.
+
+use fasti_core::command::{Compliance, VersionReport};
+use jiff::Timestamp;
+use jiff::civil::Date;
+
+use super::wording::Section;
+
+/// Says which of a row's facts date from after the schedule's `last` day.
+pub(super) fn notes(section: Section<'_>, compliance: &Compliance, last: Date) -> Vec<String> {
+    let Some(position) = compliance.latest else { return Vec::new() };
+    let versions = &section.policy.versions;
+    let has_first_version = section.policy.omitted_versions == 0;
+    let is_first_version = has_first_version && position == 0;
+    let adopted_later = |version| adoption_day(version, compliance).filter(|day| *day > last);
+    let mut notes = Vec::new();
+
+    if has_first_version && let Some(day) = adopted_later(&versions[0]) {
+        let act = if versions[0].approved { "approved" } else { "published" };
+        notes.push(format!("first {act} on {day}, after {last}"));
+    }
+
+    let is_later_version = adopted_later(&versions[position]).is_some();
+    let mut causes = Vec::new();
+    if is_later_version {
+        causes.push(format!("was adopted after {last}"));
+    }
+    let mut amendments = compliance.amendments.iter().filter_map(|day| day.parse::<Date>().ok());
+    if let Some(from) = amendments.find(|from| *from > last) {
+        causes.push(format!("includes a later amendment from {from}"));
+    }
+    if !is_first_version && !causes.is_empty() {
+        notes.push(format!(
+            "the title, days, offices, approval and counts are of version {}, which {}",
+            section.version_at(position),
+            causes.join(" and ")
+        ));
+    }
+
+    if is_later_version {
+        notes.push(format!("for the schedule as known then, use --as-of {last}"));
+    }
+    notes
+}
+
+/// In the network's time zone.
+fn adoption_day(version: &VersionReport, compliance: &Compliance) -> Option<Date> {
+    let time = Timestamp::from_millisecond(version.by.time).ok()?;
+    Some(time.in_tz(&compliance.time_zone).ok()?.date())
+}

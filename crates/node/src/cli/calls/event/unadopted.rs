@@ -1,0 +1,77 @@
+//! Marks the policies whose working copy does not apply, for the event commands that show working copies.
+
+use std::collections::BTreeMap;
+
+use fasti_api::path_segment;
+use fasti_core::command::{DatedPolicy, PolicyStage};
+use fasti_core::policy::Standing;
+
+use crate::cli::calls::member::counted;
+use crate::cli::client::{Client, Refused, read};
+
+/// The number of policies that a warning names.
+const NAMED_MAX: usize = 10;
+/// The number of policies in one request.
+const PAGE: usize = 200;
+
+/// Why a policy's working copy does not apply.
+pub(super) struct Mark {
+    policy: String,
+    /// Such as `draft, not adopted`.
+    pub(super) words: String,
+}
+
+/// The marks of all policies, by UID. Only an event with an `approval` member can have one.
+pub(super) fn all(client: &Client) -> anyhow::Result<BTreeMap<String, Mark>> {
+    let policies: Vec<DatedPolicy> =
+        client.all(&format!("/v1/policies?limit={PAGE}"), "policies")?;
+    let with_uid = |dated: &DatedPolicy| Some((dated.policy.uid.clone(), mark(dated)?));
+    Ok(policies.iter().filter_map(with_uid).collect())
+}
+
+/// The mark of one event.
+pub(super) fn of_event(client: &Client, uid: &str) -> anyhow::Result<Option<Mark>> {
+    match client.get(&format!("/v1/policies/{}", path_segment(uid))) {
+        Ok(answer) => {
+            let dated: DatedPolicy = read(&answer)?;
+            // The route prefers a policy whose ID equals this UID.
+            Ok(if dated.policy.uid == uid { mark(&dated) } else { None })
+        }
+        // Some events cannot be read as policies, such as a policy's meeting.
+        Err(error) if error.is::<Refused>() => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// The warning for an export with these policies. `None` if there are none.
+pub(super) fn export_warning(marks: &[Mark]) -> Option<String> {
+    if marks.is_empty() {
+        return None;
+    }
+    let name = |mark: &Mark| format!("{} ({})", mark.policy, mark.words);
+    let mut names = Vec::from_iter(marks.iter().take(NAMED_MAX).map(name));
+    if marks.len() > NAMED_MAX {
+        names.push(format!("and {} more", marks.len() - NAMED_MAX));
+    }
+    Some(format!(
+        "the export has {} whose terms are not adopted or no longer apply, without a mark: {}; add --effective for the \
+         versions that calendars show",
+        counted(marks.len() as u64, "policy", "policies"),
+        names.join(", ")
+    ))
+}
+
+fn mark(dated: &DatedPolicy) -> Option<Mark> {
+    let view = dated.stage_view();
+    let standing = dated.terms.as_ref().map(|terms| terms.standing);
+    let words = match view.stage {
+        PolicyStage::Revoked | PolicyStage::Rejected => view.to_string(),
+        stage if !stage.is_adopted() => format!("{view}, not adopted"),
+        // "Approved" would stand beside the pending title and date.
+        _ if view.pending => "change pending, not adopted".into(),
+        _ if view.disputed => view.to_string(),
+        _ if standing == Some(Standing::Superseded) => Standing::Superseded.to_string(),
+        _ => return None,
+    };
+    Some(Mark { policy: dated.policy.policy.clone(), words })
+}
