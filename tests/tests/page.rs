@@ -120,6 +120,12 @@ fn a_user_is_added_invited_and_responds() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn policies_show_their_stage_and_standing() {
+    run_fast_tests("lifecycle", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn an_integration_lists_its_attempts() {
     tell("chromium", "attempts", &["Core"]);
 }

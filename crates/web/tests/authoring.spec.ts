@@ -189,7 +189,7 @@ test('a policy is suspended, resumed and replaced', async () => {
   await approve('NEW');
   await page.getByRole('link', { name: 'OLD', exact: true }).click();
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
-  await expect(periods).toHaveText([/to Dec 31, 2020/, /Suspended/, /In effect/, /From Jan 1, 2090.*Replaced.*NEW/s]);
+  await expect(periods).toHaveText([/to Dec 31, 2020/, /Suspended/, /In force/, /From Jan 1, 2090.*Superseded.*NEW/s]);
   await author.button('More').click();
   await author.button('Replace…').waitFor();
   await expect(author.button('Request approval')).toBeHidden();
@@ -200,7 +200,7 @@ test('a policy is suspended, resumed and replaced', async () => {
   await periods.nth(1).getByRole('link').click();
   await author.more('Remove amendment…');
   await author.choose('Remove amendment');
-  await expect(page.locator('.difference')).toHaveText([/Suspended at Jan 1, 2021 to Dec 31, 2021\s+Denver → none/, /Status Denver · Jan 1, 2021 to Dec 31, 2021\s+Suspended → In effect/]);
+  await expect(page.locator('.difference')).toHaveText([/Suspended at Jan 1, 2021 to Dec 31, 2021\s+Denver → none/, /Status Denver · Jan 1, 2021 to Dec 31, 2021\s+Suspended → In force/]);
 });
 
 test('the review predicts each office’s due date, and the table shows what is owed', async () => {
@@ -227,7 +227,7 @@ test('the review predicts each office’s due date, and the table shows what is 
   await page.reload();
   await page.getByRole('link', { name: 'OWED' }).click();
   await page.getByRole('link', { name: 'All policies' }).click();
-  await expect(page.getByRole('cell')).toHaveText([/^Awaiting sign-off Due /, 'Does not apply', /^Overdue/]);
+  await expect(page.getByRole('cell')).toHaveText([/^Awaiting sign-off Due /, 'Not applicable', /^Overdue/]);
   await page.setViewportSize({ width: 320, height: 760 });
   await expect(page.getByText('Overdue: Denver')).toBeInViewport({ ratio: 1 });
   // Boston joined later, so Denver's earlier date is not its own.
@@ -258,11 +258,11 @@ test('each rejected amendment is revised by itself, and so is a discarded one', 
   await denver.review('BOTH');
   await denver.button('Discard change').click();
   await denver.choose('Discard change');
-  await expect(denver.page.getByRole('article').locator('.badge')).toHaveText(['In effect']);
+  await expect(denver.page.getByRole('article').locator('.badge')).toHaveText(['In force']);
   await expect(denver.page.getByRole('region', { name: 'Approvals' })).toContainText('Published without approval');
   await expect(denver.page.getByText('awaits approval')).toBeHidden();
   await denver.go('policies');
-  await expect(denver.page.getByRole('row', { name: 'BOTH' }).locator('.badge')).toHaveText(['In effect']);
+  await expect(denver.page.getByRole('row', { name: 'BOTH' }).locator('.badge')).toHaveText(['In force']);
   await author.go('today');
   await page.getByRole('article').filter({ hasText: 'discarded your proposed change' }).getByRole('link').click();
   await page.locator('article .rejection').first().waitFor();

@@ -50,7 +50,7 @@ test('a date moves without a question, and an approver decides, reverts and goes
   const dan = await denver.user('Dan');
   await dan.go('policies/YSP');
   await expect(dan.page.getByRole('article').getByRole('button')).toHaveText(['Change', /^More/]);
-  await expect(dan.page.getByRole('article').locator('.badge')).toHaveText(['In effect']);
+  await expect(dan.page.getByRole('article').locator('.badge')).toHaveText(['In force']);
   await expect(dan.page.getByText('Funds go to clubs')).toBeInViewport();
   // Denver neither created the policy nor approves policies.
   await dan.button('More').click();

@@ -243,7 +243,7 @@ test('a dispute has its card in every view, and each choice gives the terms that
     await expect(card.getByRole('group', { name: current })).toContainText('Current');
     await look(uma.page, `dispute-${view}`, view === 'policies/EAST');
   }
-  for (const [id, name, button] of [['EAST', '(Core)', 'Keep this version'], ['WEST', '(Denver)', 'Keep this version'], ['NONE', 'Denver', 'Withdraw policy']] as const) {
+  for (const [id, name, button] of [['EAST', '(Core)', 'Keep this version'], ['WEST', '(Denver)', 'Keep this version'], ['NONE', 'Denver', 'Revoke policy']] as const) {
     await uma.go(`policies/${id}`);
     await keep(uma.conflict(id), name);
     await uma.choose(button);

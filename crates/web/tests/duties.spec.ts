@@ -81,7 +81,7 @@ test('a duty signs its own request, and views tell current terms from future one
   await expect(page.getByLabel('Terms to sign off')).toHaveValue(from);
   await expect(page.locator('.prose')).toContainText('$75');
   await expect(page.locator('article .badge')).toHaveText(['Upcoming']);
-  await expect(page.locator('.periods .badge')).toHaveText(['In effect', 'Upcoming']);
+  await expect(page.locator('.periods .badge')).toHaveText(['In force', 'Upcoming']);
   await look(page, 'sign-off-request', true);
   await core.button('Sign off').click();
   await expect(page.locator('.duty .badge')).toHaveText(['Overdue', 'Signed off']);

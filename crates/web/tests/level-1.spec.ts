@@ -16,7 +16,7 @@ test('approvers decline proposals and drop changes, and newer features are not o
   await core.review('FIRST');
   await page.getByRole('button', { name: 'Decline' }).click();
   await core.choose('Decline');
-  await expect(page.getByText('Withdrawn', { exact: true })).toBeVisible();
+  await expect(page.getByText('Revoked', { exact: true })).toBeVisible();
   expect((await core.get('/v1/events/policy-FIRST?version=effective')).status).toBe('cancelled');
 
   await core.review('SECOND');

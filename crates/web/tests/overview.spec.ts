@@ -35,7 +35,7 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await Promise.all([core.cut(boston), denver.cut(boston)]);
   await core.post('/v1/publish', publication('PARK', { title: '=Parks, "new"', start_date: dayFromToday(20), 'fasti:offices': ['Boston', 'Core'] }));
   await core.post('/v1/policies/PARK/propose', {});
-  await expect(cells(/Parks/)).toHaveText(['Not yet received', 'Received', 'Does not apply']);
+  await expect(cells(/Parks/)).toHaveText(['Not yet received', 'Received', 'Not applicable']);
   await look(page, 'overview', true);
 
   await tile('Not yet received').click();
@@ -44,7 +44,7 @@ test('the table shows each office’s progress, and filters, exports and goes ba
   await core.button('Export CSV').click();
   expect(readFileSync(await (await download).path(), 'utf8').split('\r\n')).toEqual([
     '\uFEFF"Number","Title","Status","Effective date","End date","Sign-off due","Boston","Core","Denver"',
-    `"PARK","'=Parks, ""new""","Draft, Pending approval","${dayFromToday(20)}","","","Not yet received","Received","Does not apply"`,
+    `"PARK","'=Parks, ""new""","Not adopted, Proposed","${dayFromToday(20)}","","","Not yet received","Received","Not applicable"`,
     '',
   ]);
   await tile('Overdue').click();

@@ -107,8 +107,8 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await button(denver, 'Remove deadline 1').click();
   await expect(page.getByLabel('As a correction'), 'the policy has not begun').toBeChecked();
   await button(denver, 'Save and request approval').click();
-  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Does not apply', 'Does not apply', 'Not required · Due Mar 15, 2031']);
-  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In effect', 'Ended', 'Open · Due Mar 15, 2031']);
+  await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Not applicable', 'Not applicable', 'Not required · Due Mar 15, 2031']);
+  await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In force', 'Ended', 'Open · Due Mar 15, 2031']);
   await denver.calendar('Week', MONDAY);
   await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
   await button(kim, 'I’ve reviewed the update').click();
@@ -361,7 +361,7 @@ test('approvers reject a proposal and a pending change with a reason', async () 
   await expect(denver.event('PARKS')).toBeVisible();
   await Promise.all([kim.review('PARKS'), dan.go('policies/PARKS')]);
   await expect(button(kim, 'Reject…')).toBeVisible();
-  await expect(kim.page.getByRole('button', { name: /Decline|Withdraw/ })).toHaveCount(0);
+  await expect(kim.page.getByRole('button', { name: /Decline|Retract|Revoke/ })).toHaveCount(0);
   await reject('<b>No</b> budget');
   await expect(dan.page.getByText('Rejected', { exact: true })).toBeVisible();
   await expect(dan.page.locator('.rejection')).toContainText(/Rejected by Lee \(Core\).*<b>No<\/b> budget/);
@@ -388,9 +388,9 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await publish('POOL', { start_date: '2031-11-03', end_date: '2031-11-30', 'fasti:meeting': MEETING });
   await core.post('/v1/policies/POOL/propose', {});
   await core.review('POOL');
-  await button(core, 'Withdraw request').click();
+  await button(core, 'Retract proposal').click();
   await core.approve('POOL');
-  await core.choose('Withdraw request');
+  await core.choose('Retract proposal');
   await expect(core.page.getByRole('log')).toContainText('Review it again');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved' });
 
@@ -398,15 +398,15 @@ test('withdrawing a request never ends an approval, and withdrawing the policy c
   await core.post('/v1/policies/POOL/propose', {});
   await core.review('POOL');
   await expect(changesAt(core)).toContainText('Pools');
-  await expect(core.page.getByRole('button', { name: /^Withdraw/ })).toHaveText(['Withdraw request']);
-  await button(core, 'Withdraw request').click();
-  await core.choose('Withdraw request');
+  await expect(core.page.getByRole('button', { name: /^(Retract|Revoke)/ })).toHaveText(['Retract proposal']);
+  await button(core, 'Retract proposal').click();
+  await core.choose('Retract proposal');
   await policyAt(core, 'POOL').toMatchObject({ state: 'approved', changed: true, proposed: [] });
   await denver.calendar('Week', '2031-11-03');
   await expect(denver.event('POOL')).toBeVisible();
   await core.go('policies/POOL');
-  await core.more('Withdraw policy…');
-  await core.choose('Withdraw policy');
+  await core.more('Revoke policy…');
+  await core.choose('Revoke policy');
   await expect(shownAt(denver, /pool/i)).toHaveCount(0);
 });
 
@@ -477,7 +477,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await denver.go('policies/WAGE');
   await expect(detail(denver, 'Weekly')).toHaveText('844');
   const periods = page.getByRole('list', { name: 'Timeline' }).getByRole('listitem');
-  await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In effect.*Weekly: 844/s, /From Jan 1, 2090\s+Upcoming\s+Weekly: 1128/]);
+  await expect(periods).toHaveText([/to Jun 30, 2024.*Weekly: 684/s, /Jul 1, 2024.*In force.*Weekly: 844/s, /From Jan 1, 2090\s+Upcoming\s+Weekly: 1128/]);
   await page.getByRole('link', { name: 'Review and sign off' }).click();
   await button(denver, 'Sign off').click();
 
@@ -508,7 +508,7 @@ test('the page, the form and the table follow amendments and stays', async () =>
   await update({ 'fasti:suspended': ['Boston'] });
   await approve();
   await core.go('compliance');
-  const cells = core.page.getByRole('row', { name: /Overtime In effect/ }).getByRole('cell');
+  const cells = core.page.getByRole('row', { name: /Overtime In force/ }).getByRole('cell');
   await expect(cells).toHaveText([/^Missed.*Suspended/, /^Overdue/, /^Signed off late/]);
   await button(denver, 'Retract sign-off').click();
   await denver.choose('Retract sign-off');

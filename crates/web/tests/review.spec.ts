@@ -332,9 +332,9 @@ test('the table shows the policies in effect on a day, is quiet where all is wel
   await core.choose('Close');
 
   await page.getByLabel('In effect on').fill('2080-02-15');
-  await expect(row('Pool hours')).toContainText('In effect');
+  await expect(row('Pool hours')).toContainText('In force');
   await page.getByLabel('In effect on').fill('2020-10-15');
-  await expect(row('Snow routes')).toContainText('In effect');
+  await expect(row('Snow routes')).toContainText('In force');
   await page.getByLabel('As known then').check();
   await page.reload();
   await expect(page.getByText('No policy had been published')).toBeVisible();

@@ -185,7 +185,7 @@ test('a renamed register continues its list, states its effect and offers an ame
   await page.getByLabel('What to import').selectOption('Policies');
   await choose('meals-2020.csv', '2020-01-06,50');
   await core.button('Import now').click();
-  await expect(page.getByRole('region', { name: 'Import complete' })).toContainText(/In effect\s*1/);
+  await expect(page.getByRole('region', { name: 'Import complete' })).toContainText(/In force\s*1/);
   await choose('meals-2090.csv', '2090-07-01,75');
   await expect(page.getByText('Continues the list “meals-2020.csv”')).toBeVisible();
   await page.getByLabel('Read a later first day as an amendment').check();

@@ -8,7 +8,8 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atDay, atMoment } from '../lib/time';
-  import type { Edit as Written } from '../lib/types';
+  import type { Edit as Written, Policy } from '../lib/types';
+  import { statusWords } from '../policies/status';
   import { signer } from '../views/said';
   import { attendeesOf } from './attendees';
   import { beside } from './beside';
@@ -30,6 +31,7 @@
   const history = reading(() => `/v1/events/${segment(uid)}/history?limit=1`, (it: { edits: Written[] }) => it.edits.at(-1));
   /** The last edit can be another user's concurrent one. */
   const deletion = reading(() => edit.isDeleted && `/v1/events/${segment(uid)}/history?limit=20`, ({ edits }: { edits: Written[] }) => edits.filter(({ fields }) => fields.includes('status')).at(-1));
+  const status = reading(() => hasVersions(edit.occurrence) && `/v1/policies/${segment(uid)}`, (policy: Policy) => statusWords(policy, policy.terms?.standing).join(', '));
   const entry = $derived(entryOf(edit.before, edit.id));
   const waiting = $derived(edit.bookings.find((it) => it.waits_for && it.state === 'tentative'));
   /** An approver's decision canceled or ended it, which no edit reverses. */
@@ -88,7 +90,7 @@
   </header>
   {#if hasVersions(edit.occurrence)}
     <p class="note">
-      {approval?.changed ? t.event.hasPendingChange : isApproved(edit.occurrence) ? t.event.isApproved : t.event.approvalState(t.policies.states[approval?.state ?? 'draft']!)}
+      {approval?.changed ? t.event.hasPendingChange : isApproved(edit.occurrence) ? t.event.isApproved : status.value && t.event.approvalState(status.value)}
       <a href={href('policies', event['fasti:policy']?.id ?? uid)}>{t.event.openPolicy}</a>
     </p>
   {/if}

@@ -50,11 +50,14 @@ function withoutBookedRoom(event: CalendarEvent): CalendarEvent {
   return locations?.['1']?.['fasti:booked'] === true && Object.keys(locations).length === 1 ? rest : event;
 }
 
+/** The node labels only a first proposal. `approval.state` is also `proposed` for a change to a published policy. */
+export const isFirstProposal = ({ event, approval }: View): boolean => approval !== undefined && event.title?.includes('[Proposed] ') === true;
+
 /** The label before the title, in the reader's language. */
 export function labelOf({ event, approval }: View): string {
   const ofPart = parentOf(event) === undefined ? undefined : withoutRoomDays(event).title?.match(LABEL)?.[1];
   if (approval?.disputed || ofPart === 'Disputed') return `[${t.policies.labels.disputed}] `;
-  return approval?.state === 'proposed' || ofPart === 'Proposed' ? `[${t.policies.labels.proposed}] ` : '';
+  return isFirstProposal({ event, approval }) || ofPart === 'Proposed' ? `[${t.policies.labels.proposed}] ` : '';
 }
 
 /** The event without the node's additions, so that no form can write them back. */

@@ -5,7 +5,7 @@ import { href } from '../lib/route.svelte';
 import { t } from '../lib/texts';
 import type { Agenda } from '../lib/types';
 import { datesOf } from '../policies/dates';
-import { contentOf, isPolicy } from './effective';
+import { contentOf, isFirstProposal, isPolicy } from './effective';
 
 export interface Flag {
   day: string;
@@ -26,10 +26,10 @@ export interface PolicySpan {
 export function policySpans(spans: SpanInForce[], events: Agenda['events'], isCut: boolean): PolicySpan[] {
   const listed = new Set(spans.map(({ policy }) => policy));
   const others = events.flatMap((view) => {
-    const isProposed = view.approval?.state === 'proposed';
+    const isProposed = isFirstProposal(view);
     const id = view.event['fasti:policy']?.id ?? view.uid;
     if (!isPolicy(view.event) || view.event.status === 'cancelled' || listed.has(id) || !(isProposed || isCut)) return [];
-    const title = (contentOf(view).title ?? id) + (isProposed ? ` (${t.policies.states.proposed})` : '');
+    const title = (contentOf(view).title ?? id) + (isProposed ? ` (${t.policies.stages.proposed})` : '');
     return { ...datesOf(view.event), title, href: href('policies', id) };
   });
   const label = `[${t.policies.labels.disputed}] `;

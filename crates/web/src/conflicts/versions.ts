@@ -21,13 +21,13 @@ export function versionsOf(conflict: Conflict, policy: Policy, hasTerms: boolean
   const choices = versions.map(({ offer, content }, side): Choice => {
     const isWorkingCopy = offer.keep === 'approve';
     const authors = isWorkingCopy && policy.changed_by?.length ? policy.changed_by : offer.by ? [offer.by] : [];
-    const state = isWorkingCopy ? 'proposed' : policy.approved.length > 0 ? 'approved' : 'draft';
+    const state = isWorkingCopy ? 'proposed' : policy.approved.length > 0 ? 'approved' : 'published';
     return {
       // No version is approved unseen. New terms need their review, which also has their reasons and effects.
       offer: { ...offer, may: offer.may && !isWorkingCopy && (terms.length > 0 || hasTerms) },
       name: listOf([...new Set(authors.map(signer))]),
       badge: content === current ? t.needs.current : undefined,
-      note: isWorkingCopy ? t.needs.combined : t.policies.states[state],
+      note: isWorkingCopy ? t.needs.combined : t.policies.stages[state],
       result: { excerpts: terms.length > 0 ? terms.map((term) => excerptOf(term, side)) : [plain(daysOf(content!))] },
       button: t.needs.keep,
       question: `${t.needs.keepsVersion} ${t.authoring.approves}`,
@@ -45,6 +45,8 @@ function contentOf({ keep }: Offer, policy: Policy): CalendarEvent | undefined {
   return (keep === 'restore' ? adoptedOf(policy) : policy.approved.find(({ version }) => version === keep))?.content;
 }
 
+const decisionLabels = (): Record<string, string> => ({ ...t.policies.stages, withdrawn: t.policies.stages.revoked });
+
 function withdrawal({ title, values }: Conflict, offer: Offer): Choice {
   const { by } = offer;
   // Only the node words the other decisions, such as a replacement.
@@ -52,7 +54,7 @@ function withdrawal({ title, values }: Conflict, offer: Offer): Choice {
   return {
     offer,
     name: by ? signer(by) : '',
-    note: decision && (t.policies.states[decision] ?? decision),
+    note: decision && (decisionLabels()[decision] ?? decision),
     result: { excerpts: by ? [plain(t.needs.noVersion)] : [] },
     button: t.withdrawal.policy.button,
     question: t.policies.sure(title),

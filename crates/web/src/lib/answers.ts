@@ -216,6 +216,10 @@ export interface components {
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
+            /** @description What approvers have decided. Nodes of release 0.6 and earlier omit it. */
+            stage?: components["schemas"]["PolicyStage"];
+            /** @description Whether a change to a published, approved or revoked policy awaits a decision. Absent if false. */
+            change_pending?: boolean;
             /** @description Null for an event without a first day. */
             terms: components["schemas"]["PolicyTerms"] | null;
             /**
@@ -667,6 +671,10 @@ export interface components {
             time_zone: string;
             /** @description The policy's title on that day. */
             title: string;
+            /** @description What approvers have decided. Absent in a bundle from release 0.6 or earlier. */
+            stage?: components["schemas"]["PolicyStage"];
+            /** @description Whether a change to a published, approved or revoked policy awaits a decision. Absent if false. */
+            change_pending?: boolean;
             /** @description The standing at the office that it binds most. */
             standing: components["schemas"]["Standing"];
             /** @description How its terms were adopted, even if it has been revoked since. Absent in a bundle from release 0.5 or earlier. */
@@ -1152,6 +1160,8 @@ export interface components {
             title: string;
             /** @description The approval state. */
             state: components["schemas"]["PolicyState"];
+            /** @description What approvers have decided. */
+            stage: components["schemas"]["PolicyStage"];
         };
         /** @description A sign-off request to this office. */
         DueSignOff: {
@@ -2019,6 +2029,8 @@ export interface components {
             fields: string[];
             /** @description The policy decision, if the entry is one. */
             decision?: components["schemas"]["Decision"];
+            /** @description For the decision `withdrawn`: which act it was. */
+            withdrawal?: components["schemas"]["Withdrawal"];
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -2994,6 +3006,10 @@ export interface components {
             policy: string;
             title: string;
             state: components["schemas"]["PolicyState"];
+            /** @description What approvers have decided. */
+            stage: components["schemas"]["PolicyStage"];
+            /** @description Like `changed`, but also true for a revoked policy that is proposed again. */
+            change_pending: boolean;
             /** @description The standing at the office that the policy binds most. */
             standing: components["schemas"]["Standing"];
             /** @description Whether a change is pending. */
@@ -3331,6 +3347,10 @@ export interface components {
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
+            /** @description What approvers have decided. Nodes of release 0.6 and earlier omit it. */
+            stage?: components["schemas"]["PolicyStage"];
+            /** @description Whether a change to a published, approved or revoked policy awaits a decision. Absent if false. */
+            change_pending?: boolean;
             /** @description Null for an event without a first day. */
             terms: components["schemas"]["PolicyTerms"] | null;
             /**
@@ -3593,14 +3613,26 @@ export interface components {
             next?: string;
         };
         /**
-         * @description A policy's approval state.
+         * @description What approvers have decided about a policy. It is the same at every office and on every day, unlike the standing.
+         *
+         *     - `draft`: It has not been proposed, or its first proposal was retracted.
+         *     - `proposed`: Its first proposal awaits a decision.
+         *     - `rejected`: An approver rejected its first proposal. Rejecting a change leaves the stage as it was.
+         *     - `published`: It was adopted without an approval.
+         *     - `approved`: An approver signed a version.
+         *     - `revoked`: An approver revoked it.
+         * @enum {string}
+         */
+        PolicyStage: "draft" | "proposed" | "rejected" | "published" | "approved" | "revoked";
+        /**
+         * @description The last proposal or decision about a policy, or about a change to it. For the policy itself, read its `stage`.
          *
          *     - `draft`: Never proposed or approved.
          *     - `proposed`: Waiting for approval.
          *     - `approved`: Signed by an approver.
          *     - `superseded`: Another policy was approved in its place.
          *     - `withdrawn`: The proposal or approval was withdrawn.
-         *     - `rejected`: An approver rejected the proposal, and no version is approved.
+         *     - `rejected`: An approver rejected the proposal, and no version is approved. A published policy outlasts a rejected change.
          * @enum {string}
          */
         PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn" | "rejected";
@@ -3614,6 +3646,8 @@ export interface components {
             on: string;
             /** @description The time zone in which days begin. */
             time_zone: string;
+            /** @description What approvers have decided. Nodes of release 0.6 and earlier omit it. */
+            stage?: components["schemas"]["PolicyStage"];
             /** @description Whether the terms bind the office on that day. */
             standing: components["schemas"]["Standing"];
             /**
@@ -3730,6 +3764,8 @@ export interface components {
             by: components["schemas"]["Signature"];
             /** @description The decision. Absent for an edit. */
             decision?: components["schemas"]["Decision"];
+            /** @description For the decision `withdrawn`: which act it was. */
+            withdrawal?: components["schemas"]["Withdrawal"];
             /** @description The author's text. */
             reason: string;
         };
@@ -4189,8 +4225,8 @@ export interface components {
          *     - `suspended`: A stay applies.
          *     - `superseded`: A successor applies instead.
          *     - `ended`: Its last day has passed.
-         *     - `cancelled`: It was canceled or withdrawn.
-         *     - `draft`: It is a draft or a first proposal.
+         *     - `cancelled`: It was canceled, revoked, or rejected as a first proposal.
+         *     - `draft`: It is not adopted: a draft or a first proposal.
          *     - `not_applicable`: The office is outside its audience.
          * @enum {string}
          */
@@ -4850,6 +4886,14 @@ export interface components {
              */
             overdue: number;
         };
+        /**
+         * @description The two acts that share the decision `withdrawn`.
+         *
+         *     - `revoked`: An approver ended the policy.
+         *     - `retracted`: An author ended a proposal.
+         * @enum {string}
+         */
+        Withdrawal: "revoked" | "retracted";
         /** @description The result of a write. */
         Written: {
             /** @description The event's UID. */
@@ -5102,6 +5146,7 @@ export type PolicyReview = components['schemas']['PolicyReview'];
 export type PolicySettings = components['schemas']['PolicySettings'];
 export type PolicySpan = components['schemas']['PolicySpan'];
 export type PolicySpanList = components['schemas']['PolicySpanList'];
+export type PolicyStage = components['schemas']['PolicyStage'];
 export type PolicyState = components['schemas']['PolicyState'];
 export type PolicyTerms = components['schemas']['PolicyTerms'];
 export type PolicyType = components['schemas']['PolicyType'];
@@ -5184,6 +5229,7 @@ export type UserErasurePlan = components['schemas']['UserErasurePlan'];
 export type UserList = components['schemas']['UserList'];
 export type VersionReport = components['schemas']['VersionReport'];
 export type VersionTotals = components['schemas']['VersionTotals'];
+export type Withdrawal = components['schemas']['Withdrawal'];
 export type Written = components['schemas']['Written'];
 export type $defs = Record<string, never>;
 export type operations = Record<string, never>;

@@ -65,7 +65,7 @@
   const isToReview = $derived(awaitsDecision(policy) && policy.may?.includes('approve'));
   const duties = reading(() => Boolean(policy.rejected?.length || policy.discarded?.length) && '/v1/duties', (list: DutyList) => list.duties);
   /** Other rejections are history. */
-  const needsRevision = $derived((policy.state === 'rejected' && isUnadopted(policy)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === policy.policy));
+  const needsRevision = $derived((policy.stage === 'rejected' && isUnadopted(policy)) || duties.value?.some(({ kind, subject }) => kind === 'revise' && subject === policy.policy));
 
   function periodOn(date: string): Period | undefined {
     return terms?.timeline.find(({ from, until }) => from <= date && date <= (until ?? date));
@@ -89,7 +89,7 @@
         <h1 id="title" tabindex="-1" {@attach (heading) => heading.focus()}>{content.title ?? policy.policy}</h1>
         <p class="days">
           {#if isOtherPeriod && period}
-            <PeriodBadge {period} {today} />
+            <PeriodBadge stage={policy.stage} {period} {today} />
             <span>{t.policies.days(atWall(period.from, true), period.until ? atWall(period.until, true) : '')}</span>
           {:else}
             {#if !isPast}<PolicyState {policy} standing={terms?.standing} isBrief />{/if}
@@ -137,7 +137,7 @@
     <Details {content} />
     {#if terms && (terms.timeline.length > 1 || picked)}
       <section class:screen={isPast}>
-        <Periods periods={terms.timeline} content={adopted} {day} today={terms.on} linkTo={link} />
+        <Periods stage={policy.stage} periods={terms.timeline} content={adopted} {day} today={terms.on} linkTo={link} />
         <p class="screen"><label>{t.reading.termsOn} <input type="date" value={day} oninput={({ currentTarget: { value } }) => isDay(value) && route.replace('policies', route.parts[1]!, value)} /></label></p>
       </section>
     {/if}

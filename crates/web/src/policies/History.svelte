@@ -16,6 +16,7 @@
   import { effectName } from './differences';
   import { isRevert } from './pending';
   import { versionName, type Numbered } from './progress';
+  import { decisionWords } from './status';
   import Versions from './Versions.svelte';
 
   let { policy, versions }: { policy: Policy; versions: Numbered[] } = $props();
@@ -44,7 +45,7 @@
   const [from, to] = $derived([route.parts[3] ?? '', route.parts[4] ?? choices[0]?.value ?? 'working']);
   const compare = (from: string, to: string) => route.replace('policies', route.parts[1]!, 'history', ...(from ? [from, to] : []));
 
-  const actOf = ({ fields, decision }: HistoryEntry) => (decision ? t.policies.decisions[decision] : fields.includes('@type') ? t.reading.created : t.policies.wrote);
+  const actOf = (entry: HistoryEntry) => decisionWords(entry) ?? (entry.fields.includes('@type') ? t.reading.created : t.policies.wrote);
   /** Only a policy has effects. */
   const namesOf = ({ effects = [], fields }: HistoryEntry) => (isPolicy(policy.content) ? effects.filter(({ kind }) => kind === 'term').map(effectName) : fields.flatMap((field) => t.policies.fields[field] ?? []));
   const termsOf = (entry: HistoryEntry) => [...new Set(namesOf(entry))].join(', ');

@@ -92,8 +92,8 @@
   <section class="card policy-drafts screen" aria-labelledby="{id}-drafts">
     <h2 id="{id}-drafts">{t.authoring.drafts}</h2>
     <ul>
-      {#each drafts as { policy, title, state }, index (index)}
-        <li><a href={href('policies', policy)}>{title}</a> <span class="quiet">{policy}</span> {#if state !== 'draft'}<span class="badge warning">{t.policies.states[state]}</span>{/if}</li>
+      {#each drafts as { policy, title, stage }, index (index)}
+        <li><a href={href('policies', policy)}>{title}</a> <span class="quiet">{policy}</span> {#if stage !== 'draft'}<span class="badge warning">{t.policies.stages[stage]}</span>{/if}</li>
       {/each}
     </ul>
   </section>

@@ -1,6 +1,6 @@
 <!-- One policy's timeline: each day on which its terms or its standing change. -->
 <script lang="ts">
-  import type { Period } from '../lib/answers';
+  import type { Period, PolicyStage } from '../lib/answers';
   import { href } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import { atWall, dayAfter } from '../lib/time';
@@ -12,7 +12,7 @@
   import { amendmentParts, originalParts, textOf } from './text';
 
   /** `content` is the adopted version. With `linkTo`, periods link to their terms instead of listing their changed paragraphs. */
-  let { periods, content, day, today = day, linkTo }: { periods: Period[]; content: CalendarEvent; day: string; today?: string; linkTo?: (day: string) => string } = $props();
+  let { periods, stage, content, day, today = day, linkTo }: { periods: Period[]; stage?: PolicyStage | undefined; content: CalendarEvent; day: string; today?: string; linkTo?: (day: string) => string } = $props();
   const id = $props.id();
 
   const textOn = (date: string): string => textOf(contentOn(content, date));
@@ -38,7 +38,7 @@
       {@const days = until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true))}
       <li data-standing={standing} aria-current={isNow ? 'date' : undefined}>
         <strong>{#if linkTo}<a href={linkTo(from)}>{days}</a>{:else}{days}{/if}</strong>
-        {#if isNow || standing !== 'in_force' || today <= (until ?? today)}<PeriodBadge {period} {today} />{/if}
+        {#if isNow || standing !== 'in_force' || today <= (until ?? today)}<PeriodBadge {stage} {period} {today} />{/if}
         {#if superseded_by}<a href={href('policies', superseded_by)}>{superseded_by}</a>{/if}
         {#each partsOf(period, index) as { key, name, value } (key)}
           {#if key === 'text' && linkTo}<p>{index === 0 ? t.timeline.original : [t.reading.textAmended, sectionsOf(period)].filter(Boolean).join(': ')}</p>

@@ -4,14 +4,15 @@
   import { t } from '../lib/texts';
   import { atMoment } from '../lib/time';
   import { signer } from '../views/said';
+  import { decisionWords } from './status';
 
   let { reasons = [] }: { reasons?: Reason[] | undefined } = $props();
 </script>
 
 {#if reasons.length > 0}
   <ul class="reasons" aria-label={t.reasons.all}>
-    {#each reasons as { by, decision, reason } (by.entry)}
-      <li><span class="quiet">{signer(by)} {decision ? t.policies.decisions[decision] : t.policies.wrote}, {atMoment(by.time)}</span><blockquote class="why">{reason}</blockquote></li>
+    {#each reasons as { by, reason, ...act } (by.entry)}
+      <li><span class="quiet">{signer(by)} {decisionWords(act) ?? t.policies.wrote}, {atMoment(by.time)}</span><blockquote class="why">{reason}</blockquote></li>
     {/each}
   </ul>
 {/if}

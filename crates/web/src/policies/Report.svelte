@@ -40,7 +40,8 @@
   const report = reading(() => withQuery('/v1/report', query), withVersions);
   let isApprovedOnly = $state(false);
   const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
-  const download = (format: string) => withQuery('/v1/report', { ...query, format });
+  /** Excel needs the byte order mark to read accents. */
+  const download = (format: string) => withQuery('/v1/report', { ...query, format, bom: format === 'csv' ? 'true' : '' });
 
   /** The table by office, for the report's policies and day. */
   async function exportCsv() {
@@ -104,7 +105,7 @@
       <h2>{t.report.contents}{isApprovedOnly ? ` (${t.systems.approved})` : ''}</h2>
       <ol>
         {#each listed.slice(0, rows) as it (it.uid)}
-          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={it} standing={it.compliance?.standing} /></li>
+          <li><a href={href('policies', it.policy)}>{titleOf(it)}</a> <span class="quiet">{it.policy}</span> <PolicyState policy={{ ...it.compliance, disputed: it.disputed }} standing={it.compliance?.standing} /></li>
         {/each}
       </ol>
     </nav>
@@ -112,7 +113,7 @@
   {#each listed.slice(0, rows) as it (it.uid)}
     {@const hasOneDueDate = requestsOf(it.compliance).length <= 1}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
-      <p class="quiet">{it.policy} <PolicyState policy={it} standing={it.compliance?.standing} /></p>
+      <p class="quiet">{it.policy} <PolicyState policy={{ ...it.compliance, disputed: it.disputed }} standing={it.compliance?.standing} /></p>
       <h2 id="r-{it.uid}">{titleOf(it)}</h2>
       {#if it.compliance && (!isAdopted(it) || amendmentsOf(content(it)).length > 0)}
         <dl class="facts">
@@ -127,7 +128,7 @@
       {/if}
       {#if it.compliance}
         {@const { timeline, day, offices, conflicts, flags } = it.compliance}
-        <Periods periods={timeline} content={isAdopted(it) ? content(it) : {}} {day} />
+        <Periods stage={it.compliance.stage} periods={timeline} content={isAdopted(it) ? content(it) : {}} {day} />
         {#if conflicts.length > 0}<p class="note warn">{t.timeline.conflicts(conflicts.join(', '))}</p>{/if}
         {#each flags as { by, fields }, place (place)}<p class="note warn">{t.timeline.flag(dated(by), fields.join(', '))}</p>{/each}
         <dl class="facts">
@@ -135,7 +136,7 @@
             <div>
               <dt>{name}</dt>
               <dd>
-                <StandingBadge {standing} /><Duties {duties} />
+                <StandingBadge {standing} stage={it.compliance.stage} /><Duties {duties} />
                 {#each sign_offs as { by, retracted, retraction_note } (by.entry)}
                   {#if retracted}<p class="duty">{t.signOff.signedBy(signer(by), atMoment(by.time))} · {t.timeline.retractedBy(dated(retracted))} {retraction_note}</p>{/if}
                 {/each}
@@ -153,7 +154,7 @@
         {/if}
       </dl>
       <Reasons reasons={it.compliance?.reasons} />
-      <Rejections policy={{ state: it.state, rejected: rejectionsOf(it) }} isCanceled={it.compliance?.standing === 'cancelled'} isChange={!['draft', 'cancelled'].includes(it.compliance?.standing ?? 'draft')}>
+      <Rejections policy={{ state: it.state, rejected: rejectionsOf(it) }} isCanceled={it.compliance?.standing === 'cancelled'} isChange={it.compliance?.adopted_version !== undefined}>
         {#snippet details({ by })}
           {@const effects = it.compliance?.refusals?.find((refusal) => refusal.by.entry === by.entry)?.effects}
           {#if effects}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences changes={differencesOf(effects, it.policy, '')} /></details>{/if}

@@ -108,7 +108,7 @@
   <article aria-labelledby="title">
     {#if isDone}
       <section class="outcome" data-outcome={outcome} aria-labelledby="outcome">
-        <h2 id="outcome" tabindex="-1" {@attach (heading) => heading.focus()}>{t.policies.states[outcome!]}</h2>
+        <h2 id="outcome" tabindex="-1" {@attach (heading) => heading.focus()}>{t.policies.stages[outcome!]}</h2>
         {#if duties.askedAt > 0}<p>{t.review.waiting(queue.length)}</p>{/if}
         <div class="buttons">
           {#if queue[0]}<a class="button primary" href={queue[0].link.slice(1)}>{t.review.next(queue[0].title || queue[0].subject)}</a>{/if}

@@ -12,6 +12,7 @@
   let { version, report, number, hasOneDueDate }: { version: VersionReport; report: PolicyReport; number: number | undefined; hasOneDueDate: boolean } = $props();
   const id = $props.id();
   const { by, offices } = $derived(version);
+  const unapprovedBy = $derived(report.compliance?.basis === 'proposed' ? t.evidence.writtenBy : t.evidence.publishedBy);
   /** The node's `totals` omit former members, so they change when an office closes. */
   const count = (kind: 'received' | 'confirmed' | 'signed_off') => offices.filter((office) => office[kind]?.cut_off === false).length;
   /** By office, the sign-offs of earlier versions that count for this one too. */
@@ -44,7 +45,7 @@
   <h3 {id}><a href={href('policies', report.policy, ...(number ? [`v${number}`] : []))}>{isMerge ? `${t.reading.merge}: ${version.title}` : t.evidence.version(String(number ?? ''), version.title)}</a> {#if version.current}<span class="badge good">{t.evidence.current}</span>{/if}</h3>
   <p class="quiet">
     <code>{version.version.slice(0, 8)}</code> ·
-    {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(by), atMoment(by.time))}{hasOneDueDate && version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}
+    {(version.approved ? t.evidence.approvedBy : unapprovedBy)(signer(by), atMoment(by.time))}{hasOneDueDate && version.implement_by ? ` · ${t.terms.due} ${atWall(version.implement_by, true)}` : ''}
   </p>
   <div class="scroll" {@attach scrolls}>
     <table aria-labelledby={id}>

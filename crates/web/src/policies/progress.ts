@@ -5,6 +5,7 @@ import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { atWall, isDay } from '../lib/time';
 import { APPLIES, CONFIRMED, LATE, MISSED, OPEN, OVERDUE, RECEIVED, SIGNED_OFF, type Progress, type Row } from './overview.svelte';
+import { standingWord, statusWords } from './status';
 
 /** Worst first. */
 export const STAGES = ['overdue', 'missed', 'missing', 'open', 'late', 'received', 'confirmed', 'signed', 'exempt'] as const;
@@ -33,7 +34,7 @@ export function describeProgress(row: Row, office: string): string[] {
   const { standing, dueOn } = row.progress[office] ?? {};
   const stages = stagesOf(row.progress[office]).map((stage) => t.overview.stages[stage]);
   if (dueOn && dueOn !== row.implement_by) stages.push(t.signOff.due(atWall(dueOn, true)));
-  return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, t.timeline.standings[standing]] : stages;
+  return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, standingWord(standing, row.stage)] : stages;
 }
 
 /** The earliest due date among these offices, and the user's own office's if it is later. */
@@ -44,15 +45,6 @@ export function describeDue(row: Row, offices: OverviewOffice[]): string[] {
   const own = offices.find(({ office }) => office === login.now?.office);
   const ownDay = own && dueAt(own);
   return first ? [describe(first), ...(ownDay && ownDay !== first ? [`${own.name}: ${describe(ownDay)}`] : [])] : [];
-}
-
-/** The approval state in words that fit the standing. Empty if it would repeat the standing. */
-function approvalOf(state: Row['state'], standing: Standing | undefined): string {
-  if (!standing || standing === 'draft') return state === 'draft' ? '' : t.policies.states[state]!;
-  if (state === 'superseded') return standing === 'superseded' ? '' : t.timeline.hasSuccessor;
-  // A published policy outlasts a withdrawn or rejected proposal.
-  const isPublished = state === 'draft' || (standing !== 'cancelled' && standing !== 'not_applicable' && (state === 'withdrawn' || state === 'rejected'));
-  return isPublished ? t.timeline.published : t.policies.states[state]!;
 }
 
 /** A policy's sign-off requests, with the original one first. */
@@ -97,7 +89,7 @@ export function matches(row: Row, filter: Filter, office: string): boolean {
     case 'overdue': return some(({ bits }) => (bits & OVERDUE) !== 0);
     case 'missing': return some(({ bits, standing }) => !(bits & RECEIVED) && standing !== 'not_applicable');
     case 'unsigned': return some(({ bits }) => (bits & (OPEN | OVERDUE)) !== 0);
-    case 'pending': return row.state === 'proposed' || row.changed;
+    case 'pending': return row.state === 'proposed' || row.change_pending;
   }
 }
 
@@ -113,12 +105,11 @@ const quoted = (cell: string) => `"${cell.replace(/^(?=\s*[=+\-@])/, "'").replac
 function csvOf(rows: Row[], offices: OverviewOffice[]): string {
   const head = [t.policies.number, t.policies.name, t.systems.state, t.policies.first, t.policies.last, t.terms.due, ...offices.map(({ name }) => name)];
   const line = (row: Row) => {
-    const state = [t.timeline.standings[row.standing], approvalOf(row.state, row.standing), row.changed && t.policies.changed, row.disputed && t.policies.disputed];
     const cell = (office: string) => {
       const signedOn = row.progress[office]?.signedOn;
       return [...describeProgress(row, office), ...(signedOn ? [t.timeline.lastSignOff(signedOn)] : [])].join(', ');
     };
-    return [row.policy, row.title, state.filter(Boolean).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
+    return [row.policy, row.title, statusWords(row, row.standing).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
   };
   // Excel needs the byte order mark to read UTF-8.
   return `\uFEFF${[head, ...rows.map(line)].map((cells) => `${cells.map(quoted).join(',')}\r\n`).join('')}`;

@@ -10,6 +10,7 @@ import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { atDay, atHour, readersZone, rezoned } from '../lib/time';
 import type { CalendarEvent, Edit, Policy } from '../lib/types';
+import { decisionWords } from '../policies/status';
 import { signer } from '../views/said';
 
 const SEEN = 'fasti-seen';
@@ -83,7 +84,7 @@ async function told(uid: string, entries: Set<string>): Promise<Happened | null>
   if (isPolicy(event) || edits.some((edit) => edit.decision)) {
     const approval = await get<Policy>(`/v1/policies/${segment(uid)}`);
     const edited = approval.changed ? t.policies.proposedChange : fields.has('@type') ? t.policies.publishedIt : t.policies.wrote;
-    const what = last.decision ? t.policies.decisions[last.decision] : edited;
+    const what = decisionWords(last) ?? edited;
     return { uid, time: last.time, href: href('policies', uid), text: `${contentOf({ event, approval }).title ?? uid}: ${signer(last)} ${what}` };
   }
   // It came and went unseen.

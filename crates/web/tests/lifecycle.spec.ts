@@ -1,0 +1,57 @@
+// The web UI gives the command line's stage and standing after each transition in tests/cases/lifecycle.txt.
+
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { expect, test, type Locator } from '@playwright/test';
+import { look } from './look';
+import { Office, nodes } from './office';
+
+type Step = [policy: string, command: string, stage: string, standing: string, value: string, listing: string];
+
+const lines = readFileSync('../../tests/cases/lifecycle.txt', 'utf8').trim().split('\n').slice(1);
+const steps = lines.map((line) => line.split('|').map((cell) => cell.trim()) as Step);
+const capitalized = (word: string): string => word[0]!.toUpperCase() + word.slice(1);
+const statusIn = (place: Locator): Locator => place.locator('.policy-status > span');
+
+async function downloadFrom(control: Locator): Promise<string> {
+  const download = control.page().waitForEvent('download');
+  await control.click();
+  return readFileSync(await (await download).path(), 'utf8');
+}
+
+test('the page, the list, the report and its CSV agree after each transition', async ({ browser }) => {
+  test.setTimeout(400_000);
+  const core = await Office.open(browser, nodes()[0]!);
+  const { page } = core;
+  const run = (command: string) => execFileSync(process.env.FASTI_PROGRAM!, ['policy', ...command.split(' '), '--dir', core.node.dir], { stdio: 'pipe' });
+  await core.logIn();
+  run('four-eyes off');
+
+  for (const [policy, command, stageWords, standing, , listing] of steps) {
+    await test.step(command, async () => {
+      run(command);
+      const [stage, ...open] = stageWords.split(', ').map(capitalized);
+      const brief = [...new Set([capitalized(standing), stage!])];
+      const words = [...brief, ...open];
+
+      await core.go(`policies/${policy}`);
+      await expect(statusIn(page.locator('article header'))).toHaveText(brief);
+      if (listing === 'none') return;
+
+      await core.go('policies');
+      const row = page.getByRole('row').filter({ has: page.locator(`a[href="#/policies/${policy}"]`) });
+      await expect(statusIn(row)).toHaveText(words);
+      await core.go(`report/now/${policy}`);
+      await expect(statusIn(page.getByRole('article'))).toHaveText(words);
+      expect(await downloadFrom(core.button('Export CSV'))).toContain(`"${words.join(', ')}"`);
+    });
+  }
+
+  await page.locator('.audit-files summary').click();
+  expect(await downloadFrom(page.getByRole('link', { name: 'Raw data (CSV)' }))).toMatch(/^\uFEFFpolicy,/);
+  await core.go('policies/A/history');
+  await expect(page.locator('[data-decision=withdrawn]')).toContainText(['revoked it', 'retracted the proposal']);
+  await core.go('policies');
+  await look(page, 'lifecycle', true);
+  await core.close();
+});
