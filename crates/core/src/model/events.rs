@@ -259,7 +259,7 @@ pub struct ApprovalStatus {
     pub disputed: bool,
 }
 
-/// A policy's approval state.
+/// The last proposal or decision about a policy, or about a change to it. For the policy itself, read its `stage`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PolicyState {
@@ -273,6 +273,6 @@ pub enum PolicyState {
     Superseded,
     /// The proposal or approval was withdrawn.
     Withdrawn,
-    /// An approver rejected the proposal, and no version is approved.
+    /// An approver rejected the proposal, and no version is approved. A published policy outlasts a rejected change.
     Rejected,
 }

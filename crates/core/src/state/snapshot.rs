@@ -73,13 +73,7 @@ impl Snapshot {
         today: Date,
     ) -> (Effects, Vec<String>) {
         let pending = after.and_then(|after| after.pending.as_ref());
-        // A revoked policy still has a past, which a successor can change.
-        let standing = |side: &Self| (side.adopted.has_applied, side.adopted.timeline.is_draft);
-        let never_applied = after.is_some_and(|after| {
-            !after.adopted.has_applied
-                && before.is_none_or(|before| standing(before) == standing(after))
-        });
-        if !never_applied {
+        if can_have_immediate_effects(before, after) {
             let [old, new] = [before, after].map(|side| side.map(|side| &side.adopted));
             let comparison = Comparison::new(old, new, today);
             let effects = comparison.effects(detail);
@@ -116,6 +110,21 @@ fn only_reverts(versions: [&Facts; 3]) -> bool {
         .map(|facts| substance(&facts.content, Ignoring::ResponsesAndForm).unwrap_or_default());
     let pending = selection::differences(&adopted, &new);
     selection::differences(&old, &new).keys().all(|part| !pending.contains_key(part))
+}
+
+/// Whether a write can change anything without an approval.
+fn can_have_immediate_effects(before: Option<&Snapshot>, after: Option<&Snapshot>) -> bool {
+    let Some(Snapshot { adopted: after, .. }) = after else { return true };
+    let Some(Snapshot { adopted: before, .. }) = before else { return after.has_applied };
+
+    // Even a revoked policy has a past, which a successor can change.
+    if before.has_applied || after.has_applied {
+        return true;
+    }
+
+    // Refusing a first proposal cancels it at once. Any change of its terms awaits approval.
+    let becomes_canceled = before.timeline.is_draft && !after.timeline.is_draft;
+    becomes_canceled && !differs(&before.content, &after.content)
 }
 
 /// See [`Facts::offices`].

@@ -149,7 +149,7 @@ fn a_withdrawal_stays_one_beside_the_rejection_of_a_change() {
     offices.by(core, "ann", PersonRole::Approver, offices::withdraw()).unwrap();
     offices.by(boston, "cy", PersonRole::Approver, offices::reject("No")).unwrap();
     offices.world.link(boston, core);
-    assert_eq!(offices.shown()["description"], "[Fasti] Withdrawn by an approver.");
+    assert_eq!(offices.shown()["description"], "[Fasti] Revoked by an approver.");
     assert_eq!(offices.policy().state, PolicyState::Withdrawn);
 }
 

@@ -3,7 +3,7 @@
 
 use fasti_core::command::{
     Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepEdit, KeepReason, ListRetentionPlan,
-    PlanRetention, PreviewRetention, Split,
+    PlanRetention, PreviewRetention, Propose, Revoke, Split,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
 use fasti_core::policy::PolicyEvent;
@@ -53,6 +53,25 @@ fn private_events_expire_only_at_the_request_of_their_office() {
     }
     let refused = world.ask(admin, Erase { uids: ["legal".into()].into(), keep: false });
     assert!(refused.unwrap_err().to_string().contains("legal hold"));
+}
+
+#[test]
+fn a_revoked_proposal_expires_unless_it_is_proposed_again() {
+    let (mut world, admin) = World::new();
+    activate(&mut world, admin);
+    let propose = |policy: &str| Propose { policy: policy.into(), condition: Default::default() };
+    for policy in ["REVOKED", "OPEN"] {
+        world.publish(admin, policy, "2010-04-01");
+        world.ask(admin, propose(policy)).unwrap();
+        world.ask(admin, Revoke { policy: policy.into() }).unwrap();
+    }
+    world.ask(admin, propose("OPEN")).unwrap();
+
+    set(&mut world, admin, period("policies", 1));
+    pass_days(&mut world, 80);
+
+    assert!(world.event(admin, "policy-REVOKED").is_none());
+    assert!(world.event(admin, "policy-OPEN").is_some());
 }
 
 #[test]

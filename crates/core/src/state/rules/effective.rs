@@ -26,7 +26,7 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::record::PolicyRecord;
-use crate::model::{ApprovalStatus, PolicyState, PolicyView, SignatureView};
+use crate::model::{ApprovalStatus, PolicyStage, PolicyState, PolicyView, SignatureView};
 use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
@@ -213,7 +213,7 @@ fn approval_notes(record: &PolicyRecord<'_>) -> Vec<String> {
     }
     let Some(view) = record.reviewed() else { return Vec::new() };
     if record.lifecycle.shows_revocation() {
-        return vec![refusal_note(view)];
+        return vec![refusal_note(record)];
     }
 
     let mut notes = Vec::new();
@@ -226,12 +226,14 @@ fn approval_notes(record: &PolicyRecord<'_>) -> Vec<String> {
     notes
 }
 
-fn refusal_note(view: &PolicyView) -> String {
-    match view.rejected.last() {
-        Some(last) if view.state == PolicyState::Rejected => {
+fn refusal_note(record: &PolicyRecord<'_>) -> String {
+    match (record.stage(), record.view().rejected.last()) {
+        (PolicyStage::Rejected, Some(last)) => {
             format!("Rejected by {}: {}", user(&last.by), last.reason)
         }
-        _ => "Withdrawn by an approver.".into(),
+        // A successor's approval has followed the rejection.
+        (PolicyStage::Rejected, None) => "Rejected by an approver.".into(),
+        _ => "Revoked by an approver.".into(),
     }
 }
 

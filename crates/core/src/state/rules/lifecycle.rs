@@ -116,7 +116,8 @@ impl Lifecycle {
         }
     }
 
-    /// Whether an approver revoked it or rejected it as a whole. Only an approval ends that: a new proposal does not.
+    /// Whether an approver revoked it or rejected it as a whole. Only an approval ends that, so that a publisher
+    /// token cannot bring the policy back through a new proposal.
     pub(crate) fn is_refused(&self) -> bool {
         match self.stage {
             Stage::Draft { .. } => false,

@@ -1,6 +1,7 @@
 //! The public enums and fields that follow from the stage. Each match is exhaustive, so a new stage must get a value in all.
 
 use super::{Basis, Lifecycle, Refusal, Stage, Visibility};
+use crate::model::report_rules::ReportRules;
 use crate::model::{AdoptionBasis, PolicyStage, PolicyState};
 
 /// Whether another policy was approved in this one's place.
@@ -81,14 +82,24 @@ pub(crate) fn basis(lifecycle: &Lifecycle) -> AdoptionBasis {
 }
 
 /// Whether the field `standing` is `draft`, at every office and on every day.
-pub(crate) fn has_draft_standing(lifecycle: &Lifecycle) -> bool {
+pub(crate) fn has_draft_standing(lifecycle: &Lifecycle, rules: ReportRules) -> bool {
     match lifecycle.stage {
         Stage::Draft { .. } => true,
-        Stage::Proposed { visibility: Visibility::Hidden, .. } => true,
-        Stage::Proposed { visibility: Visibility::Shown, follows_refusal } => !follows_refusal,
-        Stage::Refused { visibility: Visibility::Hidden, .. } => true,
-        // Calendars have shown the proposal, so they now show it as canceled.
-        Stage::Refused { visibility: Visibility::Shown, .. } => false,
+        // Calendars have shown a visible proposal, so they show its refusal as a cancellation.
+        Stage::Proposed { visibility, .. } | Stage::Refused { visibility, .. } => {
+            visibility == Visibility::Hidden || !is_canceled_by_approver(lifecycle, rules)
+        }
         Stage::Adopted { .. } => false,
+    }
+}
+
+/// Whether the policy's timeline ends in a cancellation, whatever the status of its content.
+pub(crate) fn is_canceled_by_approver(lifecycle: &Lifecycle, rules: ReportRules) -> bool {
+    match lifecycle.stage {
+        Stage::Draft { .. } => false,
+        // In a bundle of release 0.6 or earlier, a refusal outlasts a new proposal.
+        Stage::Proposed { follows_refusal, .. } => follows_refusal && !rules.has_stages,
+        Stage::Refused { .. } => true,
+        Stage::Adopted { revocation, .. } => revocation.is_some(),
     }
 }

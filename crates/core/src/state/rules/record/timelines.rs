@@ -81,13 +81,14 @@ fn of_adopted(record: &PolicyRecord<'_>, content: &Object) -> Timeline {
 fn of_unadopted(record: &PolicyRecord<'_>) -> Timeline {
     let working = record.working().event.object();
     let mut timeline = Timeline::of(working);
-    timeline.is_draft = released::has_draft_standing(&record.lifecycle);
+    timeline.is_draft = released::has_draft_standing(&record.lifecycle, record.scope.rules);
     timeline.cancellations = by_day(record, Vec::new(), is_canceled(record, working));
     timeline
 }
 
 fn is_canceled(record: &PolicyRecord<'_>, content: &Object) -> bool {
-    record.lifecycle.is_refused() || Status::has_cancellation(content)
+    released::is_canceled_by_approver(&record.lifecycle, record.scope.rules)
+        || Status::has_cancellation(content)
 }
 
 /// Reads only decisions, because a predecessor's bundle lacks the successor's edits.
