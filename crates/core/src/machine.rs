@@ -135,11 +135,10 @@ impl Core {
     pub fn open(config: Config, disk: Arc<dyn Disk>, now: Now) -> Result<Self, OpenError> {
         let Config { network, signer, seed, version, bootstrap, verifier, room, rules, level } =
             config;
-        let mut rng = Rng(seed
-            .chunks_exact(8)
-            .fold(0, |sum, part| sum ^ u64::from_le_bytes(part.try_into().unwrap_or_default())));
+        let mut rng = Rng(fold_seed(&seed));
         // A separate stream, so that deliveries do not change the rest of a simulated run.
         let outbox_seed = !rng.0;
+
         let limits = Limits { rules, cached_entries: room, level, ..Limits::default() };
         let mut log = Replica::new(network, signer, verifier, Arc::clone(&disk), seed, limits);
         let mut calendars = CalendarState::open(network, &disk);
@@ -150,6 +149,7 @@ impl Core {
             // A joining node is new, like a founder's.
             calendars.people_mut().set_visibility(PrivateVisibility::User);
         }
+
         let mut pages = Pages::new(Arc::clone(&disk));
         if pages.read(Table::Meta, NUMBERING.as_bytes()).is_none() {
             pages.put_as(Table::Meta, NUMBERING.as_bytes(), &Rng(rng.0.rotate_left(32)).next());
@@ -159,6 +159,7 @@ impl Core {
             }
         }
         log.set_rebuilding(Recovery::is_rebuilding(&pages));
+
         let mut gossip = Gossip::new(log.office(), rng.next(), version, now);
         gossip.contacts = Contacts::load(&pages);
         for notice in pages.collect(Table::Notices, &[], |_, row| SignedNotice::decode(row).ok()) {
@@ -166,6 +167,7 @@ impl Core {
                 gossip.latest.reload(notice);
             }
         }
+
         let mut core = Self {
             outbox: Outbox::open(&disk, log.graph().len(), outbox_seed, now)?,
             loops: Loops::default(),
@@ -303,37 +305,28 @@ impl Core {
     pub fn next_due(&self) -> (Instant, &'static str) {
         let is_active = !self.recovery.is_catching_up();
         let may_write = self.gate.is_open() && !self.gossip.clock_stops_writes();
-        let awaits_gate = !self.parked.is_empty()
-            || !self.gate.is_open()
-                && is_active
-                && self.upkeep.has_requests(&self.log, &self.calendars);
+        let has_parked_grants = !self.gate.is_open()
+            && is_active
+            && self.upkeep.has_requests(&self.log, &self.calendars);
+        let awaits_gate = !self.parked.is_empty() || has_parked_grants;
+        let may_recover = is_active || !self.revocations.awaits_server();
+
+        let at_once = Instant::default();
+        let first_write = if self.gate.is_open() { at_once } else { self.gate.deadline() };
+        let calendars = &self.calendars;
         let deadlines = [
             awaits_gate.then(|| (self.gate.deadline(), "nobody knows of our log")),
-            self.recovery.next_due().filter(|_| is_active || !self.revocations.awaits_server()),
-            self.are_revocations_due().then(|| {
-                (
-                    if self.gate.is_open() { Instant::default() } else { self.gate.deadline() },
-                    "log revocations",
-                )
-            }),
-            self.outbox.next_due().filter(|_| is_active),
+            if may_recover { self.recovery.next_due() } else { None },
+            self.are_revocations_due().then_some((first_write, "log revocations")),
+            if is_active { self.outbox.next_due() } else { None },
             self.announcer.next_due(),
             self.audit.next_due(),
-            self.receipt_due().map(|due| {
-                let gate = if self.gate.is_open() { due } else { self.gate.deadline() };
-                (due.max(gate), "write a receipt")
-            }),
-            self.calendars
-                .merge_queue()
-                .is_pending()
-                .then(|| (Instant::default(), "merge events anew")),
-            self.calendars.people().backfill().map(|_| (Instant::default(), "index older events")),
-            self.calendars
-                .imports()
-                .is_indexing()
-                .then(|| (Instant::default(), "index older imports")),
-            self.has_unprojected().then(|| (Instant::default(), "project salvaged private events")),
-            self.upkeep.next_due(&self.calendars, is_active, may_write),
+            self.receipt_due().map(|due| (due.max(first_write), "write a receipt")),
+            calendars.merge_queue().is_pending().then_some((at_once, "merge events anew")),
+            calendars.people().backfill().map(|_| (at_once, "index older events")),
+            calendars.imports().is_indexing().then_some((at_once, "index older imports")),
+            self.has_unprojected().then_some((at_once, "project salvaged private events")),
+            self.upkeep.next_due(calendars, is_active, may_write),
         ];
         deadlines.into_iter().flatten().fold(self.gossip.next_due(), Ord::min)
     }
@@ -373,8 +366,10 @@ impl Core {
     /// The entry at a position, if it is a valid receipt.
     pub fn receipt_at(&self, position: u64) -> Option<Receipt> {
         let at = u32::try_from(position).ok().filter(|at| *at < self.log.graph().len())?;
-        let is_receipt = self.log.graph().node(at).kind == RECEIPT && self.log.is_accepted(at);
-        match is_receipt.then(|| self.log.statement(at))?? {
+        if self.log.graph().node(at).kind != RECEIPT || !self.log.is_accepted(at) {
+            return None;
+        }
+        match self.log.statement(at)? {
             Statement::Receipt(receipt) => Some(receipt),
             _ => None,
         }
@@ -540,13 +535,9 @@ impl Core {
         if has_new_notices {
             outbox.acknowledged(now);
         }
-        self.upkeep.destroy_erased(
-            log,
-            calendars,
-            gossip,
-            now,
-            has_new_notices || !appended.is_empty(),
-        );
+        let has_news = has_new_notices || !appended.is_empty();
+        self.upkeep.destroy_erased(log, calendars, gossip, now, has_news);
+
         let is_paused = self.recovery.is_catching_up();
         let cx = StepContext { log, calendars, gossip, now };
         let attempts = outbox.advance(cx, &appended, redisplayed, is_paused);
@@ -559,6 +550,7 @@ impl Core {
         if outbox.erase_content(|uid| history::is_destroyed(log, calendars, uid)) {
             calendars.cleanup_mut().note_destroyed();
         }
+
         self.notes.alarms.extend(outbox.take_alarms());
         // This effect starts imports and mailed notices.
         if !is_paused {
@@ -567,9 +559,10 @@ impl Core {
         if !attempts.is_empty() {
             effects.push(Effect::Deliver(attempts));
         }
+
         self.announcer.announce_systems(log, gossip, outbox, now);
         let edit = announcer::edit_to_poll(log, calendars, gossip, &appended);
-        gossip.poll(log, now, edit, has_new_notices || !appended.is_empty());
+        gossip.poll(log, now, edit, has_news);
         // Only now does the outbox cover this step's entries.
         announcer::reply_to_polls(log, gossip, outbox, now);
         effects.extend(gossip.take_effects().into_iter().map(Effect::send));
@@ -606,9 +599,10 @@ impl Core {
         }
         let Self { log, calendars, gossip, pages, gate, receipts, notes, .. } = self;
         let batch = ReceiptQueue::peek(log, calendars, pages);
-        if (batch.receipt.is_empty() || gate.try_open(log, gossip, now))
-            && let Err(error) = receipts.write(log, calendars, pages, batch, now)
-        {
+        if !batch.receipt.is_empty() && !gate.try_open(log, gossip, now) {
+            return;
+        }
+        if let Err(error) = receipts.write(log, calendars, pages, batch, now) {
             notes.alarms.push(format!("could not write a receipt: {error}"));
         }
     }
@@ -653,4 +647,10 @@ impl Core {
         writes.sort_by_key(|write| write.table);
         Ok(writes)
     }
+}
+
+/// Reduces a seed to 64 bits.
+fn fold_seed(seed: &[u8; 32]) -> u64 {
+    let (words, _) = seed.as_chunks();
+    words.iter().fold(0, |sum, word| sum ^ u64::from_le_bytes(*word))
 }

@@ -96,9 +96,9 @@ enum Content {
     /// No edit has been applied.
     New,
     /// The values of the only edit. Automerge is needed only for a second edit, which most events never get.
-    Made(BTreeMap<String, Written>),
+    FirstEdit(BTreeMap<String, Written>),
     /// Each field's live values during a batch of edits: see [`Document::loosen`].
-    Loose(BTreeMap<String, Vec<Written>>),
+    Batch(BTreeMap<String, Vec<Written>>),
     Merged(Box<Automerge>),
 }
 
@@ -134,13 +134,13 @@ impl Document {
     pub fn values(&self, path: &str) -> Vec<Written> {
         let doc = match &self.content {
             Content::New => return Vec::new(),
-            Content::Made(fields) => return fields.get(path).cloned().into_iter().collect(),
-            Content::Loose(fields) => return fields.get(path).cloned().unwrap_or_default(),
+            Content::FirstEdit(fields) => return fields.get(path).cloned().into_iter().collect(),
+            Content::Batch(fields) => return fields.get(path).cloned().unwrap_or_default(),
             Content::Merged(doc) => doc,
         };
         let values = doc.get_all(ROOT, path).unwrap_or_default().into_iter();
         let mut values: Vec<_> = values.filter_map(|(value, id)| written(&value, &id)).collect();
-        values.sort_by_key(|it| (it.counter, it.by));
+        values.sort_by_key(|value| (value.counter, value.by));
         values
     }
 
@@ -156,16 +156,18 @@ impl Document {
         let mut contested = BTreeSet::new();
         let fields = match &self.content {
             Content::New => BTreeMap::new(),
-            Content::Made(fields) => fields.clone(),
-            Content::Loose(fields) => {
-                let shown =
-                    |it: (&String, &Vec<Written>)| Some((it.0.clone(), it.1.last()?.clone()));
-                fields.iter().filter_map(shown).collect()
-            }
+            Content::FirstEdit(fields) => fields.clone(),
+            Content::Batch(fields) => fields
+                .iter()
+                .filter_map(|(path, values)| Some((path.clone(), values.last()?.clone())))
+                .collect(),
             Content::Merged(doc) => {
                 let fields = doc.map_range(ROOT, ..).filter_map(|item| {
-                    let (path, id) = (item.key.to_string(), item.id());
-                    contested.extend(item.conflict.then(|| path.clone()));
+                    let path = item.key.to_string();
+                    let id = item.id();
+                    if item.conflict {
+                        contested.insert(path.clone());
+                    }
                     Some((path, written(&item.value.into_value(), &id)?))
                 });
                 fields.collect()
@@ -178,8 +180,8 @@ impl Document {
     pub fn paths(&self) -> Vec<String> {
         match &self.content {
             Content::New => Vec::new(),
-            Content::Made(fields) => fields.keys().cloned().collect(),
-            Content::Loose(fields) => fields.keys().cloned().collect(),
+            Content::FirstEdit(fields) => fields.keys().cloned().collect(),
+            Content::Batch(fields) => fields.keys().cloned().collect(),
             Content::Merged(doc) => doc.keys(ROOT).collect(),
         }
     }
@@ -191,56 +193,50 @@ impl Document {
             let values = self.values(&path);
             (path, values)
         });
-        self.content = Content::Loose(fields.collect());
+        self.content = Content::Batch(fields.collect());
     }
 
     /// Ends a batch that [`Document::loosen`] began, and rebuilds the Automerge document.
     pub fn tighten(&mut self) -> Result<(), Broken> {
-        if let Content::Loose(_) = self.content { self.begin_anew() } else { Ok(()) }
+        if let Content::Batch(_) = self.content { self.compact() } else { Ok(()) }
     }
 
     /// Applies an edit. In each of its fields, it replaces the values that its ancestors wrote.
     ///
-    /// `knows` tells whether an entry is such an ancestor. The ancestors must have been applied first.
-    pub fn edit(&mut self, edit: &Edit<'_>, knows: impl Fn(&Author) -> bool) -> Result<(), Broken> {
+    /// `is_ancestor` tells whether an entry is such an ancestor. The ancestors must have been applied first.
+    pub fn edit(
+        &mut self,
+        edit: &Edit<'_>,
+        is_ancestor: impl Fn(&Author) -> bool,
+    ) -> Result<(), Broken> {
         if let Content::New = self.content {
-            self.content = Content::Made(written_by(edit));
+            self.content = Content::FirstEdit(written_by(edit));
             return Ok(());
         }
-        if let Content::Loose(fields) = &mut self.content {
+
+        if let Content::Batch(fields) = &mut self.content {
             let mut written = written_by(edit);
             for (path, _) in edit.fields {
                 let values = fields.entry(path.clone()).or_default();
-                values.retain(|it| !knows(&it.by));
+                values.retain(|value| !is_ancestor(&value.by));
                 values.extend(written.remove(path));
-                values.sort_by_key(|it| (it.counter, it.by));
+                values.sort_by_key(|value| (value.counter, value.by));
                 if values.is_empty() {
                     fields.remove(path);
                 }
             }
             return Ok(());
         }
-        let replaced = |path: &str| {
-            let known = self.values(path).into_iter().filter(|it| knows(&it.by));
-            known.map(|it| OpId::new(it.counter, &ActorId::from(&it.by[..]))).collect::<Vec<_>>()
-        };
-        // Removals come first. They leave no value to refer to, so only the values' operation numbers matter.
-        let (set, gone): (Vec<_>, Vec<_>) = edit.fields.iter().partition(|it| it.1.is_some());
-        let gone = gone.into_iter().map(|(path, _)| (path, OpType::Delete, replaced(path)));
-        let mut operations: Vec<Op> = gone
-            .filter(|it| !it.2.is_empty())
-            .map(|(path, action, pred)| operation(path, action, pred))
-            .collect();
-        operations.extend(set.into_iter().filter_map(|(path, leaf)| {
-            Some(operation(path, OpType::Put(scalar(leaf.as_ref()?)), replaced(path)))
-        }));
-        if let Content::Made(_) = self.content {
-            self.begin_anew()?;
+
+        let operations = self.operations(edit, is_ancestor);
+        if let Content::FirstEdit(_) = self.content {
+            self.compact()?;
         }
-        let Content::Merged(doc) = &mut self.content else { unreachable!("begun above") };
+        let Content::Merged(doc) = &mut self.content else { unreachable!("compacted above") };
         if operations.is_empty() {
             return Ok(());
         }
+
         let first = u64::from(edit.counter) + 1 - operations.len() as u64;
         let change = change(&edit.by, 1, first, None, operations);
         self.left = self.left.saturating_sub(1);
@@ -250,43 +246,68 @@ impl Document {
             assert!(!fails, "a fault in descriptions");
             doc.apply_changes([change])
         })?;
-        if self.left == 0 { self.begin_anew() } else { Ok(()) }
+        if self.left == 0 { self.compact() } else { Ok(()) }
     }
 
-    /// Compacts the document: rebuilds it from the live values, which drops the replaced ones.
-    fn begin_anew(&mut self) -> Result<(), Broken> {
-        let mut values = BTreeMap::new();
+    /// The Automerge operations of an edit.
+    fn operations(&self, edit: &Edit<'_>, is_ancestor: impl Fn(&Author) -> bool) -> Vec<Op> {
+        let mut removals = Vec::new();
+        let mut puts = Vec::new();
+        for (path, leaf) in edit.fields {
+            let seen = self.values(path).into_iter().filter(|value| is_ancestor(&value.by));
+            let replaced: Vec<OpId> =
+                seen.map(|value| OpId::new(value.counter, &ActorId::from(&value.by[..]))).collect();
+            match leaf {
+                Some(leaf) => puts.push(operation(path, OpType::Put(scalar(leaf)), replaced)),
+                None if replaced.is_empty() => {}
+                None => removals.push(operation(path, OpType::Delete, replaced)),
+            }
+        }
+
+        // Removals come first. They leave no value to refer to, so only the values' operation numbers matter.
+        removals.into_iter().chain(puts).collect()
+    }
+
+    /// Rebuilds the document from the live values, which drops the replaced ones.
+    fn compact(&mut self) -> Result<(), Broken> {
+        let mut puts = BTreeMap::new();
         for path in self.paths() {
-            let beside = self.values(&path).len().saturating_sub(1);
-            let forgotten = if is(Mutation::ForgetBeside) { beside } else { 0 };
-            for it in self.values(&path).into_iter().skip(forgotten) {
-                values.insert((it.by, it.counter), (path.clone(), it.leaf));
+            let values = self.values(&path);
+            let forgotten =
+                if is(Mutation::ForgetBeside) { values.len().saturating_sub(1) } else { 0 };
+            for value in values.into_iter().skip(forgotten) {
+                let put = operation(&path, OpType::Put(scalar(&value.leaf)), Vec::new());
+                puts.insert((value.by, value.counter), put);
             }
         }
-        let mut values = values.into_iter().peekable();
-        let (mut changes, mut last) = (Vec::new(), None::<(Author, u64, ChangeHash)>);
-        while let Some(((by, first), (path, leaf))) = values.next() {
-            let put =
-                |path: &str, leaf: &Leaf| operation(path, OpType::Put(scalar(leaf)), Vec::new());
-            let mut operations = vec![put(&path, &leaf)];
-            // The operations of a change have numbers without gaps.
-            while let Some((_, (path, leaf))) =
-                values.next_if(|(key, _)| *key == (by, first + operations.len() as u64))
-            {
-                operations.push(put(&path, &leaf));
-            }
-            let before = last.filter(|it| it.0 == by);
-            let seq = before.map_or(0, |it| it.1) + 1;
-            let change = change(&by, seq, first, before.map(|it| it.2), operations);
-            last = Some((by, seq, change.hash()));
-            changes.push(change);
-        }
+
+        let changes = group_into_changes(puts);
         let left = EDITS_MAX.max(changes.len() as u32);
         let mut doc = Automerge::new();
         caught(|| doc.apply_changes(changes))?;
         *self = Self { content: Content::Merged(Box::new(doc)), left };
         Ok(())
     }
+}
+
+/// Builds changes in which each operation keeps its ID. A change's numbers have no gaps, so an author's operations 1, 2
+/// and 5 need two changes, of which the second depends on the first.
+fn group_into_changes(by_id: BTreeMap<(Author, u64), Op>) -> Vec<Change> {
+    let mut changes: Vec<Change> = Vec::new();
+    let mut remaining = by_id.into_iter().peekable();
+    while let Some(((by, first), operation)) = remaining.next() {
+        let mut operations = vec![operation];
+        while let Some((_, next)) =
+            remaining.next_if(|(id, _)| *id == (by, first + operations.len() as u64))
+        {
+            operations.push(next);
+        }
+
+        let previous = changes.last().filter(|last| last.actor_id().to_bytes() == by);
+        let seq = previous.map_or(0, Change::seq) + 1;
+        changes.push(change(&by, seq, first, previous.map(Change::hash), operations));
+    }
+    changes
 }
 
 /// The values that an edit writes, by path. Their operation numbers are consecutive and end at the edit's `counter`.
@@ -322,8 +343,8 @@ fn change(
 }
 
 fn operation(path: &str, action: OpType, replaced: Vec<OpId>) -> Op {
-    let (obj, key) = (ObjectId::Root, Key::Map(path.into()));
-    Op { action, obj, key, pred: replaced.into(), insert: false }
+    let key = Key::Map(path.into());
+    Op { action, obj: ObjectId::Root, key, pred: replaced.into(), insert: false }
 }
 
 fn written(value: &Value<'_>, id: &ExId) -> Option<Written> {
@@ -377,7 +398,7 @@ mod tests {
 
     fn shown(document: &Document, path: &str) -> String {
         let values = document.values(path).into_iter();
-        let values = values.map(|it| format!("{}@{}", it.leaf.to_json(), it.by[0]));
+        let values = values.map(|value| format!("{}@{}", value.leaf.to_json(), value.by[0]));
         values.collect::<Vec<_>>().join(" ")
     }
 
@@ -403,21 +424,21 @@ mod tests {
 
     /// Once the counter reaches its maximum, later edits reuse that number.
     #[test]
-    fn numbers_that_have_come_to_their_end_end_no_event() {
+    fn edits_still_apply_at_the_maximum_counter() {
         let mut document = Document::new();
         for by in 0..100 {
             let fields = [("a".into(), text(&by.to_string())), ("b".into(), text("b"))];
             document.edit(&edit(by, u32::MAX, &fields), |old| old[0] % 7 != 3).unwrap();
             document = stored(&document);
         }
-        let values = document.values("a").into_iter().map(|it| it.by[0]);
+        let values = document.values("a").into_iter().map(|value| value.by[0]);
         let others = (0..99).filter(|by| by % 7 == 3).chain([99]);
         assert_eq!(values.collect::<Vec<_>>(), others.collect::<Vec<_>>());
         assert_eq!(document.fields().0["a"].by[0], 99);
     }
 
     #[test]
-    fn what_was_replaced_is_forgotten_and_what_remains_keeps_its_names() {
+    fn compaction_drops_replaced_values_and_keeps_the_ids_of_live_ones() {
         let made: Vec<_> = (0..9).map(|at| (format!("f{at}"), text("made"))).collect();
         let mut document = Document::new();
         document.edit(&edit(1, 9, &made), |_| true).unwrap();

@@ -44,8 +44,10 @@ impl<S: Sync> FromRequest<S> for Publications {
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         let (parts, body) = request.into_parts();
         let mut value = read(&parts.headers, body).await?;
-        let event = value.as_object_mut().filter(|_| is_binary_mode(&parts.headers));
-        let time = event.and_then(|event| event.shift_remove("time"));
+        let time = match &mut value {
+            Value::Object(event) if is_binary_mode(&parts.headers) => event.shift_remove("time"),
+            _ => None,
+        };
         Ok(Self { value, time, allows_batch: body::media_type(&parts.headers) != ONE })
     }
 }
@@ -83,48 +85,72 @@ pub(crate) async fn publish(
     if let Some(time) = time {
         value["time"] = time;
     }
-    let mut budget = ParseBudget::new();
-    let done = |uids: &[String]| {
-        app.token_name().map(|_| mode.did(format!("sent publications for {}", audit::uids(uids))))
-    };
-    match value {
+
+    let (uids, response) = match value {
         Value::Array(items) if allows_batch => {
             if condition != Condition::Always {
                 return Err(Problem::malformed(
                     "If-Match and If-None-Match apply to one policy; send the publication by itself, not in a batch",
                 ));
             }
-            let items =
-                items.into_iter().map(|item| publication(item, Condition::Always, &mut budget));
-            let mut items: Vec<_> = items.collect();
-            let mut documents = Vec::new();
-            for item in &mut items {
-                let named = Vec::from_iter(
-                    item.iter().flat_map(|item| Document::in_publication(&item.request.request)),
-                );
-                match named_documents::check(&app.handle, named.clone()).await {
-                    Ok(()) => documents.extend(named),
-                    Err(problem) => *item = Err(problem),
-                }
-            }
-            let uids: Vec<_> =
-                items.iter().flatten().map(|item| item.request.request.uid()).collect();
-            let results = batch::write(&app, mode, key, items, Problem::from).await?;
-            named_documents::finish(&app.handle, documents).await;
-            Ok((done(&uids), PublishResponse::Batch(results)))
+            publish_batch(&app, mode, key, items).await?
         }
-        value => {
-            let request = publication(value, condition, &mut budget)?;
-            let documents = Document::in_publication(&request.request.request);
-            named_documents::check(&app.handle, documents.clone()).await?;
-            let outcome = mode.write(&app, Once { key, request }).await?;
-            named_documents::finish(&app.handle, documents).await;
-            Ok((
-                done(std::slice::from_ref(&outcome.answer.uid)),
-                PublishResponse::One(Created(mode.result(outcome)?)),
-            ))
+        value => publish_one(&app, mode, key, value, condition).await?,
+    };
+
+    let action =
+        app.token_name().map(|_| mode.did(format!("sent publications for {}", audit::uids(&uids))));
+    Ok((action, response))
+}
+
+/// Returns the policy's UID for the audit log, and the response.
+async fn publish_one(
+    app: &AppState,
+    mode: Mode,
+    key: Option<IdempotencyKey>,
+    value: Value,
+    condition: Condition,
+) -> Result<(Vec<String>, PublishResponse), Problem> {
+    let request = publication(value, condition, &mut ParseBudget::new())?;
+    let documents = Document::in_publication(&request.request.request);
+
+    named_documents::check(&app.handle, documents.clone()).await?;
+    let outcome = mode.write(app, Once { key, request }).await?;
+    named_documents::finish(&app.handle, documents).await;
+
+    let uids = vec![outcome.answer.uid.clone()];
+    Ok((uids, PublishResponse::One(Created(mode.result(outcome)?))))
+}
+
+/// Returns the UIDs of the valid items for the audit log, and the response.
+async fn publish_batch(
+    app: &AppState,
+    mode: Mode,
+    key: Option<IdempotencyKey>,
+    values: Vec<Value>,
+) -> Result<(Vec<String>, PublishResponse), Problem> {
+    let mut budget = ParseBudget::new();
+    let mut items: Vec<_> = values
+        .into_iter()
+        .map(|value| publication(value, Condition::Always, &mut budget))
+        .collect();
+
+    let mut documents = Vec::new();
+    for item in &mut items {
+        let named = match item {
+            Ok(item) => Document::in_publication(&item.request.request),
+            Err(_) => Vec::new(),
+        };
+        match named_documents::check(&app.handle, named.clone()).await {
+            Ok(()) => documents.extend(named),
+            Err(problem) => *item = Err(problem),
         }
     }
+
+    let uids = items.iter().flatten().map(|item| item.request.request.uid()).collect();
+    let results = batch::write(app, mode, key, items, Problem::from).await?;
+    named_documents::finish(&app.handle, documents).await;
+    Ok((uids, PublishResponse::Batch(results)))
 }
 
 fn is_binary_mode(headers: &HeaderMap) -> bool {
@@ -140,10 +166,12 @@ async fn read(headers: &HeaderMap, body: Body) -> Result<Value, Problem> {
         let data = body::parse(&body::read(body, body::EVENT_BYTES_MAX).await?)?;
         return cloud_event::from_binary_mode(headers, data);
     }
+
     body::require_media_type(headers, &[JSON, ONE, BATCH])?;
     if media_type == ONE {
         return body::parse(&body::read(body, body::EVENT_BYTES_MAX).await?);
     }
+
     let value = body::read_one_or_many(body).await?;
     if media_type == BATCH && !value.is_array() {
         return Err(Problem::malformed("a batch must be a JSON array: [{...}, ...]"));
@@ -151,19 +179,23 @@ async fn read(headers: &HeaderMap, body: Body) -> Result<Value, Problem> {
     Ok(value)
 }
 
+/// Parses one publication, with its reason. A CloudEvent's source and ID become its idempotency key.
 fn publication(
     mut value: Value,
     condition: Condition,
     budget: &mut ParseBudget,
 ) -> Result<Once<WithReason<PolicyEvent>>, Problem> {
     cloud_event::normalize(&mut value, budget)?;
+
     // A delivery that is posted back keeps its ID through any number of edits. Its base makes retries harmless.
     let is_delivery = value["base"].is_string()
         && value["source"].as_str().is_some_and(|source| source.starts_with("/fasti/"));
-    let key = IdempotencyKey::of_cloud_event(&value).filter(|_| !is_delivery);
-    // Any other value stays an ignored member, as in earlier releases.
+    let key = if is_delivery { None } else { IdempotencyKey::of_cloud_event(&value) };
+
+    // A `reason` that is not a string stays an ignored member, as in earlier releases.
     let text = value.get_mut("reason").filter(|text| text.is_string()).map(Value::take);
     let reason = effects::reason(text.as_ref().and_then(Value::as_str))?;
+
     let publication = PolicyEvent { condition, ..PolicyEvent::from_json(value)? };
     Ok(Once { key, request: reason.attach(publication) })
 }

@@ -20,8 +20,10 @@ const KEY: &[u8] = b"receipts/versions";
 pub(super) struct AckKeeper {
     versions: LastVersions,
     is_unsaved: bool,
-    /// The version of the latest notices, and the length of the log, at the last step.
-    seen: (u64, Index),
+    /// The version of the latest notices at the last step.
+    notices_seen: u64,
+    /// The length of the log at the last step.
+    entries_seen: Index,
     /// Offices whose latest acknowledgment names entries that have not arrived.
     unresolved: BTreeSet<OfficeId>,
     /// Offices whose kept acknowledgment covers every version from before level 2.
@@ -43,7 +45,8 @@ impl AckKeeper {
             // Any entry that Fasti 0.1 stored may be a policy version.
             versions: stored
                 .unwrap_or_else(|| LastVersions { before_receipts: graph.now(), all: graph.now() }),
-            seen: (0, graph.len()),
+            notices_seen: 0,
+            entries_seen: graph.len(),
             unresolved: BTreeSet::new(),
             up_to_date: BTreeSet::new(),
         }
@@ -74,20 +77,25 @@ impl AckKeeper {
         if std::mem::take(&mut self.is_unsaved) {
             pages.put_as(Table::Meta, KEY, &self.versions);
         }
-        let (version, length) = std::mem::replace(&mut self.seen, (latest.version(), graph.len()));
+
+        let version = std::mem::replace(&mut self.notices_seen, latest.version());
+        let length = std::mem::replace(&mut self.entries_seen, graph.len());
         let new = latest.since(version).map(|posted| &posted.notice);
         let new = new.filter(|notice| notice.topic == Topic::Acknowledgement);
         let mut offices: BTreeSet<OfficeId> = new.map(|notice| notice.office).collect();
         if length < graph.len() {
             offices.append(&mut self.unresolved);
         }
+
         for notice in offices.iter().filter_map(|id| latest.about(id, Topic::Acknowledgement)) {
             self.examine(graph, notice, kept);
         }
     }
 
+    /// Keeps an acknowledgment if it covers more policy versions than the office's last kept one.
     fn examine(&mut self, graph: &Graph, notice: &SignedNotice, kept: &mut Acknowledgments) {
-        let (office, Some(ack)) = (notice.office, notice.acknowledgement()) else { return };
+        let Some(ack) = notice.acknowledgement() else { return };
+        let office = notice.office;
         let heads = stored_heads(graph, notice);
         if heads.len() < ack.heads.len() {
             self.unresolved.insert(office);
@@ -95,18 +103,13 @@ impl AckKeeper {
         if ack.understands && self.up_to_date.contains(&office) {
             return;
         }
+
         let LastVersions { before_receipts, all } = &self.versions;
         let versions = if ack.understands { before_receipts } else { all };
-        let covered = |heads: Vec<Index>| -> Vec<u32> {
-            let clock = graph.clock(heads);
-            let up_to_version = |(branch, end): (&u32, &u32)| {
-                clock.get(branch).map_or(0, |length| *length.min(end))
-            };
-            versions.iter().map(up_to_version).collect()
-        };
-        let last = kept.last(&office);
-        let old = covered(last.map(|last| stored_heads(graph, &last)).unwrap_or_default());
-        let new = covered(heads);
+        let kept_heads = kept.last(&office).map(|last| stored_heads(graph, &last));
+        let old = coverage(graph, kept_heads.unwrap_or_default(), versions);
+        let new = coverage(graph, heads, versions);
+
         // A restored office acknowledges less for a while.
         if new.iter().zip(&old).any(|(new, old)| new < old) {
             return;
@@ -118,4 +121,13 @@ impl AckKeeper {
             self.up_to_date.insert(office);
         }
     }
+}
+
+/// For each branch in `versions`, the number of entries that these heads cover, up to the branch's last policy version.
+fn coverage(graph: &Graph, heads: Vec<Index>, versions: &Clock) -> Vec<u32> {
+    let covered = graph.clock(heads);
+    versions
+        .iter()
+        .map(|(branch, end)| covered.get(branch).map_or(0, |length| *length.min(end)))
+        .collect()
 }

@@ -61,19 +61,25 @@ impl Announcer {
         outbox: &mut Outbox,
         now: Now,
     ) {
-        self.has_systems_news |=
-            outbox.take_news() | std::mem::take(&mut gossip.heard_own) | gossip.is_status_due();
-        if self.has_systems_news && self.systems_due <= now.monotonic {
-            self.has_systems_news = false;
-            self.systems_due = now.monotonic.after(SYSTEMS_INTERVAL);
-            let status = outbox.systems(log);
-            let last =
-                gossip.latest.about(&log.office(), Topic::Systems).and_then(SignedNotice::systems);
-            // An office that never had a system announces nothing.
-            let is_new = last.as_ref().map_or(!status.systems.is_empty(), |last| *last != status);
-            let is_routine = last.is_some_and(|last| status.is_routine_after(&last));
-            gossip.say_systems(log, now, is_new.then_some(&status), is_routine);
+        self.has_systems_news |= outbox.take_news();
+        self.has_systems_news |= std::mem::take(&mut gossip.heard_own);
+        self.has_systems_news |= gossip.is_status_due();
+        if !self.has_systems_news || now.monotonic < self.systems_due {
+            return;
         }
+        self.has_systems_news = false;
+        self.systems_due = now.monotonic.after(SYSTEMS_INTERVAL);
+
+        let status = outbox.systems(log);
+        let last =
+            gossip.latest.about(&log.office(), Topic::Systems).and_then(SignedNotice::systems);
+        let is_new = match &last {
+            Some(last) => *last != status,
+            // An office that never had a system announces nothing.
+            None => !status.systems.is_empty(),
+        };
+        let is_routine = last.is_some_and(|last| status.is_routine_after(&last));
+        gossip.say_systems(log, now, is_new.then_some(&status), is_routine);
     }
 
     /// Warns operators once when the clock disagrees with those of peers.
@@ -90,9 +96,10 @@ impl Announcer {
                 alarms.push(clock_difference(&log.label(&office), ahead));
             }
         }
+
         let blocking = gossip.clocks.view().filter(|clock| clock.stops);
         let was_blocking = std::mem::replace(&mut self.is_clock_blocking, blocking.is_some());
-        if let Some(ClockView { ahead, offices, .. }) = blocking.filter(|_| !was_blocking) {
+        if !was_blocking && let Some(ClockView { ahead, offices, .. }) = blocking {
             let error = CommandError::Clock { ahead, offices };
             alarms.push(format!("{error}: correct it, preferably with NTP"));
         }
@@ -109,12 +116,14 @@ impl Announcer {
         if std::mem::replace(&mut self.presences, presences) == presences {
             return;
         }
+
         let tzdb = |office| {
             let presence = gossip.latest.about(office, Topic::Presence)?.presence()?;
             presence.tzdb().map(str::to_owned)
         };
         let own_key = log.office();
         let Some(own) = tzdb(&own_key) else { return };
+
         let warned = std::mem::take(&mut self.other_tzdbs);
         for office in log.roster().members().keys() {
             let Some(other) = tzdb(office).filter(|other| *other != own) else { continue };

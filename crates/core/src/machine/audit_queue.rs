@@ -33,6 +33,7 @@ impl AuditQueue {
             format!("{text} (at {time}; recovered after a restart)")
         };
         let released = stored.iter().map(repeat).chain(new.iter().cloned()).collect();
+
         stored.extend(new.into_iter().map(|text| (now, text)));
         if !stored.is_empty() {
             pages.put_as(Table::Meta, ROW, &stored);

@@ -47,19 +47,25 @@ impl Disputes {
         wall: i64,
     ) -> bool {
         let office = |key: &OfficeId| log.roster().identity(key).first_key();
+        self.0.remove(&peer);
         // A full list may lack revocations that the peer has.
-        let is_complete = (1..REVOCATIONS_MAX).contains(&theirs.len());
+        if theirs.is_empty() || theirs.len() >= REVOCATIONS_MAX {
+            return false;
+        }
+
         let own = revocations(log);
         // The list is only a claim, and a key that was never an admin could not have removed anyone.
-        let mut admins = revoked(log).filter(|(key, _)| is_complete && log.roster().was_admin(key));
+        let mut admins = revoked(log).filter(|(key, _)| log.roster().was_admin(key));
+        // Here, Denver has revoked Boston's key. The peer lacks that, and says that Boston has revoked Denver's.
         let found = admins.find(|(key, admin)| {
-            let (victim, revoker) = (office(key), office(admin));
+            let victim = office(key);
+            let revoker = office(admin);
             let is_reverse =
                 |other: &Revocation| other.by == victim && office(&other.key) == revoker;
             !theirs.contains(&Revocation { key: *key, by: revoker })
                 && theirs.difference(&own).any(is_reverse)
         });
-        self.0.remove(&peer);
+
         if let Some((revoked_key, rejected_key)) = found {
             self.0.insert(peer, Dispute { revoked_key, rejected_key, time: wall });
         }

@@ -130,12 +130,14 @@ struct Record {
 
 /// Finds earlier uses of a key. Fails if a strict key was used with a different body.
 pub(crate) fn look_up(pages: &Pages, key: &IdempotencyKey) -> Result<Lookup, CommandError> {
-    let (prefix, mut reused) = ([BY_KEY, &key.name].concat(), false);
+    let prefix = [BY_KEY, &key.name].concat();
+    let mut reused = false;
     pages.each(Table::Meta, &prefix, |row, _| {
         let Some(body) = row.strip_prefix(&*prefix) else { return false };
         reused = body != key.body;
         !reused
     });
+
     if reused && key.is_strict {
         return Err(CommandError::IdempotencyKeyReused);
     }
@@ -179,10 +181,13 @@ pub(crate) fn expire(pages: &mut Pages, now: Now) -> Instant {
     let end = time_prefix(now.wall.saturating_sub(RETENTION));
     let mut expired = Vec::new();
     pages.each(Table::Meta, BY_TIME, |row, _| {
-        let is_expired = row < &*end;
-        expired.extend(is_expired.then(|| row.to_vec()));
-        is_expired && expired.len() < EXPIRE_AT_ONCE
+        if row >= &*end {
+            return false;
+        }
+        expired.push(row.to_vec());
+        expired.len() < EXPIRE_AT_ONCE
     });
+
     for row in &expired {
         pages.remove(Table::Meta, row);
         pages.remove(Table::Meta, &[BY_KEY, row.get(end.len()..).unwrap_or_default()].concat());

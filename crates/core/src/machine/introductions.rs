@@ -67,6 +67,7 @@ impl Introductions {
         }
     }
 
+    /// Checks a peer's introduction, admits it as a guest if necessary, and returns this node's own introduction.
     pub(super) fn accept(
         &mut self,
         log: &Replica,
@@ -74,41 +75,46 @@ impl Introductions {
         request: AcceptIntroduction,
         wall: i64,
     ) -> Result<Vec<u8>, CommandError> {
-        let (peer, address) = request.dialed.unzip();
-        let (received, rest) = Some(request.message.as_slice())
-            .filter(|bytes| bytes.len() <= MESSAGE_BYTES_MAX)
-            .and_then(|bytes| postcard::take_from_bytes::<Message>(bytes).ok())
-            .filter(|(received, _)| peer.is_none_or(|peer| peer == received.key))
-            .filter(|(received, _)| {
-                let claim = claim(log, &log.office());
-                log.context().verifier.verify(&received.key, &claim, &received.proof)
-            })
+        let (dialed_key, address) = request.dialed.unzip();
+        let (received, rest) = decode_signed(log, &request.message, dialed_key)
             .ok_or_else(|| invalid("message", "expected the peer's introduction"))?;
         let key = received.key;
-        let (signers, revocation) = (self.verify(log, &received), revocation(log, &received));
-        let theirs = postcard::from_bytes(rest).unwrap_or_default();
-        let is_disputed = std::iter::once(key)
+        let signers = self.verify(log, &received);
+        let revocation = revocation(log, &received);
+
+        let peers_revocations = postcard::from_bytes(rest).unwrap_or_default();
+        let first_known_key = std::iter::once(key)
             .chain(admissions(log, &received).map(|(signer, _)| signer))
-            .find(|key| log.roster().known(key).is_some())
-            .is_some_and(|known| self.disputes.compare(log, known, &theirs, wall));
+            .find(|key| log.roster().known(key).is_some());
+        let is_disputed = first_known_key
+            .is_some_and(|known| self.disputes.compare(log, known, &peers_revocations, wall));
         if signers.is_none() && revocation.is_none() && !is_disputed {
-            // The response names other offices' keys.
+            // A stranger gets no response, because it names other offices' keys.
             return Err(invalid("message", "no known member has admitted the peer's key"));
         }
+
         if let Some(signers) = signers {
-            // A revocation that this node already has was overruled, and the peer is outdated.
-            let is_news =
-                received.revocation.is_some_and(|hash| log.graph().index(&hash).is_none());
-            if peer.is_some() && is_news && gossip.peers().next().is_none() {
-                self.refusing.insert(key);
-            } else if peer.is_some() {
-                self.refusing.remove(&key);
+            if dialed_key.is_some() {
+                self.note_response(log, gossip, &received);
             }
             if !signers.is_empty() {
                 self.add(Guest { key, signers, address });
             }
         }
         message(log, &key, revocation)
+    }
+
+    /// Records whether a member that this node dialed refuses its key.
+    fn note_response(&mut self, log: &Replica, gossip: &Gossip, response: &Message) {
+        // A revocation that this node already has was overruled, and the peer is outdated.
+        let has_new_revocation =
+            response.revocation.is_some_and(|hash| log.graph().index(&hash).is_none());
+        let is_isolated = gossip.peers().next().is_none();
+        if has_new_revocation && is_isolated {
+            self.refusing.insert(response.key);
+        } else {
+            self.refusing.remove(&response.key);
+        }
     }
 
     /// The guests that may connect, with the address at which each was found.
@@ -142,6 +148,7 @@ impl Introductions {
                     .into(),
             );
         }
+
         let names: Vec<String> = self.refusing.iter().map(|key| log.label(key)).collect();
         (!names.is_empty()).then(|| {
             format!(
@@ -164,7 +171,8 @@ impl Introductions {
 
     /// The signers from the sender's key up to the first known key, if that is a member's.
     fn verify(&self, log: &Replica, received: &Message) -> Option<Vec<OfficeId>> {
-        let (mut key, mut signers) = (received.key, Vec::new());
+        let mut key = received.key;
+        let mut signers = Vec::new();
         let mut chain = admissions(log, received);
         loop {
             if let Some(is_member) = self.is_member(log, &key) {
@@ -192,8 +200,10 @@ pub(super) fn message(
     recipient: &OfficeId,
     revocation: Option<EntryHash>,
 ) -> Result<Vec<u8>, CommandError> {
-    let (graph, roster) = (log.graph(), log.roster());
-    let (mut key, mut chain) = (log.office(), Vec::new());
+    let graph = log.graph();
+    let roster = log.roster();
+    let mut key = log.office();
+    let mut chain = Vec::new();
     while chain.len() < CHAIN_MAX
         && let Some(at) = roster.known(&key).and_then(|member| member.admissions().min())
         && graph.author(at) != key
@@ -201,14 +211,35 @@ pub(super) fn message(
         chain.extend(signed_runs(graph, log.network(), BTreeSet::from([at]))?);
         key = graph.author(at);
     }
+
     let proof = log.writer().signer.sign(&claim(log, recipient));
     let message = Message { key: log.office(), proof, chain, revocation };
     let mut bytes = postcard::to_stdvec(&message).unwrap_or_default();
+
     let revocations = disputes::revocations(log);
     if !revocations.is_empty() {
         bytes.extend(postcard::to_stdvec(&revocations).unwrap_or_default());
     }
     Ok(bytes)
+}
+
+/// Decodes a message that its sender signed for this node. Also returns the bytes that follow it.
+fn decode_signed<'a>(
+    log: &Replica,
+    bytes: &'a [u8],
+    expected_key: Option<OfficeId>,
+) -> Option<(Message, &'a [u8])> {
+    if bytes.len() > MESSAGE_BYTES_MAX {
+        return None;
+    }
+    let (message, rest) = postcard::take_from_bytes::<Message>(bytes).ok()?;
+    if expected_key.is_some_and(|key| key != message.key) {
+        return None;
+    }
+
+    let claim = claim(log, &log.office());
+    let is_signed = log.context().verifier.verify(&message.key, &claim, &message.proof);
+    is_signed.then_some((message, rest))
 }
 
 /// The entry that revoked the sender's key, or the earlier key from which the sender rotated concurrently.
@@ -226,7 +257,8 @@ fn admissions(log: &Replica, received: &Message) -> impl Iterator<Item = (Office
     let mut key = received.key;
     received.chain.iter().take(CHAIN_MAX).map_while(move |run| {
         run.check_shape().ok()?;
-        let (statement, last) = (Statement::of(run.links.first()?).ok()?, run.hashes().pop()?);
+        let statement = Statement::of(run.links.first()?).ok()?;
+        let last = run.hashes().pop()?;
         let is_valid = statement.admits() == Some(key)
             && log.context().verifier.verify(&run.log.author, &last.0, &run.signature);
         key = run.log.author;

@@ -28,11 +28,13 @@ impl Loops {
             // A loop that is still running is found again.
             self.0.clear();
         }
+
         let PolicyEvent { kind, start, end, title, data, terms, .. } = publication;
         let days = [start, end].map(|day| day.map(|day| day.to_string()));
         let terms = sender_time::terms_only(terms);
         let content = json!([*kind == PolicyKind::Cancel, days, title, data, terms]);
         let digest = Sha256::digest(event::canonical(&content)).into();
+
         let recent = self.0.entry(publication.uid()).or_default();
         let is_repeat = recent.iter().any(|(_, earlier)| *earlier == digest);
         recent.truncate(PUBLICATIONS_MAX - 1);

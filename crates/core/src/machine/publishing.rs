@@ -1,4 +1,7 @@
 //! Applies publications and write-backs, and has the policy sent again to a system whose record then differs.
+//!
+//! A *write-back* is a publication from a subscribed system that returns the `base` of a delivery. The base is a [`Token`]
+//! for the version that the system edited.
 
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_base::ids::EntryHash;
@@ -22,6 +25,13 @@ pub(super) struct Publisher<'a> {
     pub(super) loops: &'a mut Loops,
 }
 
+/// A write-back that was not refused.
+struct Applied {
+    written: Written,
+    /// Whether the sender's record now differs from the one that it should have.
+    needs_correction: bool,
+}
+
 impl Publisher<'_> {
     pub(super) fn publish(
         &mut self,
@@ -32,8 +42,10 @@ impl Publisher<'_> {
         if let Some(base) = request.base() {
             return self.write_back(tx, now, request, Token::parse(base, &request.uid())?);
         }
+
         let first_new = tx.log().graph().len();
         let mut written = timed::publish(tx, request)?;
+
         let is_change = !written.created
             && tx.log().graph().len() > first_new
             && !history::only_sets_type(tx.log(), first_new);
@@ -50,44 +62,75 @@ impl Publisher<'_> {
         request: &PolicyEvent,
         token: Token,
     ) -> Result<Written, CommandError> {
-        let (uid, first_new) = (request.uid(), tx.log().graph().len());
+        let uid = request.uid();
+        let sender = token.subscription;
         meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-        // A refused record differs from the policy too.
-        // After a restore, so may the record of an erased policy, whose cancellation the system never got.
-        let mut differs = tx.event(&uid).is_ok()
-            || history::was_erased(tx.log(), tx.calendars(), &uid)
-                && !self.outbox.has_confirmed(token.subscription, &uid);
-        let loaded = token.load(tx.log(), tx.calendars(), self.outbox.pages(), &uid);
-        let mut result = loaded.and_then(|(salt, bases, copies)| {
-            let (before, origin) = (&bases[1], (salt, token.version));
-            let is_own = |entry: &EntryHash| token.wrote(self.outbox.pages(), entry);
-            let (mut written, held, is_unexpected) =
-                write_back::write_back(tx, request, origin, bases.clone(), &is_own)?;
-            if written.pending && tx.log().graph().index(&written.entry) >= Some(first_new) {
-                token.note_pending(self.outbox.pages_mut(), &written.entry);
-            }
-            held.iter().for_each(|held| token.store_held(self.outbox.pages_mut(), &uid, held));
-            let mut ignored = copies.map(|copies| copies.edited(salt, request)).unwrap_or_default();
-            let subscribed = self.outbox.expected_record(tx, token.subscription, &uid, salt);
-            differs = held.zip(subscribed).is_some_and(|(held, subscribed)| {
-                if !written.pending && held.failed_to_reinstate(before, &subscribed) {
-                    ignored.push(NOT_REINSTATED.into());
-                }
-                !held.matches(&subscribed)
-            });
-            differs |= is_unexpected || !ignored.is_empty();
-            written.warnings.extend(ignored);
-            Ok(written)
-        });
-        if differs && self.outbox.subscription(&token.subscription.to_string()).is_ok() {
-            let is_loop = tx.log().graph().len() == first_new
-                && self.note_futile(token.subscription, request, now);
-            if let (true, Ok(written)) = (is_loop, &mut result) {
+
+        let first_new = tx.log().graph().len();
+        let corrects_refusal = self.has_correction(tx, sender, &uid);
+        let (mut result, needs_correction) = match self.apply_write_back(tx, request, token) {
+            Ok(applied) => (Ok(applied.written), applied.needs_correction),
+            Err(error) => (Err(error), corrects_refusal),
+        };
+
+        if needs_correction && self.outbox.subscription(&sender.to_string()).is_ok() {
+            let wrote_nothing = tx.log().graph().len() == first_new;
+            let is_loop = wrote_nothing && self.note_futile(sender, request, now);
+            if is_loop && let Ok(written) = &mut result {
                 written.warnings.push(WRITE_BACK_LOOP.into());
             }
-            self.outbox.resend(tx, token.subscription, &uid, if is_loop { WINDOW } else { 0 }, now);
+            let delay = if is_loop { WINDOW } else { 0 };
+            self.outbox.resend(tx, sender, &uid, delay, now);
         }
         result
+    }
+
+    /// Whether a delivery can correct the sender's record if its write-back is refused.
+    fn has_correction(&self, tx: &Transaction<'_>, sender: SubscriptionId, uid: &str) -> bool {
+        if tx.event(uid).is_ok() {
+            return true;
+        }
+        // After a restore, the system may never have got the cancellation of an erased policy.
+        history::was_erased(tx.log(), tx.calendars(), uid)
+            && !self.outbox.has_confirmed(sender, uid)
+    }
+
+    fn apply_write_back(
+        &mut self,
+        tx: &mut Transaction<'_>,
+        request: &PolicyEvent,
+        token: Token,
+    ) -> Result<Applied, CommandError> {
+        let uid = request.uid();
+        let first_new = tx.log().graph().len();
+        let (salt, bases, copies) =
+            token.load(tx.log(), tx.calendars(), self.outbox.pages(), &uid)?;
+        let is_own = |entry: &EntryHash| token.wrote(self.outbox.pages(), entry);
+        let (mut written, held, is_unexpected) =
+            write_back::write_back(tx, request, (salt, token.version), bases.clone(), &is_own)?;
+
+        // The system's next write-back may have the same base.
+        if written.pending && tx.log().graph().index(&written.entry) >= Some(first_new) {
+            token.note_pending(self.outbox.pages_mut(), &written.entry);
+        }
+        if let Some(held) = &held {
+            token.store_held(self.outbox.pages_mut(), &uid, held);
+        }
+
+        let mut warnings = copies.map(|copies| copies.edited(salt, request)).unwrap_or_default();
+        let mut differs = false;
+        let expected = self.outbox.expected_record(tx, token.subscription, &uid, salt);
+        if let (Some(held), Some(expected)) = (held, expected) {
+            let [_, held_before] = &bases;
+            if !written.pending && held.failed_to_reinstate(held_before, &expected) {
+                warnings.push(NOT_REINSTATED.into());
+            }
+            differs = !held.matches(&expected);
+        }
+
+        let needs_correction = differs || is_unexpected || !warnings.is_empty();
+        written.warnings.extend(warnings);
+        Ok(Applied { written, needs_correction })
     }
 
     /// Counts a write-back without effect, whatever its content: a system may answer every correction with another one.

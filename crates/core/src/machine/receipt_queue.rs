@@ -57,9 +57,11 @@ impl ReceiptQueue {
 
     /// When the next receipt is due, if the log would accept it.
     pub(super) fn next_due(&self, log: &Replica) -> Option<Instant> {
-        self.due.filter(|_| log.is_member() && log.levels().active() >= RECEIPTS.level)
+        let due = self.due?;
+        (log.is_member() && log.levels().active() >= RECEIPTS.level).then_some(due)
     }
 
+    /// Queues a claim about the entry `at` of the policy `uid`, unless it needs no receipt.
     pub(super) fn push(
         &mut self,
         log: &Replica,
@@ -71,7 +73,9 @@ impl ReceiptQueue {
         if !is_needed(log, calendars, claim, at) {
             return;
         }
-        let (graph, key) = (log.graph(), [PREFIX, &calendars.documents().about(uid).0].concat());
+
+        let graph = log.graph();
+        let key = [PREFIX, &calendars.documents().about(uid).0].concat();
         let mut row: Row = pages.read_as(Table::Meta, &key).unwrap_or_default();
         let entries = match claim {
             Claim::Stored => {
@@ -86,9 +90,11 @@ impl ReceiptQueue {
         if entries.contains(&at) {
             return;
         }
+
         entries.push(at);
         entries.drain(..entries.len().saturating_sub(QUEUED_MAX));
         pages.put_as(Table::Meta, &key, &row);
+
         if self.due.is_none() {
             let jitter = (JITTER_PER_MEMBER * log.roster().members().len() as u64).min(JITTER_MAX);
             self.due = Some(now.after(DELAY_MIN + self.rng.below(jitter)));
@@ -97,20 +103,26 @@ impl ReceiptQueue {
 
     /// The first rows of the queue. The receipt is empty if none of them needs one anymore.
     pub(super) fn peek(log: &Replica, calendars: &CalendarState, pages: &Pages) -> Batch {
-        let (mut keys, mut all, mut is_last) = (Vec::new(), Row::default(), true);
+        let mut keys = Vec::new();
+        let mut all = Row::default();
+        let mut is_last = true;
         pages.each(Table::Meta, PREFIX, |key, row| {
             if !key.starts_with(PREFIX) {
                 return false;
             }
-            is_last = all.stored.len().max(all.confirmed.len()) + QUEUED_MAX <= RECEIPT_ENTRIES_MAX;
-            if is_last {
-                let row: Row = pages.noted(decoded(Table::Meta, row)).unwrap_or_default();
-                all.stored.extend(row.stored);
-                all.confirmed.extend(row.confirmed);
-                keys.push(key.to_vec());
+            let longest_list = all.stored.len().max(all.confirmed.len());
+            if longest_list + QUEUED_MAX > RECEIPT_ENTRIES_MAX {
+                is_last = false;
+                return false;
             }
-            is_last
+
+            let row: Row = pages.noted(decoded(Table::Meta, row)).unwrap_or_default();
+            all.stored.extend(row.stored);
+            all.confirmed.extend(row.confirmed);
+            keys.push(key.to_vec());
+            true
         });
+
         let hashes = |claim, entries: Vec<Index>| {
             let needed = entries.into_iter().filter(|at| is_needed(log, calendars, claim, *at));
             let mut hashes: Vec<_> = needed.map(|at| log.graph().node(at).hash).collect();
@@ -143,8 +155,10 @@ impl ReceiptQueue {
         if receipt.is_empty() {
             return Ok(());
         }
-        let (statement, annotation) = (&Statement::Receipt(receipt), &Default::default());
-        let draft = Draft { statement, person: "", time: now.wall, annotation };
+
+        let statement = &Statement::Receipt(receipt);
+        let draft =
+            Draft { statement, person: "", time: now.wall, annotation: &Default::default() };
         log.append(calendars, &draft).map(drop)
     }
 }

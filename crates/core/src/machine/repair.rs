@@ -122,7 +122,10 @@ impl Repair<'_> {
             true
         })?;
         peers.retain(|office| *office != core.office() && !roster.removed().contains_key(office));
-        if peers.is_empty() || missing_entries == 0 && roster.members().len() > 1 {
+
+        // The node need not fetch the log before it writes if it has no peer to ask, or has lost no entry.
+        let is_log_whole = missing_entries == 0 && roster.members().len() > 1;
+        if peers.is_empty() || is_log_whole {
             (self.commit)(&[backup::require_catch_up()])?;
         }
         Ok(Rebuilt { entries, missing_entries, peers, ownerless })
@@ -137,7 +140,8 @@ impl Repair<'_> {
         mut visit: impl FnMut(AffectedEvent<'_>) -> bool,
     ) -> Result<(), DiskError> {
         scan(self.salvaged, Table::Views, &[], &[], |key, row| {
-            let (uid, old) = (key_text(key), decoded::<Stored>(Table::Views, row)?);
+            let uid = key_text(key);
+            let old: Stored = decoded(Table::Views, row)?;
             let new: Option<Stored> = read(&*self.target, Table::Views, key)?;
             let overlay: Option<Overlay> = read(&*self.target, Table::Own, key)?;
             if parts::is_part(&uid)
@@ -146,6 +150,7 @@ impl Repair<'_> {
             {
                 return Ok(true);
             }
+
             let was_private =
                 people::read_people(self.salvaged, Tag::of(&uid))?.is_secret.is_some();
             Ok(visit(AffectedEvent {
@@ -174,7 +179,9 @@ impl Repair<'_> {
         let prefixes = LOCAL_ROWS.iter().copied().chain(is_log_whole.then_some(IDEMPOTENCY_ROWS));
         let tables =
             [Table::Own, Table::Subscriptions, Table::Notices].map(|table| (table, &b""[..]));
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         for (table, prefix) in prefixes.map(|prefix| (Table::Meta, prefix)).chain(tables) {
             scan(self.salvaged, table, prefix, &[], |rest, row| {
                 let key = [prefix, rest].concat();
@@ -191,6 +198,7 @@ impl Repair<'_> {
                 Ok(true)
             })?;
         }
+
         // A lost row must not reveal private events.
         let is_per_user = self.lacks_values || people::is_private_per_user(self.salvaged)?;
         batch.push(people::visibility_row(is_per_user));
@@ -200,8 +208,10 @@ impl Repair<'_> {
         (self.commit)(&batch)
     }
 
+    /// Hides the private events whose owner was lost from other users. Returns their UIDs.
     fn restrict_ownerless(&self) -> Result<Vec<String>, DiskError> {
-        let (mut uids, mut writes) = (Vec::new(), Vec::new());
+        let mut uids = Vec::new();
+        let mut writes = Vec::new();
         scan(self.salvaged, Table::Own, &[], &[], |key, _| {
             let uid = key_text(key);
             if self.lacks_values

@@ -64,30 +64,24 @@ impl Topology {
         effects: &mut Vec<Effect>,
         alarms: &mut Vec<String>,
     ) {
-        let (presences, roster_changed) = (
-            Some(gossip.latest.presences()),
-            log.take_roster_changed() | self.introductions.take_changed(),
-        );
+        let presences = Some(gossip.latest.presences());
+        let mut roster_changed = log.take_roster_changed();
+        roster_changed |= self.introductions.take_changed();
         if !roster_changed && self.presences == presences && self.substitutes == gossip.substitutes
         {
             return;
         }
         self.presences = presences;
         self.substitutes.clone_from(&gossip.substitutes);
+
         let removed = log.roster().removed();
         // The office's next key needs these addresses, and they may not be stored yet.
         for notice in removed.keys().filter_map(|key| gossip.latest.about(key, Topic::Presence)) {
             pages.put(Table::Notices, &presence_row(&notice.office), notice.encode());
         }
         gossip.forget(removed.keys());
-        // Until its admission arrives, a node keeps trying the members from its ticket.
-        let is_sponsor = |office: &OfficeId| log.is_newcomer() && !removed.contains_key(office);
-        let mut sponsors: BTreeSet<OfficeId> =
-            self.bootstrap.keys().copied().filter(is_sponsor).collect();
-        if log.admitted_key() != log.office() {
-            // A new key has no place in the overlay yet.
-            sponsors.extend(log.roster().members().keys().filter(|key| !log.is_own_key(key)));
-        }
+
+        let sponsors = self.sponsors(log);
         if roster_changed {
             let members = log.roster().places();
             gossip.overlay = Overlay::new(members.iter(), &log.office());
@@ -95,6 +89,7 @@ impl Topology {
             effects.extend(self.admit(log, members, &sponsors, now));
             store_office_name(log, pages);
         }
+
         let wanted = gossip.overlay.neighbours.iter().chain(&sponsors).chain(&self.substitutes);
         let mut neighbors: Addresses =
             wanted.map(|key| (*key, self.addresses_of(log, gossip, pages, key))).collect();
@@ -107,6 +102,22 @@ impl Topology {
         }
     }
 
+    /// The peers that a node tries until its key is admitted. For a newcomer, those are the members from its ticket.
+    fn sponsors(&self, log: &Replica) -> BTreeSet<OfficeId> {
+        let roster = log.roster();
+        let mut sponsors = BTreeSet::new();
+        if log.is_newcomer() {
+            sponsors
+                .extend(self.bootstrap.keys().filter(|key| !roster.removed().contains_key(key)));
+        }
+        if log.admitted_key() != log.office() {
+            // A new key has no place in the overlay yet.
+            sponsors.extend(roster.members().keys().filter(|key| !log.is_own_key(key)));
+        }
+        sponsors
+    }
+
+    /// The effect that lists the peers and tickets that may connect, if they have changed.
     fn admit(
         &mut self,
         log: &Replica,
@@ -124,9 +135,13 @@ impl Topology {
             tickets.clear();
         }
         members.remove(&log.office());
+
         let admitted = Some((members.clone(), tickets.clone()));
-        (std::mem::replace(&mut self.admitted, admitted) != self.admitted)
-            .then_some(Effect::Admit { members, tickets })
+        if self.admitted == admitted {
+            return None;
+        }
+        self.admitted = admitted;
+        Some(Effect::Admit { members, tickets })
     }
 
     fn warn_of_surplus(
@@ -160,7 +175,9 @@ impl Topology {
         let mut addresses = advertised(gossip, pages, key);
         let is_new = addresses.is_empty();
         addresses.extend(self.bootstrap.get(key).into_iter().flatten().cloned());
-        if log.roster().identity(key).first_key() != *key && !log.is_own_key(key) {
+
+        let has_earlier_keys = log.roster().identity(key).first_key() != *key;
+        if has_earlier_keys && !log.is_own_key(key) {
             let mut others = Vec::from_iter(log.roster().office_keys(key));
             // Newest first, because only a few addresses are dialed.
             others.sort_by_key(|other| {
@@ -169,11 +186,13 @@ impl Topology {
             for other in others.iter().filter(|other| *other != key) {
                 let inherited = if is_new { advertised(gossip, pages, other) } else { Vec::new() };
                 let all = inherited.iter().chain(self.bootstrap.get(other).into_iter().flatten());
+                // The suffix would name the other key.
                 addresses.extend(
                     all.filter_map(|address| address.split("/p2p/").next()).map(str::to_owned),
                 );
             }
         }
+
         let mut seen = BTreeSet::new();
         addresses.retain(|address| seen.insert(address.clone()));
         addresses
@@ -192,6 +211,7 @@ pub(super) fn former_addresses(log: &Replica, gossip: &Gossip, pages: &Pages) ->
     if !log.is_member() || admins.all(|(key, _)| is_reachable(key)) {
         return Addresses::new();
     }
+
     let mut former =
         Vec::from_iter(roster.removed().iter().filter(|(key, _)| roster.current_key(key) == **key));
     former.sort_by_key(|(_, member)| Reverse(member.removal().map(|removal| removal.at)));

@@ -50,16 +50,19 @@ impl Upkeep {
     ) {
         let mut may_write =
             |log: &mut Replica| !gossip.clock_stops_writes() && gate.try_open(log, gossip, now);
+
         if !self.has_requests(log, calendars) {
             self.granted = log.graph().len();
         } else if may_write(log) {
             claims::grant_requests(&mut transaction(log, calendars, notes, now));
             self.granted = log.graph().len();
         }
+
         self.queue_rebooking(log, calendars, now);
         if self.following.next_due().is_some_and(|due| due <= now.monotonic) && may_write(log) {
             self.rebook(&mut transaction(log, calendars, notes, now), now.monotonic);
         }
+
         let is_sweep_due = self.sweep.next_due(calendars).is_some_and(|due| due <= now.monotonic);
         if is_sweep_due && !calendars.merge_queue().is_pending() {
             // A clock that runs ahead must not erase what others keep.
@@ -95,6 +98,7 @@ impl Upkeep {
         if !self.is_destroying || calendars.merge_queue().is_pending() {
             return;
         }
+
         let open = log.erasures().open().iter().copied();
         let unblocked = open.filter(|at| calendars.cleanup().held_events(*at) == 0).collect();
         let settled = gossip.settled_erasures(log, unblocked, now.wall);
@@ -124,15 +128,13 @@ impl Upkeep {
         is_active: bool,
         may_write: bool,
     ) -> Option<(Instant, &'static str)> {
+        let has_unfollowed = is_active && calendars.bookings().has_unfollowed();
         let deadlines = [
             (self.followed_all.map(|last| last.after(FOLLOW_ALL_INTERVAL)), "follow events"),
-            (self.following.next_due().filter(|_| may_write), "follow events"),
-            (
-                (is_active && calendars.bookings().has_unfollowed()).then(Instant::default),
-                "follow events",
-            ),
+            (if may_write { self.following.next_due() } else { None }, "follow events"),
+            (has_unfollowed.then(Instant::default), "follow events"),
             (self.is_destroying.then(Instant::default), "destroy erased events"),
-            (self.sweep.next_due(calendars).filter(|_| is_active), "erase expired events"),
+            (if is_active { self.sweep.next_due(calendars) } else { None }, "erase expired events"),
         ];
         deadlines.into_iter().filter_map(|(due, reason)| Some((due?, reason))).min()
     }
@@ -144,7 +146,10 @@ impl Upkeep {
             self.followed_all = Some(now);
             uids.extend(bookings::to_rebook(calendars, wall.div_euclid(1000)));
         }
-        uids.into_iter().for_each(|uid| self.following.note(now, uid));
+
+        for uid in uids {
+            self.following.note(now, uid);
+        }
         if !log.may_write() {
             self.following.clear();
         }

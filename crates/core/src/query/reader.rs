@@ -1,6 +1,6 @@
-//! What people and programs read of events, on any thread and beside the core: all of it is on the disk. An answer is of
-//! one state of the disk, if that is what the reader was given.
+//! Reads events from the disk, on any thread and without the core. With a snapshot, each response shows one consistent state.
 
+mod agenda;
 mod collections;
 mod collisions;
 mod documents;
@@ -13,14 +13,12 @@ mod search;
 mod times;
 mod users;
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
 pub use collections::{Item, ItemHead, News};
 pub use documents::DocumentReference;
 use fasti_base::disk::{Disk, DiskError, Table, Viewer, decoded, key_text, read};
-use fasti_base::error::{CommandError, Object, invalid};
-use fasti_calendar::{Agenda, AgendaItem, Kind, Series, Span, Zone};
+use fasti_calendar::Span;
 use fasti_events::privacy::Privacy;
 use fasti_events::schedule::Schedule;
 use jiff::Timestamp;
@@ -28,16 +26,13 @@ use jiff::civil::DateTime;
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex, Subject};
 pub use search::{SearchIndex, SearchQuery};
-use serde_json::json;
 pub use users::{Commitments, Snapshot};
 
-use self::collisions::Candidates;
 use self::times::times_of;
-use crate::model::command::{AgendaQuery, EventsQuery};
+use crate::model::command::EventsQuery;
 use crate::model::lists::Page;
 use crate::model::{
-    AgendaView, Appended, Attendance, CollisionQuery, EventText, EventView, ImportSample,
-    ImportSource, ImportSourcePage, OccurrenceView, Version,
+    Appended, EventText, EventView, ImportSample, ImportSource, ImportSourcePage, Version,
 };
 use crate::state::calendars::imports;
 use crate::state::calendars::people::read_account;
@@ -50,14 +45,10 @@ use crate::state::present::{self as presentation, Audience, Presented};
 
 /// The number of rows that a scan reads at a time.
 const ROWS_AT_ONCE: usize = 32;
-/// Most events on one page.
+/// The maximum number of events on a page.
 const PAGE_MAX: usize = 1000;
-/// Most occurrences in an answer.
-const OCCURRENCES_MAX: usize = 10_000;
-/// Most bytes of events in an answer: some thousand. What comes after is left out, and said to be.
+/// The size limit for the events in a response, which is enough for a few thousand. The response says if it omits any.
 const ANSWER_BYTES_MAX: usize = 8 << 20;
-/// Events of more bytes are long: few people write so much.
-const LONG_BYTES: usize = 16 << 10;
 
 /// Reads events as one viewer sees them. See [`Snapshot::new`].
 #[derive(Clone, Copy)]
@@ -146,7 +137,7 @@ impl Reader<'_> {
         }
     }
 
-    /// An event as it stands.
+    /// An event's working copy.
     ///
     /// # Errors
     /// [`DiskError`]; likewise for all that follow.
@@ -202,27 +193,27 @@ impl Reader<'_> {
         version: Version,
     ) -> Result<Page<EventView<EventText>>, DiskError> {
         let parse = |text: &Option<String>| text.as_ref().and_then(|text| text.parse().ok());
-        let (from, to): (Option<DateTime>, Option<DateTime>) =
-            (parse(&query.from), parse(&query.to));
+        let from: Option<DateTime> = parse(&query.from);
+        let to: Option<DateTime> = parse(&query.to);
         let limit = query.limit.clamp(1, PAGE_MAX);
         let after = query.after.as_deref().unwrap_or_default();
-        let (mut page, mut more, mut bytes) = (Vec::new(), false, 0);
+
+        let mut page = Vec::new();
+        let mut has_more = false;
+        let mut bytes = 0;
         let mut visit = |view: EventView<EventText>| {
-            if from.is_some() || to.is_some() {
-                let span = Schedule::of(&times_of(&view.event)).local_span();
-                let Some((start, end)) = span else { return true };
-                let over = from.is_some_and(|from| end <= from && start < from);
-                if over || to.is_some_and(|to| start >= to) {
-                    return true;
-                }
+            if !is_in_range(&view.event, from, to) {
+                return true;
             }
             bytes += view.event.0.len();
-            more = page.len() == limit || !page.is_empty() && bytes > ANSWER_BYTES_MAX;
-            if !more {
+            let is_too_large = !page.is_empty() && bytes > ANSWER_BYTES_MAX;
+            has_more = page.len() == limit || is_too_large;
+            if !has_more {
                 page.push(view);
             }
-            !more
+            !has_more
         };
+
         if let Some(candidates) = ranges::candidates(self.disk, from, to, after)? {
             for uid in candidates.into_iter().filter(|uid| is_event(uid)) {
                 if self.text_view(&uid, version)?.is_some_and(|view| !visit(view)) {
@@ -232,15 +223,17 @@ impl Reader<'_> {
         } else {
             self.each_view(after, version, visit)?;
         }
-        Ok(Page { next: page.last().filter(|_| more).map(|last| last.uid.clone()), items: page })
+
+        let next = if has_more { page.last().map(|last| last.uid.clone()) } else { None };
+        Ok(Page { items: page, next })
     }
 
-    /// The uids of events that may take place in a range. Those that have no time are not among them.
+    /// The UIDs of the events that may take place in a range. Undated events are omitted.
     pub fn near(&self, range: &std::ops::Range<Timestamp>) -> Result<Vec<String>, DiskError> {
-        Ok(self.near_with_first(range)?.into_iter().map(|it| it.1).collect())
+        Ok(self.near_with_first(range)?.into_iter().map(|(_, uid)| uid).collect())
     }
 
-    /// Those of them that have each of these addresses somewhere in their text, which is quicker to see than who takes part.
+    /// For each address, the results of [`Self::near`] whose text contains it. That is faster than parsing their participants.
     pub fn near_naming(
         &self,
         range: &std::ops::Range<Timestamp>,
@@ -252,33 +245,40 @@ impl Reader<'_> {
                 .text_view(&uid, Version::Effective)?
                 .filter(|view| view.event.0.contains("participants"));
             let Some(text) = view.map(|view| view.event.0.to_lowercase()) else { continue };
-            for (_, uids) in addresses.iter().zip(&mut found).filter(|it| text.contains(it.0)) {
-                uids.push(uid.clone());
+            for (address, uids) in addresses.iter().zip(&mut found) {
+                if text.contains(address) {
+                    uids.push(uid.clone());
+                }
             }
         }
         Ok(found)
     }
 
-    /// The uids near a range, each with the first second in which anything of it can take place.
+    /// Like [`Self::near`], with the earliest Unix time at which each event can take place.
     fn near_with_first(
         &self,
         range: &std::ops::Range<Timestamp>,
     ) -> Result<Vec<(i64, String)>, DiskError> {
-        let (mut found, mut effective) = (Vec::new(), BTreeMap::new());
+        let mut found = Vec::new();
+        let mut effective = BTreeMap::new();
+        // The index is sorted by a class of length and then by start, so each class needs one scan.
         for length in 0..=Span::ENDLESS {
             let (first, last) = Span::reaching(length, range);
             let end = time_key(length, last.saturating_add(1), "");
             self.disk.range(Table::Times, &time_key(length, first, ""), &mut |key, value| {
-                let is_inside = *key < end[..];
-                match time_of(key).filter(|_| is_inside) {
+                if *key >= end[..] {
+                    return false;
+                }
+                match time_of(key) {
                     Some((first, uid)) if value == EFFECTIVE_SPAN => {
                         effective.insert(uid, first);
                     }
                     other => found.extend(other),
                 }
-                is_inside
+                true
             })?;
         }
+
         // An event whose versions differ in time is listed once.
         for (first, uid) in &mut found {
             *first = effective.remove(uid).map_or(*first, |other| other.min(*first));
@@ -287,7 +287,7 @@ impl Reader<'_> {
         Ok(found)
     }
 
-    /// The uids of events that have no time: tasks.
+    /// The UIDs of the events without a time, which are tasks.
     pub fn undated(&self) -> Result<Vec<String>, DiskError> {
         let mut found = Vec::new();
         self.disk.range(Table::Times, &[UNDATED], &mut |key, _| {
@@ -297,142 +297,15 @@ impl Reader<'_> {
         Ok(found)
     }
 
-    /// The events and occurrences in a range of time.
-    ///
-    /// # Errors
-    /// If the range or the zone is invalid, or the disk cannot be read.
-    pub fn agenda(
-        &self,
-        query: &AgendaQuery,
-        version: Version,
-    ) -> Result<AgendaView, CommandError> {
-        self.collect_agenda(query, version, None)
-    }
-
-    /// Like [`Self::agenda`], with the queries that find the collisions of its occurrences after `now`.
-    ///
-    /// # Errors
-    /// As for [`Self::agenda`].
-    pub fn agenda_with_collisions(
-        &self,
-        query: &AgendaQuery,
-        version: Version,
-        now: Timestamp,
-    ) -> Result<(AgendaView, Vec<CollisionQuery>), CommandError> {
-        let mut candidates = Candidates::after(now);
-        let agenda = self.collect_agenda(query, version, Some(&mut candidates))?;
-        Ok((agenda, candidates.into_queries()))
-    }
-
-    fn collect_agenda(
-        &self,
-        query: &AgendaQuery,
-        version: Version,
-        mut candidates: Option<&mut Candidates>,
-    ) -> Result<AgendaView, CommandError> {
-        let zone = Zone::iana(&query.zone).ok_or_else(|| {
-            let problem =
-                format!("{:?} is not an IANA time zone such as America/Denver", query.zone);
-            invalid("zone", problem)
-        })?;
-        let moment = |name: &str, text: &str| {
-            let local: Option<DateTime> = text.parse().ok();
-            local.and_then(|local| zone.to_timestamp(local)).ok_or_else(|| {
-                invalid(name, "expected a local date-time such as 2024-04-01T00:00:00")
-            })
-        };
-        let range = moment("from", &query.from)?..moment("to", &query.to)?;
-        let max = query.limit.clamp(1, OCCURRENCES_MAX);
-        let mut agenda = Agenda::new(range.clone(), zone.clone(), max);
-        let (mut known, mut at_hand) = (BTreeMap::new(), 0);
-        for (first, uid) in self.near_with_first(&range)? {
-            if first > agenda.end().as_second() {
-                continue;
-            }
-            let Some(stored) = self.stored(&uid)?.filter(|row| row.is_listed(version)) else {
-                continue;
-            };
-            let has_refusal =
-                stored.rsvps.iter().any(|rsvp| rsvp.attendance == Attendance::Declined);
-            let Some(view) = self.view(&uid, stored, version)? else { continue };
-            let Ok(series) = Series::new(Arc::new(times_of(&view.event))) else { continue };
-            // A journal is about a day, and takes none of it.
-            if Kind::of(series.event()) == Kind::Journal || !agenda.add(&uid, &series) {
-                continue;
-            }
-            if let Some(candidates) = &mut candidates {
-                candidates.add_event(&view, series.event(), has_refusal);
-            }
-            let (is_recurring, is_of_days) = (series.is_recurring(), is_of_days(series.event()));
-            // Most ranges have few events: they needn't be read again.
-            at_hand += view.event.0.len();
-            let view = (at_hand <= ANSWER_BYTES_MAX).then_some(view);
-            known.insert(uid, Known { is_recurring, is_of_days, view });
-        }
-        let page = agenda.finish();
-        // Only now it is known which events are told. Long ones get half of the room, so that they leave some to all others.
-        let (mut events, mut left_out) = (BTreeMap::new(), BTreeSet::new());
-        let (mut bytes, mut of_long, mut end) = (0, 0, page.items.len());
-        for (at, item) in page.items.iter().enumerate() {
-            let uid = &*item.uid;
-            if events.contains_key(uid) || left_out.contains(uid) {
-                continue;
-            }
-            let Some(Known { is_recurring, is_of_days, view }) = known.remove(uid) else {
-                continue;
-            };
-            let Some(view) =
-                view.map_or_else(|| self.text_view(uid, version), |it| Ok(Some(it)))?
-            else {
-                continue;
-            };
-            let size = view.event.0.len();
-            if size > LONG_BYTES && of_long + size > ANSWER_BYTES_MAX / 2 {
-                left_out.insert(uid);
-                continue;
-            }
-            if bytes + size > ANSWER_BYTES_MAX {
-                end = at;
-                break;
-            }
-            bytes += size;
-            of_long += if size > LONG_BYTES { size } else { 0 };
-            events.insert(uid, Near { view, is_recurring, is_of_days });
-        }
-        let items = &page.items[..end];
-        let mut more = page.is_partial || end < page.items.len() || !left_out.is_empty();
-        let mut changed = changed_by_overrides(items, &events);
-        let mut occurrences = Vec::with_capacity(items.len());
-        for (at, item) in items.iter().enumerate() {
-            let Some(event) = events.get(&*item.uid) else { continue };
-            let override_ = changed.remove(&at);
-            if item.occurrence.is_override && override_.is_none() {
-                more = true;
-                continue;
-            }
-            let shown = event.occurrence(item, override_, &zone);
-            if let Some(candidates) = &mut candidates {
-                candidates.add_occurrence(&item.occurrence, &shown);
-            }
-            occurrences.push(shown);
-        }
-        Ok(AgendaView {
-            events: events.into_values().map(|near| near.view).collect(),
-            occurrences,
-            more,
-        })
-    }
-
-    // ---- Changes ----
-
     /// A page of the changes after a number.
     pub fn changes(&self, after: u64, limit: usize) -> Result<Page<Appended, u64>, DiskError> {
-        let (mut changes, limit) = (Vec::new(), limit.max(1));
+        let limit = limit.max(1);
+        let mut changes = Vec::new();
         self.each_change(after, |number, row, uids| {
             let Some(row) = row else { return true };
-            let (author, link) = (row.entry.log.author, row.entry.link);
-            let (time, person) =
-                (link.time, link.body.map_or_else(|_| "".into(), |it| it.person).into());
+            let author = row.entry.log.author;
+            let time = row.entry.link.time;
+            let person = row.entry.link.body.map_or_else(|_| "".into(), |body| body.person).into();
             changes.push(Appended { number, hash: row.hash, author, time, person, uids });
             changes.len() <= limit
         })?;
@@ -450,12 +323,12 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// The events whose last change this was, as they are: whoever follows changes is told each event once, however often it
-    /// was edited meanwhile.
+    /// The current state of the events whose last change this was. A follower that catches up therefore gets each event once,
+    /// however often it was edited.
     pub fn last_changed_by(&self, change: &Appended) -> Result<Vec<EventView>, DiskError> {
         let mut events = Vec::new();
         for uid in change.uids.iter().filter(|uid| is_event(uid)) {
-            let stored = self.stored(uid)?.filter(|it| it.number == change.number);
+            let stored = self.stored(uid)?.filter(|stored| stored.number == change.number);
             let Some(stored) = stored else { continue };
             events.extend(self.view(uid, stored, Version::Working)?.map(EventView::read));
         }
@@ -463,80 +336,13 @@ impl Reader<'_> {
     }
 }
 
-/// An event that takes place in a range, before it is known whether it is told.
-struct Known {
-    is_recurring: bool,
-    is_of_days: bool,
-    view: Option<EventView<EventText>>,
-}
-
-/// Of an event that takes place in a range, what is told of it and its occurrences.
-struct Near {
-    view: EventView<EventText>,
-    is_recurring: bool,
-    is_of_days: bool,
-}
-
-/// A day is the same day everywhere.
-fn is_of_days(event: &Object) -> bool {
-    Schedule::of(event).is_all_day()
-}
-
-impl Near {
-    fn occurrence(
-        &self,
-        item: &AgendaItem,
-        changed: Option<(EventText, bool)>,
-        zone: &Zone,
-    ) -> OccurrenceView {
-        let of = &item.occurrence;
-        let local = |at: DateTime| at.strftime("%Y-%m-%dT%H:%M:%S").to_string();
-        let (event, is_of_days) = match changed {
-            Some((event, is_of_days)) => (Some(event), is_of_days),
-            None => (None, self.is_of_days),
-        };
-        let (start, end) = match is_of_days {
-            true => (of.start, of.end),
-            false => (zone.to_local(of.starts_at), zone.to_local(of.ends_at)),
-        };
-        OccurrenceView {
-            uid: item.uid.to_string(),
-            recurrence_id: self.is_recurring.then(|| local(of.recurrence_id)),
-            start: local(start),
-            end: local(end),
-            starts_at: of.starts_at.to_string(),
-            ends_at: of.ends_at.to_string(),
-            event,
-        }
+/// Whether an event overlaps a range of local times. An event without a duration does so if it starts in the range.
+fn is_in_range(event: &EventText, from: Option<DateTime>, to: Option<DateTime>) -> bool {
+    if from.is_none() && to.is_none() {
+        return true;
     }
-}
-
-/// What overrides make of occurrences, by their places among the items, and whether those are a matter of days. Each event
-/// has a fair share of the room that there is for them.
-fn changed_by_overrides(
-    items: &[AgendaItem],
-    events: &BTreeMap<&str, Near>,
-) -> BTreeMap<usize, (EventText, bool)> {
-    let mut places: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (at, item) in items.iter().enumerate().filter(|it| it.1.occurrence.is_override) {
-        places.entry(&item.uid).or_default().push(at);
-    }
-    let (mut changed, mut room, mut left) = (BTreeMap::new(), ANSWER_BYTES_MAX, places.len());
-    for (uid, places) in places {
-        let mut share = room / left;
-        left -= 1;
-        let series =
-            events.get(uid).and_then(|it| Series::new(Arc::new(it.view.event.object())).ok());
-        let Some(series) = series else { continue };
-        for at in places {
-            let event = series.instance(items[at].occurrence.recurrence_id);
-            let text = json!(event).to_string();
-            if text.len() > share {
-                break;
-            }
-            (share, room) = (share - text.len(), room - text.len());
-            changed.insert(at, (EventText(text), is_of_days(&event)));
-        }
-    }
-    changed
+    let Some((start, end)) = Schedule::of(&times_of(event)).local_span() else { return false };
+    let is_earlier = from.is_some_and(|from| end <= from && start < from);
+    let is_later = to.is_some_and(|to| start >= to);
+    !is_earlier && !is_later
 }

@@ -68,7 +68,7 @@ pub(crate) struct Transaction<'a> {
     is_incremental: bool,
 }
 
-/// Messages for operators, which are released with the step's other effects.
+/// What handlers collect besides entries: the step's messages for operators, and facts for the current command's response.
 #[derive(Default)]
 pub(crate) struct Notes {
     pub(crate) alarms: Vec<String>,
@@ -174,8 +174,7 @@ impl<'a> Transaction<'a> {
 
     /// The state so far, as the actor reads it.
     pub(crate) fn context(&self) -> Context<'_> {
-        let (log, calendars) = (self.log(), self.calendars());
-        Context { log, calendars, actor: self.actor(), now: self.time() }
+        Context { log: self.log, calendars: self.calendars, actor: &self.actor, now: self.time }
     }
 
     pub(crate) fn actor(&self) -> &Actor {
@@ -259,42 +258,22 @@ impl<'a> Transaction<'a> {
 
     /// Writes an edit. Returns its entry, or the event's last one if nothing is shared.
     pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, Effect), CommandError> {
-        let Parts { uid, mut shared, private, personal, branch, mut effect } = edit.into_parts();
-        let reason = self.reason_for(&uid, |calendars| {
-            !matches!(private, Some(PrivateUpdate::Set(_)))
-                && (id_in(&uid, effect.after.object()).is_some()
-                    || policies::has_approvals(calendars, &uid))
+        let Parts { uid, shared, private, personal, branch, mut effect } = edit.into_parts();
+        let reason = self.reason_for(&uid, |calendars| match private {
+            Some(PrivateUpdate::Set(_)) => false,
+            _ => {
+                id_in(&uid, effect.after.object()).is_some()
+                    || policies::has_approvals(calendars, &uid)
+            }
         });
+
         // Only this can fail, so it comes first: a refused edit must not cost the private details.
         let entry = if shared.is_empty() {
             history::last_entry(self.log, self.calendars, &uid)
         } else {
-            if branch.is_none() {
-                self.calendars.documents_mut().complete_schedule(
-                    self.log.graph(),
-                    &uid,
-                    &mut shared,
-                );
-            }
-            if let Some(watch) = &mut self.notes.watch {
-                watch.before_edit(self.log, self.calendars, &self.actor, (&uid, &shared), &effect);
-            }
-            let open = self.keep_conflicts(&uid, &mut shared, &mut effect, branch.as_ref());
-            let annotation = self.annotate(&uid, &shared, &mut effect, branch.is_some());
-            let entry =
-                self.append_edit(&uid, shared, Annotation { reason, ..annotation }, branch)?;
-            // Some handlers, such as that of a rejection, do not return the edit's own warnings.
-            let warnings = open.into_warnings(Scope::now(self.log, self.calendars), &uid);
-            let ended = |warning| EndedConflict { uid: uid.clone(), warning };
-            self.ended_conflicts.extend(warnings.iter().cloned().map(ended));
-            if let Some(watch) = &mut self.notes.watch {
-                watch.after_edit(&uid, &effect);
-                watch.warnings.extend(warnings);
-            } else {
-                effect.warnings.extend(warnings);
-            }
-            entry
+            self.commit_shared(&uid, shared, &mut effect, reason, branch)?
         };
+
         self.note_people(&uid, &effect, private.as_ref());
         if let Some(personal) = &personal {
             self.set_personal(&uid, personal);
@@ -309,15 +288,51 @@ impl<'a> Transaction<'a> {
             }
             None => {}
         }
+
         if !effect.is_own_part && effect.before.iter().chain([&effect.after]).any(may_collide) {
             self.check_collisions(&uid, Written::Edited(Box::new(effect.after.clone())));
         }
+
         let old = effect.before.as_ref().and_then(|before| address_of(&uid, before));
         let new = address_of(&uid, &effect.after);
         if old != new {
             self.calendars.projection_mut().note_move(&uid, old.is_some(), new);
         }
         Ok((entry, effect))
+    }
+
+    /// Appends the part of an edit that other offices get, and warns of the conflicts that it ends.
+    fn commit_shared(
+        &mut self,
+        uid: &str,
+        mut edits: FieldEdits,
+        effect: &mut Effect,
+        reason: String,
+        branch: Option<Branch>,
+    ) -> Result<EntryHash, CommandError> {
+        if branch.is_none() {
+            self.calendars.documents_mut().complete_schedule(self.log.graph(), uid, &mut edits);
+        }
+        if let Some(watch) = &mut self.notes.watch {
+            watch.before_edit(self.log, self.calendars, &self.actor, (uid, &edits), effect);
+        }
+
+        let open = self.keep_conflicts(uid, &mut edits, effect, branch.as_ref());
+        let annotation = self.annotate(uid, &edits, effect, branch.is_some());
+        let entry = self.append_edit(uid, edits, Annotation { reason, ..annotation }, branch)?;
+
+        let warnings = open.into_warnings(Scope::now(self.log, self.calendars), uid);
+        let ended = |warning| EndedConflict { uid: uid.to_owned(), warning };
+        self.ended_conflicts.extend(warnings.iter().cloned().map(ended));
+
+        // Some handlers, such as that of a rejection, do not return the edit's own warnings.
+        if let Some(watch) = &mut self.notes.watch {
+            watch.after_edit(uid, effect);
+            watch.warnings.extend(warnings);
+        } else {
+            effect.warnings.extend(warnings);
+        }
+        Ok(entry)
     }
 
     /// Stores the actor's own data about an event.
@@ -329,26 +344,28 @@ impl<'a> Transaction<'a> {
         self.calendars.projection_mut().touch(uid, number);
     }
 
+    /// Writes a statement other than an edit, with the command's reason if it can have one.
     pub(crate) fn append(&mut self, record: impl Into<Record>) -> Result<EntryHash, CommandError> {
         let Record(statement) = record.into();
         let reason = subject(&statement).map(|uid| self.reason_for(uid, |_| true));
         let annotation = Annotation { reason: reason.unwrap_or_default(), ..Annotation::default() };
         let entry = self.append_statement(&statement, &annotation, None)?;
+
         if let Statement::Approval(approval) = &statement
             && self.notes.written.is_some()
             && self.working_copy(approval.uid()).is_some_and(|event| may_collide(&event))
         {
             let is_proposal = matches!(approval, Approval::Propose(_));
-            let what = if is_proposal { Written::Proposed } else { Written::Applied };
-            self.check_collisions(approval.uid(), what);
+            let change = if is_proposal { Written::Proposed } else { Written::Applied };
+            self.check_collisions(approval.uid(), change);
         }
         Ok(entry)
     }
 
     /// Has the command report an event's collisions when it ends.
-    pub(crate) fn check_collisions(&mut self, uid: &str, what: Written) {
+    pub(crate) fn check_collisions(&mut self, uid: &str, change: Written) {
         let Some(written) = &mut self.notes.written else { return };
-        written.insert(uid.to_owned(), what);
+        written.insert(uid.to_owned(), change);
         // Later commands of this step must see a policy's meetings as they are now.
         if fasti_policy::candidate_id(uid).is_some() {
             let policy = BTreeSet::from([uid.to_owned()]);
@@ -458,6 +475,7 @@ impl<'a> Transaction<'a> {
         if all.is_empty() {
             return false;
         }
+
         let record = self.policy(&effective::source(self.calendars, uid));
         all.retain(|key| record.pending().changes.iter().any(|change| change.key == *key));
         open_edits::set_awaited(self.calendars.people_mut().pages_mut(), editor, uid, &all);
@@ -490,10 +508,10 @@ impl<'a> Transaction<'a> {
         warnings: &mut Vec<String>,
     ) {
         warnings.extend(outcomes::warnings(&outcomes));
-        for field in
-            outcomes.iter_mut().filter(|field| is_pending && field.outcome == OutcomeKind::Applied)
-        {
-            field.outcome = OutcomeKind::Pending;
+        for field in &mut outcomes {
+            if is_pending && field.outcome == OutcomeKind::Applied {
+                field.outcome = OutcomeKind::Pending;
+            }
         }
         if let Some(watch) = &mut self.notes.watch {
             watch.outcomes.append(&mut outcomes);
@@ -541,28 +559,34 @@ impl<'a> Transaction<'a> {
 
     /// Records who creates an event or makes it private. The log does not say so for a secret event.
     fn note_people(&mut self, uid: &str, effect: &Effect, private: Option<&PrivateUpdate>) {
-        let is_removed = |event: &Event| is_calendar(uid) && event.object().contains_key(REMOVED);
-        let is_new =
-            effect.before.as_ref().is_none_or(|before| !effect.is_own_part && is_removed(before));
-        let overlay = match private {
+        let is_new = match &effect.before {
+            None => true,
+            // A deleted calendar can be created again.
+            Some(before) => {
+                !effect.is_own_part && is_calendar(uid) && before.object().contains_key(REMOVED)
+            }
+        };
+        let first_overlay = match private {
             Some(PrivateUpdate::Set(overlay)) if !self.calendars.private().contains(uid) => {
                 Some(overlay)
             }
             _ => None,
         };
-        let author =
-            meetings::user(self.log, &self.actor).filter(|_| effect.after.policy().is_none());
-        if !(is_new && author.is_some()) && overlay.is_none() {
+        let is_new_event = is_new && effect.after.policy().is_none();
+        let author = if is_new_event { meetings::user(self.log, &self.actor) } else { None };
+        if author.is_none() && first_overlay.is_none() {
             return;
         }
+
         let owner = self.actor.name().filter(|name| !name.is_empty()).map(Tag::of);
         self.calendars.people_mut().update(uid, |people| {
             if is_new {
-                (people.author, people.invited) =
-                    (author.and_then(|user| user.author_tags.last().copied()), BTreeSet::new());
+                people.author = author.and_then(|user| user.author_tags.last().copied());
+                people.invited = BTreeSet::new();
             }
-            if let Some(overlay) = overlay {
-                (people.owner, people.is_secret) = (owner, Some(overlay.is_secret()));
+            if let Some(overlay) = first_overlay {
+                people.owner = owner;
+                people.is_secret = Some(overlay.is_secret());
                 people.was_public = !is_new;
             }
         });
@@ -607,8 +631,9 @@ impl<'a> Transaction<'a> {
         fields.retain(|path, _| edits.contains_key(path));
         // An edit on a branch replaces other values than the live ones.
         if self.is_level_4() && effect.before.is_some() && !is_on_branch {
-            let (state, now) = ((self.log(), self.calendars()), self.time.saturating_mul(1000));
-            self.author_time.note_later(state, (uid, edits), now, &mut fields);
+            let state = (self.log(), self.calendars());
+            let now_micros = self.time.saturating_mul(1000);
+            self.author_time.note_later(state, (uid, edits), now_micros, &mut fields);
         }
         Annotation {
             time: self.author_time.stated(),
@@ -638,16 +663,19 @@ impl<'a> Transaction<'a> {
         if let Some(watch) = &mut self.notes.watch {
             watch.before_statement(self.log, self.calendars, statement);
         }
+
         let person = self.actor.name().unwrap_or_default();
         let draft = Draft { statement, person, time: self.time, annotation };
         let entry = match branch {
             None => self.log.append(self.calendars, &draft),
             Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch),
         }?;
+
         if let (Some(reason), Some(uid)) = (&mut self.notes.reason, subject(statement))
             && !annotation.reason.is_empty()
         {
-            let (graph, documents) = (self.log.graph(), self.calendars.documents());
+            let graph = self.log.graph();
+            let documents = self.calendars.documents();
             let is_level_4 = |at| documents.rules(graph).is_level_4(at);
             reason.note_entry(uid, graph.index(&entry).is_some_and(is_level_4));
         }

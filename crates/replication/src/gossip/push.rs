@@ -52,25 +52,26 @@ impl Allowance {
 impl Gossip {
     /// Whether a peer is within its rate limit. Otherwise its bundles are dropped unread, and fetched later.
     pub(super) fn affords(&mut self, replica: &Replica, now: Now, from: OfficeId) -> bool {
-        let checked = self.taken.get_mut(&from).map(|it| it.check(now.monotonic));
+        let checked = self.taken.get_mut(&from).map(|allowance| allowance.check(now.monotonic));
         let Some(Err(until)) = checked else { return true };
         if let Some(peer) = self.peers.get_mut(&from) {
             peer.pause = peer.pause.max(until);
         }
-        let what = format!(
+
+        let problem = format!(
             "{} exceeded the replication rate limit, so its remaining entries will arrive gradually; an admin should investigate \
              unless it is importing a calendar",
             replica.label(&from)
         );
-        self.complain(from, &what);
+        self.complain(from, &problem);
         false
     }
 
     /// Charges a peer after its bundle is stored, because only then are the new entries known.
     pub(super) fn charge(&mut self, now: Now, from: OfficeId, taken: &[RunCost]) {
-        let cost = |it: &RunCost| match it.author == from {
-            true => it.bytes + it.histories * BYTES_PER_HISTORY,
-            false => it.bytes / OTHERS_SHARE,
+        let cost = |run: &RunCost| match run.author == from {
+            true => run.bytes + run.histories * BYTES_PER_HISTORY,
+            false => run.bytes / OTHERS_SHARE,
         };
         let allowance = self.taken.entry(from).or_default();
         // Refills first, so that earlier idle time does not offset this charge.
@@ -99,23 +100,25 @@ impl Gossip {
         if !self.affords(replica, now, from) {
             return;
         }
+
         let mut refused_any = false;
         let mut ready = vec![(from, bundle)];
         while let Some((from, bundle)) = ready.pop() {
             let to = self.onward(&from);
             // Stored entries were already forwarded.
-            let held: Vec<u64> = match to.is_empty() {
+            let stored: Vec<u64> = match to.is_empty() {
                 true => Vec::new(),
                 false => bundle.iter().map(|run| replica.stored_prefix(run)).collect(),
             };
+
             match replica.accept(state, &bundle) {
                 Ok(taken) if taken.is_empty() => {}
                 Ok(taken) => {
                     self.charge(now, from, &taken);
                     ready.extend(self.woken(&bundle));
                     if !to.is_empty() {
-                        let new = bundle.into_iter().zip(held);
-                        let new = new.filter_map(|(run, held)| run.after(held)).collect();
+                        let new = bundle.into_iter().zip(stored);
+                        let new = new.filter_map(|(run, stored)| run.after(stored)).collect();
                         self.effects
                             .push(Outgoing::Push { to, frame: Message::Push(new).encode() });
                     }
@@ -126,11 +129,13 @@ impl Gossip {
                 }
             }
         }
+
         if self.pending.is_empty() && !refused_any {
             self.gaps.clear();
         }
     }
 
+    /// Takes the out-of-order bundles that waited for an entry of this one, with their senders.
     pub(super) fn woken(&mut self, bundle: &Bundle) -> Vec<(OfficeId, Bundle)> {
         if self.pending.is_empty() {
             return Vec::new();
@@ -139,6 +144,7 @@ impl Gossip {
         hashes.iter().flat_map(|hash| self.pending.arrived(hash)).collect()
     }
 
+    /// Keeps a refused bundle for later, schedules a comparison with its sender, or raises an alarm.
     pub(super) fn refused(
         &mut self,
         replica: &Replica,
@@ -156,23 +162,26 @@ impl Gossip {
             }
             // The next comparison delivers it again.
             Refused::UnknownAuthor(_) => self.gap_soon(now, from),
-            Refused::Bad(what) => {
-                let what =
-                    format!("entries that came from {} were refused: {what}", replica.label(&from));
-                self.complain(from, &what);
+            Refused::Bad(problem) => {
+                let problem = format!(
+                    "entries that came from {} were refused: {problem}",
+                    replica.label(&from)
+                );
+                self.complain(from, &problem);
             }
         }
     }
 
     /// Raises an alarm about a peer's message, with exponential backoff: the first, second, fourth time, and so on.
-    pub fn complain(&mut self, from: OfficeId, what: &str) {
+    pub fn complain(&mut self, from: OfficeId, problem: &str) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         peer.refusals += 1;
         if peer.refusals.is_power_of_two() {
-            self.alarms.push(format!("{what} ({} so far)", peer.refusals));
+            self.alarms.push(format!("{problem} ({} so far)", peer.refusals));
         }
     }
 
+    /// Schedules a comparison of logs with a peer, unless the missing entries arrive first.
     pub(super) fn gap_soon(&mut self, now: Now, from: OfficeId) {
         self.gaps.entry(from).or_insert(now.monotonic.after(GAP_PATIENCE));
     }
@@ -183,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_much_is_taken_at_once_and_then_so_much_a_second() {
+    fn the_rate_limit_allows_a_burst_and_then_a_steady_rate() {
         let mut allowance = Allowance::default();
         let start = Instant(1_000_000);
         for _ in 0..BYTES_AT_ONCE >> 20 {

@@ -30,7 +30,7 @@ impl Replica {
         }
     }
 
-    /// Validates, stores and applies an entry whose parents are stored.
+    /// Validates, stores and applies an entry whose parents are stored. With `bulk`, the state machine may merge it later.
     pub(super) fn insert(
         &mut self,
         state: &mut dyn StateMachine,
@@ -44,8 +44,10 @@ impl Replica {
             unreachable!("callers check that the parents are stored");
         };
         self.warn_of_fork(&entry, &parents);
+
         let Link { rules, time, kind, about, counter, .. } = entry.link;
-        let (author, position) = (entry.log.author, Position { kind, about, counter });
+        let author = entry.log.author;
+        let position = Position { kind, about, counter };
         let validator = self.validator();
         let decoded = validator.decode(author, rules, position, &entry.link.body, &parents);
         let verdict = decoded.as_ref().map_or(Verdict::Deferred, |decoded| {
@@ -53,6 +55,7 @@ impl Replica {
                 |statement| Proposal { author, hash, parents: &parents, time, statement };
             validator.validate(state, position, &parents, decoded.as_ref().map(proposal))
         });
+
         let header = Header::of(hash, &entry, verdict);
         let is_destroyed =
             is_erasable(kind) && self.erasures.has_destroyed(&self.graph, state, &about, &parents);
@@ -60,11 +63,13 @@ impl Replica {
             Ok(body) if is_destroyed => Err(Erased(body.commitment())),
             body => body,
         };
-        let (at, has_body) = (self.graph.append(&header, parents), body.is_ok());
+        let has_body = body.is_ok();
+        let at = self.graph.append(&header, parents);
         self.graph.say(at, &Said { signature, about, body });
         if is_replayed(kind) || verdict == Verdict::Deferred {
             startup::add(&self.graph, &mut self.pages, at);
         }
+
         let statement = decoded.as_ref().and_then(|decoded| decoded.as_ref().ok());
         self.notify(state, Update::Appended { at, statement, has_body });
         match decoded {
@@ -81,7 +86,7 @@ impl Replica {
 
     fn warn_of_fork(&mut self, entry: &Entry, parents: &[Index]) {
         let Entry { log, seq, .. } = *entry;
-        let prev = (seq > 1).then(|| parents.first().copied()).flatten();
+        let prev = if seq > 1 { parents.first().copied() } else { None };
         if self.graph.is_followed(&log, prev) && !self.graph.is_forked(&log) {
             self.alarms.push(format!(
                 "{} signed two different histories (incarnation {:?}, entry {seq}): its data directory was copied or restored, \
@@ -108,6 +113,7 @@ impl Replica {
             let counter = if is_misnumbered { 0 } else { counter };
             self.notify(state, Update::Mentioned { at, subject: about, counter });
         }
+
         match statement {
             Some(Statement::Erase(erase)) if !verdict.is_void() => {
                 self.notify(state, Update::ErasureAppended { at, subjects: &erase.events });
@@ -152,6 +158,7 @@ impl Replica {
         let Self { graph, network, verifier, membership, .. } = self;
         let context = Context { graph, network, verifier: &**verifier };
         let Some(offices) = membership.take(&context, at, statement, is_accepted) else { return };
+
         let written = offices.iter().flat_map(|office| self.graph.entries_of(*office));
         let of_roster = self.membership.statements().iter().map(|(at, _)| *at);
         for entry in written.chain(of_roster).collect::<BTreeSet<Index>>() {
@@ -171,6 +178,7 @@ impl Replica {
             }
             return;
         };
+
         self.graph.set_verdict(at, verdict);
         let Statement::Erase(erase) = statement else {
             return self.notify(state, Update::VerdictChanged { at, statement, cause });
@@ -206,17 +214,20 @@ impl Replica {
             let node = self.graph.node(at);
             let Some(Said { about, body, .. }) = self.graph.said(at) else { continue };
             let position = Position { kind: node.kind, about, counter: node.counter };
-            let (validator, author) = (self.validator(), self.graph.author(at));
+            let author = self.graph.author(at);
+            let validator = self.validator();
             let Some(decoded) =
                 validator.decode(author, node.rules, position, &body, &node.parents)
             else {
                 self.request_activation_body(state, at, position);
                 continue;
             };
+
             let proposal = decoded.as_ref().map(|found| proposal(&self.context(), &node, found));
             let verdict = validator.validate(state, position, &node.parents, proposal);
             self.graph.set_verdict(at, verdict);
             startup::settle(&self.graph, &mut self.pages, at);
+
             if let Ok(statement) = &decoded {
                 self.notify(state, Update::Undeferred { at, statement });
             }

@@ -6,6 +6,7 @@ use fasti_base::ids::{EntryHash, Incarnation, LogId};
 use super::Replica;
 use super::state_machine::StateMachine;
 use crate::log::entry::{Body, Capacity, Entry, Link, PARENTS_MAX, Run};
+use crate::log::graph::Index;
 use crate::log::row::Verdict;
 use crate::log::writer::{Writer, next_place};
 use crate::statement::annotation::{Annotation, may_follow};
@@ -101,26 +102,15 @@ impl Replica {
         mut parents: Vec<EntryHash>,
         log: LogId,
     ) -> Result<EntryHash, CommandError> {
-        let (kind, mut encoded) = statement.encode();
         let (seq, prev) = next_place(&self.graph, self.network, &log);
+        // The previous entry of the same log is an implicit parent.
         if seq > 1 {
             parents.retain(|hash| *hash != prev);
         }
         let indexes: Vec<_> =
             parents.iter().chain([&prev]).filter_map(|hash| self.graph.index(hash)).collect();
-        self.levels.require_kind(&self.graph, kind, &indexes)?;
-        let annotated = annotation.encode();
-        if !annotated.is_empty()
-            && may_follow(kind)
-            && self.levels.at(&self.graph, &indexes) >= annotation.cause.level()
-        {
-            encoded.extend(annotated);
-        }
-        if encoded.len() > Capacity::BASE.bytes || statement.operations() > Capacity::BASE.fields {
-            let capacity = self.levels.capacity(&self.graph, kind, &indexes);
-            capacity.check_bytes(encoded.len())?;
-            capacity.check_fields(statement.operations() as usize)?;
-        }
+
+        let (kind, encoded) = self.encode_checked(statement, annotation, &indexes)?;
         let about = statement.subject(&self.network);
         let counter = match kind {
             EDIT => state
@@ -128,21 +118,53 @@ impl Replica {
                 .saturating_add(statement.operations()),
             _ => 0,
         };
+
         let body = Ok(Body { salt: self.writer.salt(), person: person.into(), statement: encoded });
         let link = Link { rules: self.rules(), parents, time, kind, about, counter, body };
         let entry = Entry { log, seq, prev, link };
         let hash = entry.hash();
         let at = self.insert(state, hash, entry.clone(), None, false);
-        self.alarms.extend(match self.graph.node(at).verdict {
-            Verdict::Accepted => None,
-            Verdict::Deferred => Some(
-                "this node wrote an entry under rules that it does not support; upgrade it".into(),
-            ),
-            Verdict::Rejected(why) => {
-                Some(format!("local entry {hash} was rejected ({why:?}); please report this"))
-            }
-        });
+        self.warn_unless_accepted(at, hash);
         self.writer.add(at, entry, &mut self.graph);
         Ok(hash)
+    }
+
+    /// Returns a statement's kind and bytes. Fails if the feature level at these parents does not allow that kind or size.
+    fn encode_checked(
+        &self,
+        statement: &Statement,
+        annotation: &Annotation,
+        parents: &[Index],
+    ) -> Result<(u16, Vec<u8>), CommandError> {
+        let (kind, mut encoded) = statement.encode();
+        self.levels.require_kind(&self.graph, kind, parents)?;
+
+        let suffix = annotation.encode();
+        if !suffix.is_empty()
+            && may_follow(kind)
+            && self.levels.at(&self.graph, parents) >= annotation.cause.level()
+        {
+            encoded.extend(suffix);
+        }
+
+        if encoded.len() > Capacity::BASE.bytes || statement.operations() > Capacity::BASE.fields {
+            let capacity = self.levels.capacity(&self.graph, kind, parents);
+            capacity.check_bytes(encoded.len())?;
+            capacity.check_fields(statement.operations() as usize)?;
+        }
+        Ok((kind, encoded))
+    }
+
+    fn warn_unless_accepted(&mut self, at: Index, hash: EntryHash) {
+        let alarm = match self.graph.node(at).verdict {
+            Verdict::Accepted => return,
+            Verdict::Deferred => {
+                "this node wrote an entry under rules that it does not support; upgrade it".into()
+            }
+            Verdict::Rejected(why) => {
+                format!("local entry {hash} was rejected ({why:?}); please report this")
+            }
+        };
+        self.alarms.push(alarm);
     }
 }

@@ -44,6 +44,7 @@ impl Replica {
     ) -> Result<Vec<RunCost>, Refused> {
         check_bundle(bundle).map_err(Refused::Bad)?;
         self.writer.seal(&mut self.graph);
+
         let mut runs = Vec::new();
         for run in bundle {
             bundle::check_run(self.network, run, verify)?;
@@ -53,12 +54,14 @@ impl Replica {
         if runs.is_empty() {
             return Ok(Vec::new());
         }
+
         if verify {
             bundle::check_authors(&self.context(), self.roster(), &runs)?;
         }
         bundle::check_chains(&self.context(), &runs)?;
         let order = bundle::causal_order(&self.graph, &runs)?;
         bundle::check_sizes(&runs, self.capacity() != Capacity::BASE)?;
+
         let bulk = bundle::is_bulk(&runs);
         let mut costs: Vec<RunCost> = runs.iter().map(NewRun::cost).collect();
         let mut remaining: Vec<_> = runs.into_iter().map(NewRun::into_entries).collect();

@@ -51,11 +51,13 @@ impl<'a> Validator<'a> {
         body: &Result<Body, Erased>,
         parents: &[Index],
     ) -> Option<Result<Statement, Rejection>> {
-        let (graph, kind) = (self.context.graph, position.kind);
+        let graph = self.context.graph;
+        let kind = position.kind;
         if rules > self.rules || parents.iter().any(|at| graph.deferred.contains(at)) {
             return None;
         }
         self.levels.require_kind(graph, kind, parents).ok()?;
+
         if kind == ACTIVATE {
             let statement = Statement::decode(kind, &body.as_ref().ok()?.statement).ok()?;
             let Statement::Activate(activate) = statement else { return None };
@@ -70,6 +72,7 @@ impl<'a> Validator<'a> {
             // The verdicts of its descendants depend on it, so they wait until the body has been fetched.
             body.as_ref().ok()?;
         }
+
         let Ok(body) = body else {
             return (kind <= NEWEST).then_some(Err(Rejection::Erased));
         };
@@ -77,6 +80,7 @@ impl<'a> Validator<'a> {
         if size > BODY_BYTES_MAX && size > self.levels.capacity(graph, kind, parents).bytes {
             return Some(Err(Rejection::Malformed));
         }
+
         match Statement::decode_annotated(kind, &body.statement) {
             Ok((_, Some(annotation)))
                 if self.levels.at(graph, parents) < annotation.cause.level() =>
@@ -96,32 +100,21 @@ impl<'a> Validator<'a> {
     pub(super) fn validate(
         &self,
         state: &mut dyn StateMachine,
-        Position { kind, about, counter }: Position,
+        position: Position,
         parents: &[Index],
         decoded: Result<Proposal<'_>, &Rejection>,
     ) -> Verdict {
-        // The counter is checked without the body, so that nodes agree on it after an erasure.
-        let operations = match kind {
-            EDIT => {
-                let graph = self.context.graph;
-                let highest = state.highest_counter(graph, &about, parents);
-                // Few edits need the level, which costs a search of the ancestors.
-                operations(counter, highest).or_else(|| {
-                    let Capacity { fields, .. } = self.levels.capacity(graph, kind, parents);
-                    counter.checked_sub(highest).filter(|step| (1..=fields).contains(step))
-                })
-            }
-            _ => (counter == 0).then_some(0),
-        };
-        let Some(operations) = operations else {
+        let Some(operations) = self.allowed_operations(state, position, parents) else {
             return Verdict::Rejected(Rejection::Misnumbered);
         };
+
         let proposal = match decoded {
             Ok(proposal) => proposal,
             Err(why) => return Verdict::Rejected(*why),
         };
         let statement = proposal.statement;
-        if statement.subject(self.context.network) != about || statement.operations() > operations {
+        let subject = statement.subject(self.context.network);
+        if subject != position.about || statement.operations() > operations {
             return Verdict::Rejected(Rejection::Malformed);
         }
         match self.authorize(state, &proposal, None) {
@@ -130,18 +123,41 @@ impl<'a> Validator<'a> {
         }
     }
 
+    /// The number of operations that an entry's counter allows, or `None` if the counter is invalid. This needs no body, so
+    /// nodes agree on it after an erasure.
+    fn allowed_operations(
+        &self,
+        state: &mut dyn StateMachine,
+        Position { kind, about, counter }: Position,
+        parents: &[Index],
+    ) -> Option<u32> {
+        if kind != EDIT {
+            return (counter == 0).then_some(0);
+        }
+
+        let graph = self.context.graph;
+        let highest = state.highest_counter(graph, &about, parents);
+        // Few edits need the level, which costs a search of the ancestors.
+        operations(counter, highest).or_else(|| {
+            let Capacity { fields, .. } = self.levels.capacity(graph, kind, parents);
+            counter.checked_sub(highest).filter(|step| (1..=fields).contains(step))
+        })
+    }
+
     /// The new verdict and the statement of a stored entry, if the verdict has changed.
     pub(super) fn revalidate(
         &self,
         state: &dyn StateMachine,
         at: Index,
     ) -> Option<(Verdict, Statement)> {
-        let (graph, roster) = (self.context.graph, &self.membership.roster);
+        let graph = self.context.graph;
+        let roster = &self.membership.roster;
         let node = graph.node(at);
         let before = node.verdict;
         if before == Verdict::Deferred || before.is_void() {
             return None;
         }
+
         // Most edits of a removed office stay rejected, which needs no read of their bodies.
         if node.kind == EDIT
             && before == Verdict::Rejected(Rejection::Removed)
@@ -149,6 +165,7 @@ impl<'a> Validator<'a> {
         {
             return None;
         }
+
         let statement = Statement::read(graph, at)?;
         let result = self.authorize(state, &proposal(&self.context, &node, &statement), Some(at));
         let is_removal = statement.revokes();
@@ -174,7 +191,9 @@ impl<'a> Validator<'a> {
             // `decode` defers invalid activations, and no removal cuts off a valid one.
             return Ok(());
         }
-        let (graph, roster) = (self.context.graph, &self.membership.roster);
+
+        let graph = self.context.graph;
+        let roster = &self.membership.roster;
         roster.judge(&self.context, proposal)?;
         state.validate(graph, roster, proposal)?;
         if let Some(at) = stored {
@@ -187,6 +206,7 @@ impl<'a> Validator<'a> {
                 return Err(Rejection::Removed);
             }
         }
+
         if statement.is_void_after_erasure()
             && is_erased(graph, state, &statement.subject(self.context.network), parents)
         {
@@ -210,6 +230,7 @@ impl<'a> Validator<'a> {
         if !is_supported || position.about != About::NOTHING || position.counter != 0 {
             return false;
         }
+
         let is_ancestor =
             |(at, _): &&(Index, Statement)| self.context.graph.is_ancestor(*at, parents);
         let ancestors: Vec<_> =

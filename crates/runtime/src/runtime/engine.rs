@@ -29,19 +29,18 @@ use super::transfers::{Transfers, is_transfer};
 use crate::folder::host;
 use crate::logging;
 
-/// Inputs that share a step at most: bounds how long the first of them waits for its answer.
+/// The most inputs that share a step. This bounds how long the first of them waits for its response.
 const INPUTS_PER_STEP: usize = 2048;
 
-/// No input is added to a step that has written so many rows, three for each edit: bounds the memory of a step. Beyond it a
-/// larger transaction costs the disk hardly less for each edit.
+/// A step takes no further input once it has written this many rows, three for each edit. This bounds its memory, and a
+/// larger transaction would save little disk time per edit.
 const WRITES_PER_STEP: usize = 3000;
 
 /// How long evidence waits for another input, whose commit it can share. See [`Core::may_delay_step`].
 const EVIDENCE_DELAY: Duration = Duration::from_millis(50);
 
-/// Pause between attempts to open the store again after it failed; and, once it is open, before what comes over
-/// the network is taken again. A disk that is still full would refuse that at once, again and again, and nobody
-/// could read meanwhile.
+/// The pause between attempts to reopen a failed store, and then before network input resumes. If the disk is still full,
+/// that input fails the next commit at once, so without the pause, readers would never find the store open.
 const REOPEN_PAUSE: Duration = Duration::from_secs(1);
 
 /// After a failed commit, writes resume once the disk has this much room beyond twice the commit's size.
@@ -62,7 +61,7 @@ impl Clock {
         Now { monotonic, wall: wall.as_millis() as i64 }
     }
 
-    /// When a moment of the core comes, in tokio's time.
+    /// Converts the core's time to Tokio's.
     fn at(self, instant: Instant) -> tokio::time::Instant {
         tokio::time::Instant::from_std(self.0 + Duration::from_micros(instant.0))
     }
@@ -80,7 +79,7 @@ pub(crate) struct Io {
     pub(crate) runtime: tokio::runtime::Handle,
     pub(crate) requests: Requests,
     pub(crate) events: mpsc::Receiver<net::Event>,
-    /// What came of deliveries, never more than are under way; and what was read.
+    /// The connectors' imports and delivery results. There are never more results than attempts in flight.
     pub(crate) reports: mpsc::UnboundedReceiver<Report>,
     pub(crate) effects: EffectRunner,
     pub(crate) transfers: Transfers,
@@ -96,12 +95,12 @@ pub(crate) struct Engine {
     /// The queries in the current step, which can still be answered if its commit fails.
     queries: Vec<(RequestId, Call)>,
     last_request: RequestId,
-    /// Whose turn it is if several wait.
+    /// Rotates the queue that [`Self::try_next`] tries first.
     turn: usize,
-    /// What the core is told again after it was opened anew.
+    /// The connected peers and this node's addresses, which a reopened core must be told again.
     linked: BTreeSet<OfficeId>,
     addresses: Vec<String>,
-    /// The disk failed a moment ago: until then nothing is taken from the network.
+    /// After a disk failure, the engine takes no network input until this time.
     quiet_until: Option<tokio::time::Instant>,
     /// The latest time for the next step, if the core holds evidence that is not committed.
     evidence_due: Option<tokio::time::Instant>,
@@ -117,7 +116,7 @@ enum Failure {
     Panic,
 }
 
-/// Why the engine goes on.
+/// The reason that the engine stops waiting.
 enum Wakeup {
     Request(QueuedCall),
     Event(net::Event),
@@ -145,24 +144,27 @@ impl Engine {
     /// Runs until the network's events end, which is how the node stops.
     pub(crate) fn run(mut self) {
         let runtime = self.io.runtime.clone();
-        let mut going = true;
-        while going {
+        let mut is_running = true;
+        while is_running {
             let mut first = self.try_next();
             if first.is_none() && !self.io.requests.has_queries() {
                 let due = self.io.clock.at(self.core.next_due().0);
                 let due = self.evidence_due.map_or(due, |evidence| evidence.min(due));
                 first = Some(runtime.block_on(self.next(due)));
             }
-            let (mut inputs, mut result) = (1, Ok(()));
+
+            let mut inputs = 1;
+            let mut result = Ok(());
             if let Some(first) = first {
                 result = self.turn(|engine| {
-                    inputs = engine.take_all(first, &mut going);
-                    !(going && engine.delays_step())
+                    inputs = engine.take_all(first, &mut is_running);
+                    !(is_running && engine.delays_step())
                 });
             }
+
             // Queries get their own step, so they delay no commit. One for each input keeps them moving under any load.
             if result.is_ok() && self.io.requests.has_queries() {
-                let limit = if going { inputs } else { usize::MAX };
+                let limit = if is_running { inputs } else { usize::MAX };
                 result = self.turn(|engine| {
                     engine.take_queries(limit);
                     true
@@ -172,19 +174,19 @@ impl Engine {
                     std::thread::yield_now();
                 }
             }
+
             // This makes a starting node ready. Before its first step, the network would refuse every ticket.
             self.io.services.addresses.set_own(&self.addresses);
             if let Err(error) = result
-                && !self.start_again(&error)
+                && !self.recover(&error)
             {
                 return;
             }
         }
     }
 
-    /// One step: what happened, what waits beside it, and what follows. Whatever fails on the way, a panic
-    /// included, has told nobody anything that is not on the disk: so the core is opened again from there, and whoever
-    /// sent what it failed at harms only who waited in the same step.
+    /// Takes inputs and runs one step. A step that fails or panics has revealed nothing that is not on disk, so the core can be
+    /// reopened from there. A bad input therefore affects only the callers in the same step.
     ///
     /// `take` returns false to leave its inputs to a later step.
     fn turn(&mut self, take: impl FnOnce(&mut Self) -> bool) -> Result<(), Failure> {
@@ -207,15 +209,15 @@ impl Engine {
     }
 
     /// Takes an input and those that wait behind it, except queries. Returns their number.
-    fn take_all(&mut self, first: Wakeup, going: &mut bool) -> usize {
-        *going = self.take(first);
+    fn take_all(&mut self, first: Wakeup, is_running: &mut bool) -> usize {
+        *is_running = self.take(first);
         let mut inputs = 1;
-        while *going
+        while *is_running
             && inputs < INPUTS_PER_STEP
             && self.core.unstored() < WRITES_PER_STEP
             && let Some(wakeup) = self.try_next()
         {
-            *going = self.take(wakeup);
+            *is_running = self.take(wakeup);
             inputs += 1;
         }
         inputs
@@ -230,7 +232,7 @@ impl Engine {
 
     async fn next(&mut self, due: tokio::time::Instant) -> Wakeup {
         let quiet = self.is_quiet();
-        // Nor is the core told the time, as it would have something to say, and to store.
+        // The quiet period also delays ticks, because they make the core write.
         let due = self.quiet_until.unwrap_or(due);
         let Io { events, requests, reports, .. } = &mut self.io;
         tokio::select! {
@@ -246,7 +248,7 @@ impl Engine {
         self.quiet_until.is_some()
     }
 
-    /// What waits already, by turns: nothing can keep the others waiting for ever. Queries are set aside.
+    /// The next waiting input. The queues take turns, so that none starves. Queries are set aside.
     fn try_next(&mut self) -> Option<Wakeup> {
         let quiet = self.is_quiet();
         let Io { events, requests, reports, .. } = &mut self.io;
@@ -259,7 +261,7 @@ impl Engine {
         })
     }
 
-    /// Lets the core have it; false if it is time to stop.
+    /// Passes an input to the core. Returns false if it is time to stop.
     fn take(&mut self, wakeup: Wakeup) -> bool {
         match wakeup {
             Wakeup::Request(QueuedCall { call, reply }) => self.call(call, Caller::Api(reply)),
@@ -326,7 +328,7 @@ impl Engine {
         }
     }
 
-    /// Tells operators, once, and whoever asks whether this node can be worked with.
+    /// Logs a change in whether members accept this office, and records it for readiness checks.
     fn note_membership(&mut self) {
         let why_not = self.core.not_admitted();
         match (self.io.services.monitor.not_admitted(), &why_not) {
@@ -338,7 +340,7 @@ impl Engine {
         self.io.services.monitor.set_not_admitted(why_not);
     }
 
-    /// Keeps what has to outlive the core, and says what it is told.
+    /// Handles a network event, and returns the core's input for it, if there is one.
     fn event(&mut self, event: net::Event) -> Option<Input> {
         match event {
             net::Event::Listening { addresses } => {
@@ -372,7 +374,7 @@ impl Engine {
                 self.io.effects.introducer.respond(request, reply);
                 None
             }
-            // What is not taken is lost. A refusal alone may only mean that the peer is outdated.
+            // A frame gets here only during recovery, and is dropped. A refusal alone may only mean that the peer is outdated.
             net::Event::Frame { .. } | net::Event::Refused { .. } => None,
             net::Event::Congested { peer } => {
                 let peer = OfficeId(peer.0);
@@ -410,10 +412,11 @@ impl Engine {
         }
     }
 
-    /// Makes what has come durable, then carries out what follows from it.
+    /// Commits the results of the inputs so far, and then runs their effects.
     fn step(&mut self) -> Result<(), Failure> {
         let Io { clock, store, services, effects: runner, .. } = &mut self.io;
         self.evidence_due = None;
+
         let mut bytes = 0;
         let persisted = self.core.step(clock.now()).commit(|writes| {
             let started = std::time::Instant::now();
@@ -423,6 +426,7 @@ impl Engine {
             services.monitor.record_commit(started.elapsed());
             Ok(())
         });
+
         let failure = |error: CommitError| Failure::Commit {
             message: format!("{:#}", anyhow::Error::from(error)),
             bytes,
@@ -432,10 +436,12 @@ impl Engine {
             None | Some(CommitError::NotReopened) => failure(error),
             Some(cause) => failure(cause),
         })?;
+
         services.monitor.set_entries(self.core.entries());
         services
             .monitor
             .set_write_blocker(self.core.write_blocker().map(|error| error.to_string()));
+
         // Other threads save users and feeds, and flush the journal. A step without writes does not notice their failure.
         let error = store.failure();
         runner.run(&self.core, outputs, &mut self.callers);
@@ -448,7 +454,7 @@ impl Engine {
     ///
     /// The core is reloaded from the disk. Until the disk takes writes again, it gets no input and only answers queries,
     /// so it has nothing to commit. Frames and delivery results are dropped; anti-entropy and retries make up for them.
-    fn start_again(&mut self, failure: &Failure) -> bool {
+    fn recover(&mut self, failure: &Failure) -> bool {
         let error = failure.to_string();
         logging::error!(
             error,
@@ -456,6 +462,7 @@ impl Engine {
         );
         self.io.services.monitor.record_failure(&error);
         self.io.effects.entries = EntryLog::default();
+
         let mut is_loaded = self.reload();
         let mut queries = std::mem::take(&mut self.queries);
         if matches!(failure, Failure::Panic) {
@@ -470,6 +477,7 @@ impl Engine {
         for (_, caller) in std::mem::take(&mut self.callers) {
             caller.respond(storage_error(&error));
         }
+
         let runtime = self.io.runtime.clone();
         self.quiet_until = None;
         let mut retry = tokio::time::Instant::now() + REOPEN_PAUSE;
@@ -486,12 +494,15 @@ impl Engine {
                 }
                 Wakeup::Stop => return false,
                 Wakeup::Due => {
-                    is_loaded = is_loaded && !self.io.store.has_failed() || self.reload();
+                    if !is_loaded || self.io.store.has_failed() {
+                        is_loaded = self.reload();
+                    }
                     can_resume = is_loaded && self.has_room(failure);
                     retry = tokio::time::Instant::now() + REOPEN_PAUSE;
                 }
             }
         }
+
         self.input(Input::Listening(self.addresses.clone()));
         for peer in self.linked.clone() {
             self.input(Input::Connected(peer));
@@ -504,10 +515,16 @@ impl Engine {
 
     /// Reopens the store and the core. Returns whether that worked.
     fn reload(&mut self) -> bool {
-        let core = (self.io.reopen)(self.io.clock.now()).inspect_err(|error| {
-            logging::error!(error = format!("{error:#}"), "cannot reopen the database yet");
-        });
-        core.map(|core| self.core = core).is_ok()
+        match (self.io.reopen)(self.io.clock.now()) {
+            Ok(core) => {
+                self.core = core;
+                true
+            }
+            Err(error) => {
+                logging::error!(error = format!("{error:#}"), "cannot reopen the database yet");
+                false
+            }
+        }
     }
 
     /// Tests the disk with a scratch file, because a failed commit would close the database for readers again.

@@ -23,7 +23,11 @@ pub(super) fn each_bundle(
             true
         });
     }
-    let (mut entries, mut bundle, mut start) = (Entries::new(disk), Bundle::new(), 0);
+
+    let mut entries = Entries::new(disk);
+    let mut bundle = Bundle::new();
+    // The index of the bundle's first entry.
+    let mut start = 0;
     // The runs that await a signature, by branch.
     let mut open: BTreeMap<u32, Vec<Entry>> = BTreeMap::new();
     let mut index = 0;
@@ -40,8 +44,10 @@ pub(super) fn each_bundle(
                     open.insert(branch, run);
                 }
             }
+            // The entry is unreadable, or the bundle too long. Either way, the open runs get no signature.
             _ => open.clear(),
         }
+
         index += 1;
         if open.is_empty() {
             accept(&std::mem::take(&mut bundle))?;

@@ -1,4 +1,4 @@
-//! Calendars as calendar apps see them: what is in them by name, and what changed since a number.
+//! Calendars as calendar apps see them: their events by name, and their changes since a change number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -26,44 +26,44 @@ use crate::state::present::{Access, Audience, RoomNotes, UserInput, present};
 /// An event in a calendar.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Item {
-    /// Its uid here.
+    /// Its UID in Fasti.
     pub uid: String,
-    /// Where it is.
+    /// Its calendar and name.
     pub place: Place,
-    /// Without quotes.
+    /// Its ETag, without quotes.
     pub etag: String,
-    /// JSCalendar, without what says where it is, and with the UID that apps know it by.
+    /// The event in JSCalendar, without its place, and with the UID that apps know it by.
     pub event: Object,
-    /// What the resources answer that it invites.
+    /// The responses of the resources that it invites.
     pub rsvps: Vec<Rsvp>,
 }
 
 impl Item {
-    /// The event's own entity tag, of an item's: that one changes with the answers of resources too.
+    /// The event's own part of an item's ETag. The rest changes with the responses of resources.
     pub fn etag_of_event(etag: &str) -> &str {
-        etag.split_once('-').map_or(etag, |it| it.0)
+        etag.split_once('-').map_or(etag, |(of_event, _)| of_event)
     }
 }
 
-/// The same, as far as a list says.
+/// An [`Item`] in a list, without its content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ItemHead {
-    /// Its uid here.
+    /// Its UID in Fasti.
     pub uid: String,
     /// Its name in the calendar.
     pub name: String,
-    /// Without quotes.
+    /// Its ETag, without quotes.
     pub etag: String,
-    /// What it is.
+    /// Whether it is an event, a task or a journal entry.
     pub kind: Kind,
 }
 
-/// Something that is different in a calendar.
+/// A change in a calendar.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum News {
-    /// An event is new there, or was changed.
+    /// An event was added or changed.
     Changed(ItemHead),
-    /// There is nothing by this name any more.
+    /// The calendar no longer has an event with this name.
     Departed(String),
 }
 
@@ -84,7 +84,7 @@ impl Reader<'_> {
         Ok(read(self.disk, Table::Meta, &last_in(calendar))?.unwrap_or_default())
     }
 
-    /// Numbers stand for what they stood for before as long as this is the same.
+    /// Identifies the sequence of change numbers. When it changes, earlier numbers are invalid.
     pub fn numbering(&self) -> Result<u64, DiskError> {
         Ok(self.fact::<u64>(NUMBERING)? ^ self.selection())
     }
@@ -107,7 +107,7 @@ impl Reader<'_> {
             .min(fasti_events::event::ICALENDAR_BYTES_MAX))
     }
 
-    /// What this office is called.
+    /// This office's name in its users' addresses.
     pub fn office_name(&self) -> Result<String, DiskError> {
         self.fact(OFFICE_NAME)
     }
@@ -121,12 +121,13 @@ impl Reader<'_> {
         Ok(read(self.disk, Table::Meta, name.as_bytes())?.unwrap_or_default())
     }
 
-    /// The calendars that there are, and what is said of each (a Group: RFC 8984, 5.3; or nothing): those that somebody
-    /// made, or put something into, and one for all.
+    /// Each calendar's properties (a Group, RFC 8984, section 5.3), which may be empty. A calendar exists if it was created,
+    /// has events, or is the default.
     pub fn calendars(&self) -> Result<BTreeMap<String, Object>, DiskError> {
         let mut calendars = BTreeMap::from([(DEFAULT_CALENDAR.to_owned(), Object::new())]);
+
         let mut from = Vec::new();
-        // One look for each calendar: what is in it is passed over.
+        // Read each calendar's first row, and skip the rest.
         loop {
             let mut found = None;
             self.disk.range(Table::Places, &from, &mut |key, _| {
@@ -137,12 +138,16 @@ impl Reader<'_> {
             from = [id.as_bytes(), &[1]].concat();
             calendars.entry(id).or_default();
         }
+
         scan(self.disk, Table::Views, CALENDAR_UIDS.as_bytes(), &[], |id, row| {
-            let (id, stored) = (key_text(id), decoded(Table::Views, row)?);
-            calendars
-                .extend(told(&format!("{CALENDAR_UIDS}{id}"), stored).map(|about| (id, about)));
+            let id = key_text(id);
+            let stored = decoded(Table::Views, row)?;
+            if let Some(about) = properties(&format!("{CALENDAR_UIDS}{id}"), stored) {
+                calendars.insert(id, about);
+            }
             Ok(true)
         })?;
+
         let mut visible = BTreeMap::new();
         for (id, about) in calendars {
             visible.extend(self.own_calendar(&id, about)?.map(|about| (id, about)));
@@ -150,19 +155,20 @@ impl Reader<'_> {
         Ok(visible)
     }
 
-    /// What is said of one of them; none if there is no such calendar.
+    /// One calendar's properties. `None` if there is no such calendar.
     pub fn calendar(&self, id: &str) -> Result<Option<Object>, DiskError> {
         let uid = format!("{CALENDAR_UIDS}{id}");
-        if let Some(about) = self.stored(&uid)?.and_then(|stored| told(&uid, stored)) {
+        if let Some(about) = self.stored(&uid)?.and_then(|stored| properties(&uid, stored)) {
             return self.own_calendar(id, about);
         }
-        let mut is_there = id == DEFAULT_CALENDAR;
+
+        let mut exists = id == DEFAULT_CALENDAR;
         let first = place_key(id, "");
         self.disk.range(Table::Places, &first, &mut |key, _| {
-            is_there |= key.starts_with(&first);
+            exists |= key.starts_with(&first);
             false
         })?;
-        if is_there { self.own_calendar(id, Object::new()) } else { Ok(None) }
+        if exists { self.own_calendar(id, Object::new()) } else { Ok(None) }
     }
 
     /// A page of a calendar's events, by name.
@@ -172,8 +178,13 @@ impl Reader<'_> {
         after: &str,
         limit: usize,
     ) -> Result<Page<ItemHead>, DiskError> {
-        let (mut found, mut next, limit) = (Vec::new(), Some(after.to_owned()), limit.max(1));
-        while let Some(after) = next.filter(|_| found.len() <= limit) {
+        let limit = limit.max(1);
+        let mut found = Vec::new();
+        let mut next = Some(after.to_owned());
+        // The viewer may not see every row, so a page can take several scans.
+        while found.len() <= limit
+            && let Some(after) = next
+        {
             let rows = self.all_items(calendar, &after, limit.saturating_add(1))?;
             next = rows.get(limit).map(|head| head.name.clone());
             for head in rows {
@@ -204,7 +215,7 @@ impl Reader<'_> {
         limit: usize,
     ) -> Result<Vec<ItemHead>, DiskError> {
         let mut found = Vec::new();
-        // Names have no control characters: what begins with one is found by UID.
+        // Names have no control characters. Keys that begin with a zero byte are the index by UID.
         let from = if after.is_empty() { "\u{1}" } else { after };
         scan(self.disk, Table::Places, &place_key(calendar, ""), from.as_bytes(), |name, row| {
             if name != after.as_bytes() {
@@ -223,12 +234,12 @@ impl Reader<'_> {
         }
     }
 
-    /// An event by its uid here, if it is in a calendar.
+    /// An event by its UID in Fasti, if it is in a calendar.
     pub fn item_of(&self, uid: &str) -> Result<Option<Item>, DiskError> {
         self.item_for(uid, Audience::CalendarApp)
     }
 
-    /// The same as others than this office are told of it; none if they aren't.
+    /// Like [`Self::item_of`], as a feed shows it outside this office. `None` if a feed omits it.
     pub fn item_told(&self, uid: &str) -> Result<Option<Item>, DiskError> {
         Ok(self.item_for(uid, Audience::Feed)?.map(|item| Item { rsvps: Vec::new(), ..item }))
     }
@@ -237,23 +248,31 @@ impl Reader<'_> {
         let Some(stored) = self.stored(uid)? else { return Ok(None) };
         let Some((calendar, name)) = stored.place.clone() else { return Ok(None) };
         let effective = self.effective_row(uid)?;
-        let (etag, mut rsvps) = (stored.item_etag(&effective), stored.rsvps.clone());
+        let item_etag = stored.item_etag(&effective);
+        let mut rsvps = stored.rsvps.clone();
         rsvps.retain(|response| !RoomNotes::is_note(response));
-        Ok(self.presented(uid, stored, effective, audience)?.map(|presented| {
-            // The user's version has its own ETag. A stand-in has no participants that could respond.
-            let (shared, own) = (Item::etag_of_event(&etag), presented.etag());
-            let (etag, rsvps) = match own.starts_with(shared) {
-                true => (format!("{own}{}", &etag[shared.len()..]), rsvps),
-                false => (own.to_owned(), Vec::new()),
-            };
-            let (place, event) = (Place { calendar, name }, presented.into_object());
-            Item { uid: uid.to_owned(), place, etag, event, rsvps }
-        }))
+        let Some(presented) = self.presented(uid, stored, effective, audience)? else {
+            return Ok(None);
+        };
+
+        // The user's version has its own ETag, which extends the shared one unless it is a stand-in.
+        let shared = Item::etag_of_event(&item_etag);
+        let mut etag = presented.etag().to_owned();
+        if etag.starts_with(shared) {
+            etag.push_str(&item_etag[shared.len()..]);
+        } else {
+            // A stand-in has no participants that could respond.
+            rsvps.clear();
+        }
+
+        let place = Place { calendar, name };
+        Ok(Some(Item { uid: uid.to_owned(), place, etag, event: presented.into_object(), rsvps }))
     }
 
-    /// What is different in a calendar after one number and until another, each with the number of its last change and in
-    /// that order: each event once, and as it is now. What changed again later is not among it. Looks at so many changes at
-    /// most; gives the number until which it did.
+    /// A calendar's changes with numbers in `after + 1..=until`, in order. Each event appears once, in its current state and
+    /// with the number of its last change. An event that changed again later is omitted.
+    ///
+    /// Examines at most `limit` changes, and also returns the number up to which the result is complete.
     pub fn news(
         &self,
         calendar: &str,
@@ -261,23 +280,28 @@ impl Reader<'_> {
         until: u64,
         limit: usize,
     ) -> Result<(Vec<(u64, News)>, u64), DiskError> {
-        let (mut uids, mut looked_at, mut end) = (BTreeSet::new(), 0, until);
+        let mut uids = BTreeSet::new();
+        let mut examined = 0;
+        let mut end = until;
         self.each_change(after, |number, _, changed| {
             if number > until {
                 return false;
             }
-            looked_at += 1;
+            examined += 1;
             uids.extend(changed);
-            end = if looked_at < limit { until } else { number };
-            looked_at < limit
+            end = if examined < limit { until } else { number };
+            examined < limit
         })?;
+
         let mut news = Vec::new();
         for uid in uids {
-            let Some(Stored { number, place: Some((of, name)), .. }) = self.stored(&uid)? else {
+            let Some(Stored { number, place: Some((its_calendar, name)), .. }) =
+                self.stored(&uid)?
+            else {
                 continue;
             };
             let number = number.max(self.personal_number(&uid)?);
-            if of == calendar
+            if its_calendar == calendar
                 && (after + 1..=end).contains(&number)
                 && let Some(row) = self.disk.get(Table::Places, &place_key(calendar, &name))?
             {
@@ -288,22 +312,30 @@ impl Reader<'_> {
                 }
             }
         }
+
         for (name, (number, event)) in self.departures(calendar, after, end)? {
-            // Something else may have its name now.
-            let successor = self.disk.get(Table::Places, &place_key(calendar, &name))?;
-            let successor =
-                successor.map(|row| self.own_head(calendar, head(name.as_bytes(), &row)?));
-            if successor.transpose()?.flatten().is_none()
-                && !event.map_or(Ok(false), |tag| self.hides_tag(tag))?
-            {
+            // Another event may have its name now.
+            let successor = match self.disk.get(Table::Places, &place_key(calendar, &name))? {
+                Some(row) => self.own_head(calendar, head(name.as_bytes(), &row)?)?,
+                None => None,
+            };
+            if successor.is_some() {
+                continue;
+            }
+            let is_hidden = match event {
+                Some(tag) => self.hides_tag(tag)?,
+                None => false,
+            };
+            if !is_hidden {
                 news.push((number, News::Departed(name)));
             }
         }
-        news.sort_by_key(|it| it.0);
+
+        news.sort_by_key(|(number, _)| *number);
         Ok((news, end))
     }
 
-    /// The names that something left in a calendar, and when it did last.
+    /// The names that events have left in a calendar, each with the number of the last departure and that event's tag.
     fn departures(
         &self,
         calendar: &str,
@@ -334,7 +366,8 @@ impl Reader<'_> {
         }))
     }
 
-    /// Gives the changes after a number, in order, until `each` has enough: the entry, if there is one, and which events are different.
+    /// Visits the changes after a number, in order, until `each` returns false. It gets a change's number, its entry if it has
+    /// one, and the UIDs of the affected events.
     pub(super) fn each_change(
         &self,
         after: u64,
@@ -368,8 +401,8 @@ fn edited(row: &Row) -> Vec<String> {
     }
 }
 
-/// What is said of a calendar, unless it is to be no more.
-fn told(uid: &str, stored: Stored) -> Option<Object> {
+/// A calendar's properties, unless it was deleted.
+fn properties(uid: &str, stored: Stored) -> Option<Object> {
     let about = present(stored.into_versions(uid, EffectiveRow::default()), Audience::Office)?;
     Some(about.into_object()).filter(|about| about.get(REMOVED) != Some(&json!(true)))
 }

@@ -56,29 +56,37 @@ impl Candidates {
 
     pub(super) fn add_occurrence(&mut self, occurrence: &Occurrence, shown: &OccurrenceView) {
         let Some(collected) = self.events.get_mut(&shown.uid) else { return };
+
+        let mut start = occurrence.starts_at;
+        let mut end = occurrence.ends_at;
         // A floating event takes the time for which it has booked.
-        let zone = collected
-            .booking_zone
-            .as_ref()
-            .filter(|_| matches!(occurrence.anchor, Anchor::Floating));
-        let [start, end] =
-            [(occurrence.start, occurrence.starts_at), (occurrence.end, occurrence.ends_at)].map(
-                |(local, time)| zone.and_then(|zone| zone.to_timestamp(local)).unwrap_or(time),
-            );
+        if matches!(occurrence.anchor, Anchor::Floating)
+            && let Some(zone) = &collected.booking_zone
+        {
+            start = zone.to_timestamp(occurrence.start).unwrap_or(start);
+            end = zone.to_timestamp(occurrence.end).unwrap_or(end);
+        }
+        if end <= self.now {
+            return;
+        }
+
         let places = match &shown.event {
-            _ if end <= self.now => None,
             Some(own) => places(&own.object()),
             None => collected.places.clone(),
         };
-        collected.event.occurrences.extend(places.map(|places| Candidate {
+        let Some(places) = places else { return };
+        collected.event.occurrences.push(Candidate {
             recurrence_id: shown.recurrence_id.clone().unwrap_or_default(),
             span: Span { start: start.as_second(), end: end.as_second() },
             places,
-        }));
+        });
     }
 
+    /// Divides the occurrences into queries of [`SLICE_SIZE`]. An event can span several.
     pub(super) fn into_queries(self) -> Vec<CollisionQuery> {
-        let (mut queries, mut events, mut size) = (Vec::new(), Vec::new(), 0);
+        let mut queries = Vec::new();
+        let mut events = Vec::new();
+        let mut size = 0;
         for Collected { mut event, .. } in self.events.into_values() {
             let mut rest = std::mem::take(&mut event.occurrences).into_iter();
             while rest.len() > 0 {
@@ -91,7 +99,10 @@ impl Candidates {
                 }
             }
         }
-        queries.extend((size > 0).then_some(CollisionQuery { events }));
+
+        if size > 0 {
+            queries.push(CollisionQuery { events });
+        }
         queries
     }
 }

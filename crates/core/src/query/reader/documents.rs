@@ -58,11 +58,14 @@ impl Reader<'_> {
             Ok(true)
         })?;
         rows.sort_by_key(|(at, _)| *at);
-        let (mut entries, mut found) = (Entries::new(self.disk), Vec::new());
+
+        let mut entries = Entries::new(self.disk);
+        let mut found = Vec::new();
         for (at, (uid, document)) in rows {
             let is_valid = entries.node(at)?.verdict == Verdict::Accepted;
             found.push(DocumentReference { uid, document, entry: Some(at), is_valid });
         }
+
         scan(self.disk, Table::Own, policy::uid("").as_bytes(), &[], |id, row| {
             let fields = decoded::<Overlay>(Table::Own, row)?.apply(Flat::new());
             let named = fields.iter().flat_map(|(path, leaf)| documents::in_field(path, leaf));

@@ -1,4 +1,4 @@
-//! What a newcomer is shown before it has the log: all that takes place from some moment on, and what has no time.
+//! The preview that a joining node shows before it has the log: all events from a given time on, and all undated ones.
 
 use fasti_base::disk::{Disk, DiskError};
 use fasti_replication::gossip::message::Message;
@@ -7,10 +7,10 @@ use jiff::Timestamp;
 use super::Reader;
 use crate::state::present::Audience;
 
-/// Bytes of events in a message.
+/// A message is sent once its events reach this size.
 const BYTES_AT_ONCE: usize = 256 * 1024;
 
-/// Gives the messages that answer [`Message::AskPresent`], until there are no more or `send` has enough.
+/// Passes the messages that answer [`Message::AskPresent`] to `send`, until it returns false.
 ///
 /// # Errors
 /// [`DiskError`]
@@ -23,7 +23,9 @@ pub fn present(
     let from = Timestamp::from_second(from).unwrap_or(Timestamp::UNIX_EPOCH);
     let mut uids = reader.near(&(from..Timestamp::MAX))?;
     uids.extend(reader.undated()?);
-    let (mut events, mut bytes) = (Vec::new(), 0);
+
+    let mut events = Vec::new();
+    let mut bytes = 0;
     for uid in uids {
         let Some(stored) = reader.stored(&uid)? else { continue };
         let Some(presented) =
@@ -31,6 +33,7 @@ pub fn present(
         else {
             continue;
         };
+
         let event = presented.into_text_view().event.0;
         bytes += uid.len() + event.len();
         events.push((uid, event));

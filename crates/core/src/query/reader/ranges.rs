@@ -23,17 +23,26 @@ pub(super) fn candidates(
     if from.or(to).is_none() || disk.get(Table::Meta, COMPLETE)?.is_none() {
         return Ok(None);
     }
-    let (from, to) = (from.map_or(i64::MIN, local_seconds), to.map_or(i64::MAX, local_seconds));
-    let (mut found, mut seen) = (BTreeSet::new(), 0);
+    let from = from.map_or(i64::MIN, local_seconds);
+    let to = to.map_or(i64::MAX, local_seconds);
+
+    let mut found = BTreeSet::new();
+    let mut seen = 0;
     // A finite span includes the first occurrence's local time, whatever its zone.
     for (base, length) in [0, FIRST_OCCURRENCE].into_iter().flat_map(lengths) {
+        // An event of this class lasts at most 2^length seconds, so it can start that long before the range.
         let longest = 1_i64.checked_shl(length.into()).filter(|seconds| *seconds > 0);
         let earliest = longest.map_or(i64::MIN, |seconds| from.saturating_sub(seconds));
         let end = time_key(base + length, to.saturating_add(1), "");
         disk.range(Table::Times, &time_key(base + length, earliest, ""), &mut |key, _| {
-            let Some((_, uid)) = time_of(key).filter(|_| *key < end[..]) else { return false };
+            if *key >= end[..] {
+                return false;
+            }
+            let Some((_, uid)) = time_of(key) else { return false };
             seen += 1;
-            found.extend((*uid > *after && !is_calendar(&uid)).then_some(uid));
+            if *uid > *after && !is_calendar(&uid) {
+                found.insert(uid);
+            }
             seen <= CANDIDATES_MAX
         })?;
     }

@@ -1,5 +1,5 @@
-//! What is held of a person: all that somebody said in which the name occurs, and all that the person asked for. For requests
-//! by law, so other people's names are blacked out.
+//! The records that a node holds about a person: the entries that they wrote, and the entries and private events that mention
+//! them. They answer legal requests for access, so other people's names are redacted.
 
 mod index;
 mod quotes;
@@ -36,11 +36,11 @@ use crate::state::calendars::cleanup;
 use crate::state::calendars::people::read_people;
 use crate::state::calendars::private::Overlay;
 
-/// Most records in an answer.
+/// The maximum number of records in a response.
 pub const RECORDS_MAX: usize = 10_000;
 
-/// In place of somebody else's name.
-const BLACK: &str = "█████";
+/// Replaces another person's name.
+const REDACTED: &str = "█████";
 
 /// Where a node's data mentions a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -91,6 +91,32 @@ impl Subject {
         all.filter(|term| !self.excludes(term)).collect()
     }
 
+    /// Like [`Self::search_terms`]. A report by address also covers the names used with that address.
+    fn report_terms(
+        &self,
+        index: &RecordsIndex,
+        people: &BTreeSet<&Identifiers>,
+    ) -> BTreeSet<String> {
+        let mut terms = self.search_terms(index, people);
+        if self.names.is_empty() {
+            return terms;
+        }
+
+        let addresses = self.addresses.difference(&self.excluded);
+        for given in self.names.iter().chain(addresses).map(|name| normalize(name)) {
+            let used = people.iter().copied().filter(|names| names.contains(&given)).flatten();
+            terms.extend(used.filter(|name| !self.excludes(name)).cloned());
+        }
+        terms
+    }
+
+    /// The normalized names under which the person writes entries, at any office.
+    fn author_names(&self, index: &RecordsIndex) -> Vec<String> {
+        let of_account = self.account.iter().flat_map(|account| &account.authors);
+        let in_log = index.authors().iter().filter(|(office, name)| self.wrote(office, name));
+        of_account.chain(in_log.map(|(_, name)| name)).map(|name| normalize(name)).collect()
+    }
+
     fn excludes(&self, normalized: &str) -> bool {
         self.excluded.iter().any(|address| compose(address) == normalized)
     }
@@ -120,47 +146,46 @@ impl Reader<'_> {
     ) -> Result<Page<RecordView, usize>, DiskError> {
         index.update(Reader::office(self.disk))?;
         let people = index.people();
-        let mut own = subject.search_terms(index, &people);
-        // A report by address also covers the names used with that address.
-        let addresses = subject
-            .addresses
-            .iter()
-            .filter(|address| !subject.names.is_empty() && !subject.excluded.contains(*address));
-        for given in subject.names.iter().chain(addresses).map(|name| normalize(name)) {
-            let used = people.iter().copied().filter(|names| names.contains(&given)).flatten();
-            own.extend(used.filter(|name| !subject.excludes(name)).cloned());
-        }
+        let own = subject.report_terms(index, &people);
+
         // The person's user names are not redacted, even if the search does not use them.
-        let wrote = index.authors().iter().filter(|(office, name)| subject.wrote(office, name));
-        let authors = subject.account.iter().flat_map(|account| &account.authors);
         let mut visible = own.clone();
-        visible.extend(wrote.map(|(_, name)| normalize(name)));
-        visible.extend(authors.map(|name| normalize(name)));
+        visible.extend(subject.author_names(index));
         let others =
             Names::new(people.iter().copied().flatten().filter(|name| !visible.contains(*name)));
         let names = Names::new(&own);
-        let (mut records, mut more, mut matches) = (Vec::new(), false, 0);
+
+        let mut records = Vec::new();
+        let mut more = false;
+        let mut matches = 0;
         let mut quoted = Quoted::default();
         self.each_record(index, subject, &own, time, |mut record, _| {
-            matches += usize::from(time.contains(&record.time));
-            if matches > skip && time.contains(&record.time) {
-                more = records.len() >= limit.min(RECORDS_MAX);
-                if !more {
-                    quoted.omit_repeats(&mut record.said);
-                    black_out(&mut record.said, &others, &names);
-                    record.event = record.said["event"].as_str().map(str::to_owned);
-                    if !record.person.is_empty()
-                        && !names.contains(&record.person)
-                        && !subject.wrote(&record.office, &record.person)
-                    {
-                        record.person = BLACK.into();
-                    }
-                    records.push(record);
-                }
+            if !time.contains(&record.time) {
+                return true;
             }
-            !more
+            matches += 1;
+            if matches <= skip {
+                return true;
+            }
+            if records.len() >= limit.min(RECORDS_MAX) {
+                more = true;
+                return false;
+            }
+
+            quoted.omit_repeats(&mut record.said);
+            redact(&mut record.said, &others, &names);
+            record.event = record.said["event"].as_str().map(str::to_owned);
+            let is_by_other = !record.person.is_empty()
+                && !names.contains(&record.person)
+                && !subject.wrote(&record.office, &record.person);
+            if is_by_other {
+                record.person = REDACTED.into();
+            }
+            records.push(record);
+            true
         })?;
-        records.sort_by_key(|it| it.time);
+
+        records.sort_by_key(|record| record.time);
         Ok(Page { next: more.then(|| skip + records.len()), items: records })
     }
 
@@ -174,7 +199,9 @@ impl Reader<'_> {
         terms: &BTreeSet<String>,
     ) -> Result<BTreeSet<String>, DiskError> {
         index.update(Reader::office(self.disk))?;
-        let (people, mut found) = (index.people(), BTreeSet::new());
+        let people = index.people();
+
+        let mut found = BTreeSet::new();
         for term in terms.iter().map(|term| normalize(term)) {
             if term.contains('@') {
                 let used = people.iter().copied().filter(|names| names.contains(&term)).flatten();
@@ -196,7 +223,9 @@ impl Reader<'_> {
         subject: &Subject,
     ) -> Result<Vec<String>, DiskError> {
         index.update(Reader::office(self.disk))?;
-        let (names, own_office) = (Names::new(&subject.names), self.office_name()?);
+        let names = Names::new(&subject.names);
+        let own_office = self.office_name()?;
+
         let others = index
             .authors()
             .iter()
@@ -239,18 +268,28 @@ impl Reader<'_> {
         let mut index = RecordsIndex::default();
         index.update(*self)?;
         let names = subject.search_terms(&index, &index.people());
-        let (mut uids, mut other_records) = (BTreeSet::new(), 0);
         let person = Names::new(&names);
         let search = Search::new(&person, &Value::Null);
+
+        let mut uids = BTreeSet::new();
+        let mut other_records = 0;
         self.each_record(&index, subject, &names, &(i64::MIN..=i64::MAX), |record, can_erase| {
+            if record.event.is_none()
+                && let Some(id) = record.said["resource"].as_str()
+            {
+                uids.insert(format!("{RESOURCE_UIDS}{id}"));
+            }
+
+            // A calendar counts only if its text names the person.
             let fields = &record.said["set"];
-            let resource = record.said["resource"].as_str().filter(|_| record.event.is_none());
-            uids.extend(resource.map(|id| format!("{RESOURCE_UIDS}{id}")));
-            let is_named =
-                || ["title", "description"].iter().any(|key| search.mentions(&fields[*key]));
-            match record.event.filter(|uid| can_erase && (!is_calendar(uid) || is_named())) {
-                Some(uid) => drop(uids.insert(uid)),
-                None => other_records += 1,
+            let counts = |uid: &str| {
+                !is_calendar(uid)
+                    || search.mentions(&fields["title"])
+                    || search.mentions(&fields["description"])
+            };
+            match record.event {
+                Some(uid) if can_erase && counts(&uid) => drop(uids.insert(uid)),
+                _ => other_records += 1,
             }
             true
         })?;
@@ -270,38 +309,54 @@ impl Reader<'_> {
         let names = Names::new(person);
         let mut mentions = Mentions::new(&names);
         let booked = BTreeSet::from_iter(index.bookable(&names).iter().map(|(id, _)| id.clone()));
-        let authors = subject.account.iter().flat_map(|account| &account.authors);
-        let mut authors: Vec<String> = authors.map(|author| normalize(author)).collect();
-        let remote = index.authors().iter().filter(|(office, name)| subject.wrote(office, name));
-        authors.extend(remote.map(|(_, name)| normalize(name)));
+        let authors = subject.author_names(index);
         let words: Vec<Words> =
             person.iter().chain(&authors).chain(&booked).map(|name| Words::of_name(name)).collect();
         let first_words: Vec<&str> =
             person.iter().filter_map(|name| name.get(tokens(name).first()?.clone())).collect();
+
         let mut entries = Entries::new(self.disk);
         for at in index.entries(&words, time) {
             let row = entries.row(at)?;
-            let (link, office) = (&row.entry.link, row.entry.log.author);
+            let link = &row.entry.link;
+            let office = row.entry.log.author;
             let Ok(body) = &link.body else { continue };
             let is_author = names.contains(&body.person) || subject.wrote(&office, &body.person);
+
+            // Searching the raw bytes rules out most entries without decoding them.
             let text = String::from_utf8_lossy(&body.statement).to_lowercase();
             let has_word = |text: &str| first_words.iter().any(|word| text.contains(word));
             // A booking has its resource's ID in binary, and no name.
             if !is_author && booked.is_empty() && !has_word(&text) && !has_word(&compose(&text)) {
                 continue;
             }
-            let mut said = said(row.hash, link);
+
+            let mut said = describe(row.hash, link);
             let is_booked = said["resource"].as_str().is_some_and(|id| booked.contains(id));
             if said.is_null() || !(is_author || is_booked || mentions.is_in(&mut said)) {
                 continue;
             }
-            let (event, person) =
-                (said["event"].as_str().map(str::to_owned), body.person.to_string());
+
+            let event = said["event"].as_str().map(str::to_owned);
+            let person = body.person.to_string();
             let record = RecordView { time: link.time, office, person, event, said };
             if !each(record, is_erasable(link.kind)) {
                 return Ok(());
             }
         }
+
+        self.each_private_record(index, subject, &words, &mut mentions, |record| each(record, true))
+    }
+
+    /// Visits the private events that a person owns or that mention them, until `each` returns false.
+    fn each_private_record(
+        &self,
+        index: &RecordsIndex,
+        subject: &Subject,
+        words: &[Words],
+        mentions: &mut Mentions<'_>,
+        mut each: impl FnMut(RecordView) -> bool,
+    ) -> Result<(), DiskError> {
         let (user, owned) = match &subject.account {
             Some(account) => {
                 let user = address::user(account, &self.office_name()?);
@@ -310,15 +365,20 @@ impl Reader<'_> {
             }
             None => (User::public(), BTreeSet::new()),
         };
+
         let uids: BTreeSet<&str> =
-            index.private_uids(&words).chain(owned.iter().map(String::as_str)).collect();
+            index.private_uids(words).chain(owned.iter().map(String::as_str)).collect();
         for uid in uids {
-            if let Some(mut record) = self.private_record(uid)?
-                && (owned.contains(uid)
-                    || mentions.is_in(&mut record.said)
-                        && !read_people(self.disk, Tag::of(uid))?.is_predecessors(&user))
-                && !each(record, true)
-            {
+            let Some(mut record) = self.private_record(uid)? else { continue };
+            if !owned.contains(uid) {
+                // The mention may be of an earlier user of the same address.
+                let is_about_person = mentions.is_in(&mut record.said)
+                    && !read_people(self.disk, Tag::of(uid))?.is_predecessors(&user);
+                if !is_about_person {
+                    continue;
+                }
+            }
+            if !each(record) {
                 break;
             }
         }
@@ -340,7 +400,7 @@ impl Reader<'_> {
         let Some(own) = read::<Overlay>(self.disk, Table::Own, uid.as_bytes())? else {
             return Ok(None);
         };
-        // A request by law covers every user's private events.
+        // A legal request covers every user's private events.
         let stored = Reader::office(self.disk).event(uid)?;
         let office = stored.as_ref().and_then(|stored| stored.office).unwrap_or(OfficeId([0; 32]));
         let event = stored.map_or_else(
@@ -357,34 +417,38 @@ impl Reader<'_> {
     }
 }
 
-/// What was said, for people; null if this version can't read it.
-fn said(entry: EntryHash, link: &Link) -> Value {
+/// An entry's content as readable JSON. Null if it is erased, or if this release cannot decode it.
+fn describe(entry: EntryHash, link: &Link) -> Value {
     let Ok(body) = &link.body else { return Value::Null };
     let Ok((statement, annotation)) = Statement::decode_annotated(link.kind, &body.statement)
     else {
         return Value::Null;
     };
-    let mut record = words(entry, &statement);
+    let mut record = describe_statement(entry, &statement);
     for (name, value) in annotation.iter().flat_map(Annotation::content) {
         record[name] = value;
     }
     record
 }
 
-fn words(entry: EntryHash, statement: &Statement) -> Value {
+fn describe_statement(entry: EntryHash, statement: &Statement) -> Value {
     let resource = |id: Value, Description { name, kind, .. }: &Description| json!({ "about": "resources", "resource": id, "name": name, "kind": kind });
     match statement {
         Statement::Edit(edit) => {
             let set = edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
-            let removed = edit.fields.iter().filter(|it| it.1.is_none());
-            let removed: Vec<&String> = removed.map(|it| &it.0).collect();
+            let removed = edit.fields.iter().filter(|(_, leaf)| leaf.is_none());
+            let removed: Vec<&String> = removed.map(|(path, _)| path).collect();
             json!({ "event": edit.uid, "set": event::unflatten(set), "removed": removed })
         }
-        Statement::Approval(it) => match it {
-            Approval::Propose(it) => json!({ "event": it.uid, "proposed": object(&it.content) }),
-            Approval::Approve(it) => json!({ "event": it.uid, "approved": object(&it.content) }),
-            Approval::Withdraw(it) | Approval::Retract(it) => {
-                json!({ "event": it.uid, "withdrawn": true })
+        Statement::Approval(approval) => match approval {
+            Approval::Propose(proposal) => {
+                json!({ "event": proposal.uid, "proposed": object(&proposal.content) })
+            }
+            Approval::Approve(approval) => {
+                json!({ "event": approval.uid, "approved": object(&approval.content) })
+            }
+            Approval::Withdraw(withdrawal) | Approval::Retract(withdrawal) => {
+                json!({ "event": withdrawal.uid, "withdrawn": true })
             }
             Approval::Reject(reject) => {
                 let content = object(&reject.content);
@@ -399,9 +463,10 @@ fn words(entry: EntryHash, statement: &Statement) -> Value {
         }
         Statement::Revocations(_) => json!({ "about": "access" }),
         Statement::Receipt(_) => json!({ "about": "receipts" }),
-        Statement::Reservation(Reservation::Book(it)) => {
-            let times = it.claims.iter().map(|it| json!({ "start": it.start, "end": it.end }));
-            json!({ "event": it.uid, "resource": it.resource, "booked": times.collect::<Vec<_>>() })
+        Statement::Reservation(Reservation::Book(book)) => {
+            let times =
+                book.claims.iter().map(|claim| json!({ "start": claim.start, "end": claim.end }));
+            json!({ "event": book.uid, "resource": book.resource, "booked": times.collect::<Vec<_>>() })
         }
         Statement::Reservation(Reservation::Define(Define { description, .. })) => {
             resource(json!(entry), description)
@@ -410,14 +475,14 @@ fn words(entry: EntryHash, statement: &Statement) -> Value {
             resource(json!(id), description)
         }
         Statement::Reservation(_) => json!({ "about": "resources" }),
-        Statement::Invite(it) => json!({ "about": "members", "invited": it.name }),
+        Statement::Invite(invite) => json!({ "about": "members", "invited": invite.name }),
         Statement::Amend(amend) => {
             json!({ "about": "members", "renamed": amend.name, "granted": amend.grant, "revoked": amend.revoke })
         }
         Statement::Replace(replace) => {
             json!({ "about": "members", "replaced_key": replace.office, "new_key": replace.request.key })
         }
-        Statement::Keep(it) => json!({ "about": "retention", "hold": it.hold }),
+        Statement::Keep(keep) => json!({ "about": "retention", "hold": keep.hold }),
         Statement::Cleanup(_) | Statement::Erase(_) => json!({ "about": "retention" }),
         Statement::FourEyes(_) | Statement::Setting(_) => json!({ "about": "approval" }),
         Statement::Activate(activate) => json!({ "about": "members", "level": activate.level }),
@@ -435,6 +500,7 @@ fn aliases(person: &str, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
     let used_with = |known: &String| -> BTreeSet<&String> {
         people.iter().copied().filter(|names| names.contains(known)).flatten().collect()
     };
+
     let own_words = words(&person);
     let is_related = |name: &&String| {
         // Ignores initials and word order, as in "Lee, K."
@@ -442,22 +508,23 @@ fn aliases(person: &str, people: &BTreeSet<&Identifiers>) -> BTreeSet<String> {
             || words(name).iter().all(|word| word.len() == 1 || own_words.contains(word))
             || words(name).is_superset(&own_words)
     };
+
     let addresses = used_with(&person)
         .into_iter()
         .filter(|address| address.contains('@') && used_with(address).iter().all(is_related));
     addresses.cloned().chain([person.clone()]).collect()
 }
 
-fn black_out(value: &mut Value, names: &Names, own: &Names) {
+fn redact(value: &mut Value, names: &Names, own: &Names) {
     match value {
-        Value::String(text) => *text = without(text, names, own),
-        Value::Array(items) => items.iter_mut().for_each(|it| black_out(it, names, own)),
+        Value::String(text) => *text = redact_text(text, names, own),
+        Value::Array(items) => items.iter_mut().for_each(|item| redact(item, names, own)),
         Value::Object(object) => {
             for (index, (key, mut inner)) in std::mem::take(object).into_iter().enumerate() {
-                black_out(&mut inner, names, own);
+                redact(&mut inner, names, own);
                 // Participant IDs and keywords can be addresses or names.
-                let is_name = key.contains(['@', ' ']) && without(&key, names, own) != key;
-                object.insert(if is_name { format!("{BLACK}{index}") } else { key }, inner);
+                let is_name = key.contains(['@', ' ']) && redact_text(&key, names, own) != key;
+                object.insert(if is_name { format!("{REDACTED}{index}") } else { key }, inner);
             }
         }
         _ => {}
@@ -465,12 +532,13 @@ fn black_out(value: &mut Value, names: &Names, own: &Names) {
 }
 
 /// A text without these names, except where one is part of a name in `own`.
-fn without(text: &str, names: &Names, own: &Names) -> String {
-    let (mut out, mut copied) = (String::new(), 0);
+fn redact_text(text: &str, names: &Names, own: &Names) -> String {
+    let mut out = String::new();
+    let mut copied = 0;
     for range in names.find(text, own) {
         if range.start >= copied {
             out.push_str(&text[copied..range.start]);
-            out.push_str(BLACK);
+            out.push_str(REDACTED);
         }
         copied = copied.max(range.end);
     }
@@ -482,11 +550,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_blacked_out_where_they_stand_by_themselves() {
+    fn only_whole_names_are_redacted() {
         assert_eq!(
-            without("Ann, Anna and Ann", &Names::new(["Ann"]), &Names::default()),
-            format!("{BLACK}, Anna and {BLACK}")
+            redact_text("Ann, Anna and Ann", &Names::new(["Ann"]), &Names::default()),
+            format!("{REDACTED}, Anna and {REDACTED}")
         );
-        assert_eq!(without("Joann", &Names::new(["ann"]), &Names::default()), "Joann");
+        assert_eq!(redact_text("Joann", &Names::new(["ann"]), &Names::default()), "Joann");
     }
 }

@@ -5,6 +5,8 @@ mod prefilter;
 mod signature;
 mod text;
 
+use std::ops::ControlFlow;
+
 use fasti_base::disk::{DiskError, Table, decoded};
 use fasti_events::privacy::BUSY;
 
@@ -46,6 +48,7 @@ impl Reader<'_> {
             return Ok(Page { items: Vec::new(), next: None });
         }
         index.update(Reader::office(self.disk))?;
+
         // A private event can show under a title that its row lacks.
         let stand_in = plain(BUSY);
         let stored_words = || words.iter().filter(|word| !stand_in.contains(*word));
@@ -57,31 +60,44 @@ impl Reader<'_> {
                 Some((view, in_title))
             }))
         };
-        let (mut page, mut found) = (Vec::new(), 0);
-        let mut overflows = |view| {
+
+        // Matches in the title come first. One match beyond the page shows that another page follows.
+        let end = skip.saturating_add(limit);
+        let mut items = Vec::new();
+        let mut found = 0;
+        let mut add_match = |view| {
             found += 1;
-            let is_beyond = found > skip.saturating_add(limit);
-            page.extend((found > skip && !is_beyond).then_some(view));
-            is_beyond
+            if found > end {
+                return ControlFlow::Break(());
+            }
+            if found > skip {
+                items.push(view);
+            }
+            ControlFlow::Continue(())
         };
+
         let mut outside_title = Vec::new();
         for Candidate { uid, may_be_in_title } in index.candidates(stored_words(), now, version) {
             if !may_be_in_title {
                 outside_title.push(uid);
-            } else if let Some((view, in_title)) = check(uid)? {
-                if !in_title {
-                    outside_title.push(uid);
-                } else if overflows(view) {
-                    return Ok(Page { items: page, next: Some(skip + limit) });
-                }
+                continue;
+            }
+            let Some((view, in_title)) = check(uid)? else { continue };
+            if !in_title {
+                outside_title.push(uid);
+            } else if add_match(view).is_break() {
+                return Ok(Page { items, next: Some(end) });
             }
         }
+
         for uid in outside_title {
-            if check(uid)?.is_some_and(|(view, _)| overflows(view)) {
-                return Ok(Page { items: page, next: Some(skip + limit) });
+            if let Some((view, _)) = check(uid)?
+                && add_match(view).is_break()
+            {
+                return Ok(Page { items, next: Some(end) });
             }
         }
-        Ok(Page { items: page, next: None })
+        Ok(Page { items, next: None })
     }
 
     /// The event as this reader sees it, unless its rows lack a word.
@@ -91,8 +107,11 @@ impl Reader<'_> {
         version: Version,
         filter: &mut Prefilter<'_>,
     ) -> Result<Option<EventView<EventText>>, DiskError> {
-        let row = self.disk.get(Table::Views, uid.as_bytes())?;
-        let Some(row) = row.filter(|_| is_event(uid)) else { return Ok(None) };
+        if !is_event(uid) {
+            return Ok(None);
+        }
+        let Some(row) = self.disk.get(Table::Views, uid.as_bytes())? else { return Ok(None) };
+
         let effective = match version {
             Version::Working => None,
             Version::Effective => self.disk.get(Table::Meta, &effective_key(uid))?,

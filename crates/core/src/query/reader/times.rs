@@ -15,7 +15,7 @@ pub(super) fn times_of(event: &EventText) -> Object {
     if times.contains_key(OVERRIDES) { event.object() } else { times }
 }
 
-/// Members that are long, and say nothing of times: passing over them takes a third of the time.
+/// Long members that do not affect an event's times. Skipping them cuts the time for parsing to a third.
 const TIMELESS: [&str; 5] =
     ["alerts", "description", "fasti:icalendar", "keywords", "participants"];
 

@@ -119,6 +119,7 @@ impl<'a> Reader<'a> {
         let tags: Vec<Tag> = addresses.iter().map(|address| Tag::of(address)).collect();
         let mut found = vec![Commitments::default(); tags.len()];
         let owners = self.calendar_owners()?;
+
         for uid in self.near(range)? {
             let people = read_people(self.disk, Tag::of(&uid))?;
             if self.access(&people) == Access::None {
@@ -127,11 +128,10 @@ impl<'a> Reader<'a> {
             for (tag, commitments) in tags.iter().zip(&mut found) {
                 let is_in_own_calendar =
                     people.sources.iter().any(|system| owners.contains(&(*system, *tag)));
+                let is_own_appointment = people.invited.is_empty() && people.author == Some(*tag);
                 if people.invited.contains(tag) {
                     commitments.meetings.push(uid.clone());
-                } else if people.invited.is_empty() && people.author == Some(*tag)
-                    || is_in_own_calendar
-                {
+                } else if is_own_appointment || is_in_own_calendar {
                     commitments.appointments.push(uid.clone());
                 }
             }
@@ -277,9 +277,13 @@ impl<'a> Reader<'a> {
 
     pub(super) fn hides_tag(&self, event: Tag) -> Result<bool, DiskError> {
         let hides_drafts = self.viewer.is_some_and(|viewer| viewer.hides_drafts);
-        if hides_drafts && (is_draft(self.disk, event)? || is_erased_draft(self.disk, event)?) {
+        if self.hides_draft(event)? {
             return Ok(true);
         }
+        if hides_drafts && is_erased_draft(self.disk, event)? {
+            return Ok(true);
+        }
+
         let Some(viewer) = self.viewer.filter(|viewer| viewer.hides_private) else {
             return Ok(false);
         };
@@ -295,8 +299,8 @@ impl<'a> Reader<'a> {
         let Some(Viewer { user, .. }) = self.viewer else { return Ok(None) };
         let tag = Tag::of(uid);
         let people = read_people(self.disk, tag)?;
-        let is_left_out = self.only_mine && calendar != Some(POLICIES) && !people.concerns(user)
-            || self.hides_draft(tag)?;
+        let is_filtered = self.only_mine && calendar != Some(POLICIES) && !people.concerns(user);
+        let is_left_out = is_filtered || self.hides_draft(tag)?;
         let access = if is_left_out { Access::None } else { self.access(&people) };
         let row = if access == Access::Full { read_personal(self.disk, uid, user)? } else { None };
         let personal = row.map(|(_, personal)| personal).unwrap_or_default();
@@ -313,9 +317,11 @@ impl<'a> Reader<'a> {
     pub(super) fn may_have_seen(&self, uid: &str) -> Result<bool, DiskError> {
         let Some(Viewer { user, .. }) = self.viewer else { return Ok(true) };
         let people = read_people(self.disk, Tag::of(uid))?;
-        Ok(people.concerns(user)
-            || people.lists(&people.former, user)
-            || !self.only_mine && (people.was_public || self.access(&people) != Access::None))
+        if people.concerns(user) || people.lists(&people.former, user) {
+            return Ok(true);
+        }
+        let was_visible = people.was_public || self.access(&people) != Access::None;
+        Ok(was_visible && !self.only_mine)
     }
 
     /// A calendar's properties with the user's settings. `None` for another user's private calendar, unless one of its
@@ -336,6 +342,7 @@ impl<'a> Reader<'a> {
             }
             about.clear();
         }
+
         if let Some((_, personal)) = read_personal(self.disk, &uid, user)? {
             personal.apply(&mut about);
         }
@@ -344,19 +351,16 @@ impl<'a> Reader<'a> {
 
     /// Differs between the ways of selecting a user's events, so that switching expires sync tokens.
     pub(super) fn selection(&self) -> u64 {
-        let only_mine = u64::from(self.only_mine) << 1;
-        self.viewer.map_or(0, |Viewer { user, hides_private, .. }| {
-            // With one address, the tokens of earlier releases stay valid.
-            let tags = user
-                .address_tags
-                .iter()
-                .chain(&user.shared_tag)
-                .filter(|_| user.addresses.len() > 1);
-            let addresses = tags
-                .flat_map(|tag| tag.0)
-                .fold(0_u64, |hash, byte| hash.rotate_left(5) ^ u64::from(byte));
-            (addresses << 2) | u64::from(*hides_private) | only_mine
-        })
+        let Some(Viewer { user, hides_private, .. }) = self.viewer else { return 0 };
+
+        // With one address, the tokens of earlier releases stay valid.
+        let mut addresses = 0_u64;
+        if user.addresses.len() > 1 {
+            for byte in user.address_tags.iter().chain(&user.shared_tag).flat_map(|tag| tag.0) {
+                addresses = addresses.rotate_left(5) ^ u64::from(byte);
+            }
+        }
+        (addresses << 2) | (u64::from(self.only_mine) << 1) | u64::from(*hides_private)
     }
 
     fn hides_draft(&self, event: Tag) -> Result<bool, DiskError> {

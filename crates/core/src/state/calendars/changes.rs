@@ -48,11 +48,13 @@ impl Changes {
     /// `now` is a Unix time in milliseconds. In microseconds, it outruns any node and stays below 2^53.
     pub(crate) fn skip_used_numbers(&mut self, now: i64) {
         let clock = u64::try_from(now).unwrap_or_default().saturating_mul(1000).min(1 << 52);
-        let (key, last) =
-            (SKIPPED_NUMBERS.as_bytes(), clock.max(self.last).next_multiple_of(CHANGES as u64));
+        let last = clock.max(self.last).next_multiple_of(CHANGES as u64);
+
+        let key = SKIPPED_NUMBERS.as_bytes();
         let mut skipped: Vec<Range<u64>> = self.pages.read_as(Table::Meta, key).unwrap_or_default();
         skipped.push(self.last + 1..last + 1);
         self.pages.put_as(Table::Meta, key, &skipped);
+
         self.last = last;
         self.store_without_entry(Vec::new());
     }
@@ -96,7 +98,8 @@ impl Changes {
 
     /// Stores the pending changes, and returns them with their numbers.
     pub(crate) fn store_pending(&mut self) -> Vec<(u64, Change)> {
-        let (first, pending) = (self.last + 1, std::mem::take(&mut self.pending));
+        let first = self.last + 1;
+        let pending = std::mem::take(&mut self.pending);
         if !pending.is_empty() {
             self.store(pending.iter().map(|change| ChangeRow {
                 entry: Some(change.entry),

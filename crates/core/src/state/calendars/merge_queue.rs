@@ -85,7 +85,10 @@ impl MergeQueue {
 
     /// Removes and returns an event's job.
     pub(crate) fn take(&mut self, uid: &str) -> Option<Job> {
-        let job = self.contains(uid).then(|| self.get(uid))??;
+        if !self.contains(uid) {
+            return None;
+        }
+        let job = self.get(uid)?;
         self.pages.remove(Table::Refolds, uid.as_bytes());
         Some(job)
     }
@@ -104,6 +107,7 @@ impl MergeQueue {
             }
             jobs.len() <= BATCH
         });
+
         self.is_pending = jobs.len() > BATCH;
         jobs.truncate(BATCH);
         jobs.iter().for_each(|(uid, _)| self.pages.remove(Table::Refolds, uid.as_bytes()));

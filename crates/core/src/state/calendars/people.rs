@@ -121,11 +121,13 @@ impl PeopleIndex {
 
     /// Replaces all accounts, and writes only the differences. Returns whether one was deleted.
     pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) -> bool {
-        let (mut rows, mut has_deleted) = (BTreeMap::new(), false);
+        let mut rows = BTreeMap::new();
         for account in accounts {
             let row = postcard::to_stdvec(account).unwrap_or_default();
             rows.extend(account.authors.iter().map(|author| (account_key(author), row.clone())));
         }
+
+        let mut has_deleted = false;
         let stored = |key: &[u8], row: &[u8]| Some(([ACCOUNTS, key].concat(), row.to_vec()));
         for (key, row) in self.pages.collect(Table::Meta, ACCOUNTS, stored) {
             if rows.get(&key) == Some(&row) {
@@ -135,6 +137,7 @@ impl PeopleIndex {
                 self.pages.remove(Table::Meta, &key);
             }
         }
+
         rows.into_iter().for_each(|(key, row)| self.pages.put(Table::Meta, &key, row));
         has_deleted
     }
@@ -207,7 +210,10 @@ impl EventPeople {
 
     /// What those whom it does not concern see of it. A private event without an owner belongs to the office.
     pub(crate) fn restriction(&self) -> Privacy {
-        match self.is_secret.filter(|_| self.owner.is_some() || self.author.is_some()) {
+        if self.owner.is_none() && self.author.is_none() {
+            return Privacy::Public;
+        }
+        match self.is_secret {
             None => Privacy::Public,
             Some(false) => Privacy::Private,
             Some(true) => Privacy::Secret,
@@ -232,8 +238,8 @@ impl EventPeople {
     pub(crate) fn belongs_to(&self, user: &User) -> bool {
         // An address can pass to another user. The private events of its former user do not.
         let is_author = |tag: Tag| {
-            user.author_tags.contains(&tag)
-                || self.is_secret.is_none() && user.address_tags.contains(&tag)
+            let counts_by_address = self.is_secret.is_none() && user.address_tags.contains(&tag);
+            user.author_tags.contains(&tag) || counts_by_address
         };
         self.author.is_some_and(is_author) || self.is_owned_by(user)
     }
@@ -258,8 +264,12 @@ impl EventPeople {
         self.former.retain(|tag| !user.address_tags.contains(tag) || user.shared_tag == Some(*tag));
     }
 
+    /// Whether it belongs to the user, or invites them.
     pub(crate) fn concerns(&self, user: &User) -> bool {
-        self.belongs_to(user) || self.lists(&self.invited, user) && !self.is_predecessors(user)
+        if self.belongs_to(user) {
+            return true;
+        }
+        self.lists(&self.invited, user) && !self.is_predecessors(user)
     }
 
     /// Whether it is a private appointment that lists the user's address only because its creator had that address.

@@ -60,14 +60,13 @@ pub(crate) struct Address {
 impl Projection {
     pub(super) fn open(pages: Pages) -> Self {
         let count = pages.read_as(Table::Meta, EVENT_COUNT.as_bytes()).unwrap_or_default();
-        let (moves, vacated) = (BTreeMap::new(), BTreeSet::new());
         let has_effective_rows = pages.read(Table::Meta, HAS_EFFECTIVE_ROWS.as_bytes()).is_some();
         let mut projection = Self {
             pages,
             count,
             unverified: 0,
-            moves,
-            vacated,
+            moves: BTreeMap::new(),
+            vacated: BTreeSet::new(),
             resent: BTreeSet::new(),
             has_effective_rows,
             calendars: OnceCell::new(),
@@ -135,7 +134,8 @@ impl Projection {
 
     /// The UIDs that have the prefix of policies.
     pub(crate) fn policy_uids(&self) -> BTreeSet<String> {
-        let (prefix, mut uids) = (policy::uid(""), BTreeSet::new());
+        let prefix = policy::uid("");
+        let mut uids = BTreeSet::new();
         self.each_uid(&prefix, |uid| uid.starts_with(&prefix) && uids.insert(uid));
         uids
     }
@@ -201,12 +201,14 @@ impl Projection {
     /// Among `limit` events with the same local start and a similar length, the UIDs of those whose text has the title.
     pub(crate) fn resembling(&self, event: &Event, limit: usize) -> Vec<String> {
         let (length, first) = rows::span(event);
-        let (prefix, mut uids) = (rows::time_key(length, first, ""), Vec::new());
+        let prefix = rows::time_key(length, first, "");
+        let mut uids = Vec::new();
         self.pages.each(Table::Times, &prefix, |key, _| {
             let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
             uids.push(key_text(uid));
             uids.len() < limit
         });
+
         let title = serde_json::Value::from(event.title()).to_string();
         uids.retain(|uid| {
             let row = self.pages.read(Table::Views, uid.as_bytes()).unwrap_or_default();
@@ -236,11 +238,14 @@ impl Projection {
             let (first, last) = Span::reaching(length, &range);
             let end = rows::time_key(length, last.saturating_add(1), "");
             self.pages.each(Table::Times, &rows::time_key(length, first, ""), |key, _| {
-                let is_inside = *key < end[..] && uids.len() < limit;
-                uids.extend(rows::time_of(key).filter(|_| is_inside).map(|(_, uid)| uid));
-                is_inside
+                if *key >= end[..] || uids.len() >= limit {
+                    return false;
+                }
+                uids.extend(rows::time_of(key).map(|(_, uid)| uid));
+                true
             });
         }
+
         uids.retain(|uid| {
             let row = self.pages.read(Table::Views, uid.as_bytes()).unwrap_or_default();
             Stored::text_in(&row).is_some_and(&test)
@@ -250,7 +255,8 @@ impl Projection {
 
     /// Up to `limit` UIDs of events with the same local start, of any length.
     pub(crate) fn starting_with(&self, event: &Event, limit: usize) -> Vec<String> {
-        let ((length, first), mut uids) = (rows::span(event), Vec::new());
+        let (length, first) = rows::span(event);
+        let mut uids = Vec::new();
         let mut next = (length <= Span::ENDLESS).then_some(0);
         while let Some(length) = next.take().filter(|length| *length <= Span::ENDLESS) {
             let prefix = rows::time_key(length, first, "");
@@ -277,6 +283,7 @@ impl Projection {
             });
             is_found
         };
+
         let mut uids = vec![policy::uid("")];
         for part in id.split_inclusive(char::is_alphabetic) {
             let cases = BTreeSet::from([part.to_lowercase(), part.to_uppercase()]);
@@ -318,11 +325,14 @@ impl Projection {
 
     /// The IDs of the calendars that have properties or events, as of the last step.
     fn calendar_ids(&self) -> BTreeSet<String> {
-        let (mut ids, mut next) = (BTreeSet::new(), Some(Vec::new()));
+        let mut ids = BTreeSet::new();
         self.each_uid(CALENDAR_UIDS, |uid| {
             ids.extend(uid.strip_prefix(CALENDAR_UIDS).map(str::to_owned));
             is_calendar(&uid)
         });
+
+        // Read each calendar's first row, and skip the rest.
+        let mut next = Some(Vec::new());
         while let Some(from) = next.take() {
             self.pages.each(Table::Places, &from, |key, _| {
                 let id = key.split(|byte| *byte == 0).next().unwrap_or_default();
@@ -336,7 +346,9 @@ impl Projection {
 
     /// The UIDs of the first events in a calendar, as of the last step.
     pub(crate) fn events_in(&self, calendar: &str, limit: usize) -> Vec<String> {
-        let (prefix, mut uids) = (place_key(calendar, ""), Vec::new());
+        let prefix = place_key(calendar, "");
+        let mut uids = Vec::new();
+        // The scan starts after the calendar's rows under `uid_key`.
         self.pages.each(Table::Places, &place_key(calendar, "\u{1}"), |key, row| {
             if !key.starts_with(&prefix) {
                 return false;
@@ -361,6 +373,7 @@ impl Projection {
         if let Some(address) = self.moved().map(|(_, address)| address).find(matches) {
             return Some(address.place.clone());
         }
+
         let name = self.pages.read(Table::Places, &uid_key(calendar, client_uid))?;
         let name = String::from_utf8_lossy(&name).into_owned();
         let place = Place { calendar: calendar.to_owned(), name };
@@ -369,7 +382,9 @@ impl Projection {
 
     /// Records a local write that creates, moves or removes an event, until the end of the step.
     pub(crate) fn note_move(&mut self, uid: &str, had_address: bool, address: Option<Address>) {
-        self.vacated.extend(had_address.then(|| uid.to_owned()));
+        if had_address {
+            self.vacated.insert(uid.to_owned());
+        }
         self.moves.insert(uid.to_owned(), address);
     }
 
@@ -403,6 +418,7 @@ impl Projection {
         if policy::candidate_id(uid).is_some() {
             dated::set_draft(&mut self.pages, Tag::of(uid), is_draft, existed);
         }
+
         if !is_event(uid) || exists == existed {
             return;
         }

@@ -1,5 +1,5 @@
-//! Events as people and programs read them: rows that are written with each step, and that readers use without the core:
-//! they wait for nobody, and nobody for them. Here is how they lie on the disk; reading is `reader`'s.
+//! The layout of the rows that `query::reader` reads: events and their indexes. Each step updates them, so readers and the
+//! core never wait for each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use super::working_copy::WorkingCopy;
 use crate::model::{ApprovalStatus, Rsvp, Version};
 use crate::state::present::{Content, RoomNotes, Shown, Versions};
 
-/// The length of the span of what has no time of its own.
+/// The class of length in [`Table::Times`] for an event without a time.
 pub(crate) const UNDATED: u8 = 255;
 
 /// Added to a length in [`Table::Times`] for rows that index only a first occurrence, by its local time. They exist for
@@ -29,10 +29,13 @@ pub(crate) const FIRST_OCCURRENCE: u8 = 128;
 /// The value of a row in [`Table::Times`] for an effective version. The event may have a second row, for its working copy.
 pub(crate) const EFFECTIVE_SPAN: &[u8] = &[1];
 
+/// Values by table and key.
+type IndexRows = BTreeMap<(Table, Vec<u8>), Vec<u8>>;
+
 /// A row in [`Table::Views`], by uid.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Stored {
-    /// Of its last change: see [`Table::Changes`].
+    /// The number of its last change: see [`Table::Changes`].
     pub(crate) number: u64,
     pub(crate) etag: String,
     /// See [`WorkingCopy::creator`].
@@ -43,7 +46,7 @@ pub(crate) struct Stored {
     span: Option<(u8, i64)>,
     /// JSCalendar.
     event: String,
-    /// What the resources answer that it invites.
+    /// The responses of the resources that it invites.
     pub(crate) rsvps: Vec<Rsvp>,
 }
 
@@ -77,6 +80,7 @@ pub(crate) struct EffectiveRow {
 impl Stored {
     /// The JSCalendar text in an encoded row, without copying anything.
     pub(crate) fn text_in(row: &[u8]) -> Option<&str> {
+        // The fields of `Stored`, up to `event`.
         type Start<'a> = (
             u64,
             &'a str,
@@ -161,12 +165,12 @@ impl Stored {
     }
 }
 
-/// A row in [`Table::Places`], by calendar and name: all that a list of a calendar says.
+/// A row in [`Table::Places`], by calendar and name. It has all that a calendar's list needs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Placed {
     pub(crate) uid: String,
     pub(crate) etag: String,
-    /// Its place in [`Kind::ALL`].
+    /// Its index in [`Kind::ALL`].
     pub(crate) kind: u8,
 }
 
@@ -179,7 +183,7 @@ pub(crate) fn place_key(calendar: &str, name: &str) -> Vec<u8> {
     [calendar.as_bytes(), &[0], name.as_bytes()].concat()
 }
 
-/// Where the name of an event is found by the UID that apps know it by: before all names.
+/// The key that maps the UID which apps know to an event's name. It sorts before all names in the calendar.
 pub(crate) fn uid_key(calendar: &str, known_as: &str) -> Vec<u8> {
     [calendar.as_bytes(), &[0, 0], known_as.as_bytes()].concat()
 }
@@ -200,8 +204,7 @@ pub(crate) fn time_of(key: &[u8]) -> Option<(i64, String)> {
     Some((first, String::from_utf8_lossy(uid).into_owned()))
 }
 
-/// Makes an event show so from now on, under the number of this change; or (`None`) not at all. Says whether it showed
-/// before.
+/// Stores an event and its index rows under a change's number, or removes them. Returns whether it was stored before.
 pub(super) fn show(
     pages: &mut Pages,
     uid: &str,
@@ -213,30 +216,56 @@ pub(super) fn show(
     let old_row = before.as_ref().map(|_| EffectiveRow::read(pages, uid)).unwrap_or_default();
     let new_row =
         versions.as_ref().map(|(_, effective)| EffectiveRow::of(effective)).unwrap_or_default();
-    let after = versions.map(|(WorkingCopy { etag, creator: office, event, .. }, effective)| {
+    let old_index = match &before {
+        Some(stored) => index_rows(uid, stored, &old_row, &old_row.object(stored)),
+        None => IndexRows::new(),
+    };
+
+    let mut after = None;
+    let mut new_index = IndexRows::new();
+    if let Some((WorkingCopy { etag, creator: office, event, .. }, effective)) = versions {
         let span = Place::of(uid, event.object()).map(|_| span(&event));
         let text = serde_json::to_string(event.object()).unwrap_or_default();
         let shown = effective.event.map_or(event, |copy| copy.event);
-        let place = Place::of(uid, shown.object()).filter(|_| !effective.is_hidden);
-        let place = place.map(|Place { calendar, name }| {
-            let name = free_name(pages, uid, &calendar, name);
-            (calendar, name)
-        });
-        (Stored { number, etag, office, place, span, event: text, rsvps }, shown)
-    });
-    let old =
-        before.as_ref().map(|stored| found_by(uid, stored, &old_row, &old_row.object(stored)));
-    let new = after.as_ref().map(|(stored, shown)| found_by(uid, stored, &new_row, shown.object()));
-    let (old, new) = (old.unwrap_or_default(), new.unwrap_or_default());
+        let place = if effective.is_hidden { None } else { free_place(pages, uid, &shown) };
+
+        let stored = Stored { number, etag, office, place, span, event: text, rsvps };
+        new_index = index_rows(uid, &stored, &new_row, shown.object());
+        after = Some(stored);
+    }
+
     if new_row != old_row {
         match new_row == EffectiveRow::default() {
             true => pages.remove(Table::Meta, &effective_key(uid)),
             false => pages.put_as(Table::Meta, &effective_key(uid), &new_row),
         }
     }
-    // What stays the same isn't written again: each row costs the disk a page or two.
-    for ((table, key), row) in old.iter().filter(|it| !new.contains_key(it.0)) {
-        // Another event may have come to its place in the same step.
+    replace_index_rows(pages, &old_index, &new_index);
+
+    let old_place = before.as_ref().and_then(|stored| stored.place.as_ref());
+    let new_place = after.as_ref().and_then(|stored| stored.place.as_ref());
+    let calendars = new_place.into_iter().chain(old_place).map(|(calendar, _)| calendar);
+    for calendar in BTreeSet::from_iter(calendars) {
+        note_last(pages, calendar, number);
+    }
+    if new_place != old_place
+        && let Some((calendar, name)) = old_place
+    {
+        note_departure(pages, uid, calendar, name, number);
+    }
+
+    match after {
+        Some(stored) => pages.put_as(Table::Views, uid.as_bytes(), &stored),
+        None if before.is_some() => pages.remove(Table::Views, uid.as_bytes()),
+        None => {}
+    }
+    before.is_some()
+}
+
+/// Writes only the differences, because each row costs the disk a page or two.
+fn replace_index_rows(pages: &mut Pages, old: &IndexRows, new: &IndexRows) {
+    for ((table, key), row) in old.iter().filter(|(key, _)| !new.contains_key(*key)) {
+        // Another event may have taken its place in the same step.
         if pages.read(*table, key).as_ref() == Some(row) {
             pages.remove(*table, key);
         }
@@ -244,22 +273,6 @@ pub(super) fn show(
     for ((table, key), row) in new.iter().filter(|(key, row)| old.get(*key) != Some(*row)) {
         pages.put(*table, key, row.clone());
     }
-    let place = after.as_ref().and_then(|it| it.0.place.as_ref());
-    let places = place.into_iter().chain(before.as_ref().and_then(|it| it.place.as_ref()));
-    for calendar in places.map(|it| &it.0).collect::<BTreeSet<_>>() {
-        note_last(pages, calendar, number);
-    }
-    if let Some(left @ (calendar, name)) = before.as_ref().and_then(|it| it.place.as_ref())
-        && place != Some(left)
-    {
-        note_departure(pages, uid, calendar, name, number);
-    }
-    match after {
-        Some((stored, _)) => pages.put_as(Table::Views, uid.as_bytes(), &stored),
-        None if before.is_some() => pages.remove(Table::Views, uid.as_bytes()),
-        None => {}
-    }
-    before.is_some()
 }
 
 /// Removes an event from its calendar's index, before [`show`] gives it a new place.
@@ -267,11 +280,12 @@ pub(super) fn vacate(pages: &mut Pages, uid: &str, number: u64) {
     let Some(mut stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) else { return };
     let Some((calendar, name)) = stored.place.clone() else { return };
     let effective = EffectiveRow::read(pages, uid);
-    for ((table, key), row) in found_by(uid, &stored, &effective, &effective.object(&stored)) {
+    for ((table, key), row) in index_rows(uid, &stored, &effective, &effective.object(&stored)) {
         if table == Table::Places && pages.read(table, &key) == Some(row) {
             pages.remove(table, &key);
         }
     }
+
     note_departure(pages, uid, &calendar, &name, number);
     note_last(pages, &calendar, number);
     stored.place = None;
@@ -286,12 +300,12 @@ pub(super) fn note_departure(
     name: &str,
     number: u64,
 ) {
-    // Several may go with one change: each has a name of its own.
+    // The key includes the name, because one change can remove several events.
     let key = [&departure_key(calendar, number)[..], name.as_bytes()].concat();
     pages.put(Table::Departures, &key, Tag::of(uid).0.to_vec());
 }
 
-/// An event is as it was, and its last change is another one now.
+/// Attributes an unchanged event to a later change.
 pub(super) fn renumber(pages: &mut Pages, uid: &str, number: u64) {
     if let Some(stored) = pages.read_as::<Stored>(Table::Views, uid.as_bytes()) {
         if let Some((calendar, _)) = &stored.place {
@@ -309,13 +323,8 @@ pub(super) fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
     }
 }
 
-/// The rows by which an event is found, with their tables and keys.
-fn found_by(
-    uid: &str,
-    stored: &Stored,
-    effective: &EffectiveRow,
-    event: &Object,
-) -> BTreeMap<(Table, Vec<u8>), Vec<u8>> {
+/// The rows that find an event by place, by UID and by time.
+fn index_rows(uid: &str, stored: &Stored, effective: &EffectiveRow, event: &Object) -> IndexRows {
     let mut rows = BTreeMap::new();
     if let Some((calendar, name)) = &stored.place {
         let kind = Kind::of(event) as u8;
@@ -325,6 +334,7 @@ fn found_by(
         let known_as = known_as(event).unwrap_or(uid);
         rows.insert((Table::Places, uid_key(calendar, known_as)), name.clone().into());
     }
+
     if let Some((length, first)) = effective.span {
         rows.insert((Table::Times, time_key(length, first, uid)), EFFECTIVE_SPAN.to_vec());
     }
@@ -338,7 +348,7 @@ fn found_by(
 
 /// An event's keys under [`FIRST_OCCURRENCE`].
 fn first_occurrences(uid: &str, stored: &Stored, effective: &EffectiveRow) -> Vec<Vec<u8>> {
-    let working = Some((stored.span, &stored.event)).filter(|_| !is_calendar(uid));
+    let working = (!is_calendar(uid)).then_some((stored.span, &stored.event));
     let other = effective.event.as_ref().map(|(_, text)| (effective.span, text));
     let key = |(span, text): (Option<(u8, i64)>, &String)| {
         if span.is_some_and(|(length, _)| length < Span::ENDLESS) {
@@ -365,16 +375,18 @@ pub(super) fn index_first_occurrences(pages: &mut Pages, uid: &str) {
     }
 }
 
-/// Two offices may give two events one name at once. Both are shown, one under another name.
-fn free_name(pages: &Pages, uid: &str, calendar: &str, name: String) -> String {
-    let there = pages.read_as::<Placed>(Table::Places, &place_key(calendar, &name));
-    match there.is_none_or(|it| it.uid == uid) {
-        true => name,
-        false => format!("{}-{name}", hex::encode(&Sha256::digest(uid)[..8])),
+/// The calendar and name under which to list an event. Two offices may give two events one name concurrently. Both are
+/// shown, one with a prefix.
+fn free_place(pages: &Pages, uid: &str, event: &Event) -> Option<(String, String)> {
+    let Place { calendar, mut name } = Place::of(uid, event.object())?;
+    let occupant = pages.read_as::<Placed>(Table::Places, &place_key(&calendar, &name));
+    if occupant.is_some_and(|other| other.uid != uid) {
+        name = format!("{}-{name}", hex::encode(&Sha256::digest(uid)[..8]));
     }
+    Some((calendar, name))
 }
 
-/// Where it lies by its time.
+/// An event's class of length and its first second, for [`time_key`].
 pub(super) fn span(event: &Event) -> (u8, i64) {
     event.series().map_or((UNDATED, 0), |series| {
         let Span { length, first } = Span::of(series);
@@ -400,19 +412,21 @@ pub(crate) const DISPLAY_NAME: &str = "office display name";
 pub(crate) const MAY_WRITE: &str = "may write";
 pub(crate) const LEVEL: &str = "feature level";
 
-/// Changes in a row of [`Table::Changes`], which has them in the order of their numbers.
+/// The number of consecutive changes in a row of [`Table::Changes`].
 pub(crate) const CHANGES: usize = if cfg!(test) { 4 } else { 64 };
 
-/// One of them: the entry that led to it (none if none says so: see `unverified` and `erasures`), and the events that are
-/// different since; none if that is the one that the entry edits.
+/// One stored change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ChangeRow {
+    /// The entry that caused it. `None` for a change without one, such as a peer's preview.
     pub(crate) entry: Option<u32>,
+    /// The events that it affected. `None` stands for the event that the entry edits.
     pub(crate) uids: Option<Vec<String>>,
 }
 
-/// In which row a change is, and where there. The first one has number 1.
+/// The key of a change's row, and its offset in that row. Numbers start at 1.
 pub(crate) fn change_place(number: u64) -> ([u8; 8], usize) {
-    let (row, place) = ((number - 1) / CHANGES as u64, (number - 1) % CHANGES as u64);
-    (row.to_be_bytes(), place as usize)
+    let row = (number - 1) / CHANGES as u64;
+    let offset = (number - 1) % CHANGES as u64;
+    (row.to_be_bytes(), offset as usize)
 }

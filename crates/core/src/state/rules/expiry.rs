@@ -48,21 +48,32 @@ pub(crate) fn assess(
     clock: i64,
 ) -> Expiry {
     // A part disappears with its policy.
-    let copy = calendars.event(log, uid).filter(|_| !parts::is_part(uid));
-    let Some(event) = copy.map(|copy| copy.event) else { return Expiry::Distant };
+    if parts::is_part(uid) {
+        return Expiry::Distant;
+    }
+    let Some(event) = calendars.event(log, uid).map(|copy| copy.event) else {
+        return Expiry::Distant;
+    };
+
+    // Most events are too young for even the shortest period.
     let Some(&shortest) = rules.months.values().min() else { return Expiry::Distant };
     let earliest = last_second(&event).and_then(|end| months_after(end, shortest));
     if earliest.is_none_or(|second| second > clock.saturating_add(NOTICE)) {
         return Expiry::Distant;
     }
+
     let is_secret = calendars.private().is_secret(uid);
     let others =
         if is_secret { Default::default() } else { privacy::other_owners(log, calendars, uid) };
-    let is_foreign = !others.is_empty()
-        && (!calendars.private().contains(uid)
-            || !privacy::owners(log, calendars, uid).contains(&log.origin()));
+    let is_owner = || {
+        calendars.private().contains(uid)
+            && privacy::owners(log, calendars, uid).contains(&log.origin())
+    };
+    // Only the offices with a private event's details know its calendar, and so its period.
+    let is_foreign = !others.is_empty() && !is_owner();
     let is_policy =
         || calendars.approvals().knows(uid) || policies::id_of(log, calendars, uid).is_some();
+
     // An office cannot shorten the life of a policy by declaring it private.
     let expiry = if is_foreign && !is_policy() {
         let is_old = earliest.max(grace_end(log, calendars, uid, shortest)) <= Some(clock);
@@ -76,6 +87,7 @@ pub(crate) fn assess(
     } else {
         by_period(log, calendars, rules, uid, event, clock).unwrap_or(Expiry::Distant)
     };
+
     let has_contested_move = || {
         conflicts::has_conflicting_edits(log, calendars, uid)
             && calendars.documents().contested(log.graph(), uid).iter().any(|path| is_move(path))
@@ -105,10 +117,12 @@ pub(crate) fn is_past_period(
     let calendar = Kept::Calendar(event.calendar().to_owned());
     let months = calendars.retention().rule(log.graph(), &calendar).months;
     let end = months.and_then(|months| months_after(last_second(event)?, months));
-    end.is_some_and(|end| end <= clock) && {
-        let held = holds::rules(log, calendars).holds;
-        !held.contains_key(&calendar) && !held.contains_key(&Kept::Event(uid.to_owned()))
+    if end.is_none_or(|end| end > clock) {
+        return false;
     }
+
+    let held = holds::rules(log, calendars).holds;
+    !held.contains_key(&calendar) && !held.contains_key(&Kept::Event(uid.to_owned()))
 }
 
 /// Whether an office requested the expiry within the last day, knowing every edit and every retention rule.
@@ -139,11 +153,13 @@ fn by_period(
     clock: i64,
 ) -> Option<Expiry> {
     let record = PolicyRecord::now(log, calendars, uid);
-    let (scope, approved) =
-        (record.scope, record.reviewed().into_iter().flat_map(|view| &view.approved));
+    let scope = record.scope;
+    let approved = record.reviewed().into_iter().flat_map(|view| &view.approved);
     let approved = approved.map(|version| &version.content).chain(record.protected()).cloned();
     let calendar = event.calendar().to_owned();
-    let (mut second, mut longest) = (i64::MIN, 0);
+
+    let mut second = i64::MIN;
+    let mut longest = 0;
     for version in [event].into_iter().chain(approved.map(Event::new)) {
         let months = *rules.months.get(version.calendar())?;
         let mut end = last_second(&version)?;
@@ -161,6 +177,7 @@ fn by_period(
         second = second.max(months_after(end, months)?);
         longest = longest.max(months);
     }
+
     if second > clock.saturating_add(NOTICE) {
         return None;
     }
@@ -185,15 +202,19 @@ fn end_of_day(scope: Scope<'_>, day: Date) -> Option<i64> {
 
 /// When a policy stopped binding every office for good, or else when that was last decided.
 fn retired_at(record: &PolicyRecord<'_>) -> Option<i64> {
-    let (scope, uid) = (record.scope, &record.uid);
+    let scope = record.scope;
+    let uid = &record.uid;
     let Scope { log, calendars, .. } = scope;
     let tips: Vec<Index> = log.graph().tips().collect();
     let offices =
         log.roster().members().keys().map(|key| log.roster().origin(log.graph(), *key, &tips));
+
     let mut timeline = record.timeline().clone();
     // A draft or proposal lasts until it is canceled, and a pending change may remove the last day.
-    (timeline.is_draft, timeline.last) = (false, None);
+    timeline.is_draft = false;
+    timeline.last = None;
     let from = timeline.retired_from(&Vec::from_iter(offices))?;
+
     let decided = scope
         .edits(uid)
         .into_iter()
@@ -213,6 +234,7 @@ fn grace_end(log: &Replica, calendars: &CalendarState, uid: &str, months: u16) -
     let split = split_at(log, calendars, uid, &edits);
     let mut end =
         rewrites.chain(private).chain(split).max().map(|second| second.saturating_add(NOTICE));
+
     for at in edits.iter().skip(1) {
         let moves = edit_of(log.graph(), *at)
             .is_some_and(|edit| edit.fields.iter().any(|(path, _)| is_move(path)));
@@ -232,9 +254,13 @@ fn split_at(log: &Replica, calendars: &CalendarState, uid: &str, edits: &[Index]
     let continues = |path: &String| {
         path.strip_prefix("relatedTo/").is_some_and(|rest| rest.ends_with("/relation/first"))
     };
-    let shared = edits.first().map(|at| written_at(log, *at));
-    let created = shared.or_else(|| Some(calendars.private().get(uid)?.created() / 1000));
-    created.filter(|_| calendars.local_fields(log.graph(), uid).keys().any(continues))
+    if !calendars.local_fields(log.graph(), uid).keys().any(continues) {
+        return None;
+    }
+    match edits.first() {
+        Some(first) => Some(written_at(log, *first)),
+        None => Some(calendars.private().get(uid)?.created() / 1000),
+    }
 }
 
 fn is_move(path: &str) -> bool {

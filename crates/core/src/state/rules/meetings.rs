@@ -37,17 +37,20 @@ pub(crate) fn user(log: &Replica, actor: &Actor) -> Option<User> {
 }
 
 pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &User) -> Role {
-    let (meeting, people) = (Meeting::of(event), calendars.people().of(uid));
+    let meeting = Meeting::of(event);
     let is_meeting = Kind::of(event) == Kind::Event && meeting.attendees().next().is_some();
     let is_invited = is_meeting && meeting.attendees().any(|address| user.has_address(address));
+
     // The only copy of an outsider's meeting belongs to the user who saved it.
     let is_only_copy = || {
         let is_colleague =
             |address: &str| !user.has_address(address) && calendars.directory().knows(address);
         is_external(calendars, uid, event) && !meeting.attendees().any(is_colleague)
     };
-    let is_own =
-        people.belongs_to(user) && (!is_invited || meeting.organizer().is_none() || is_only_copy());
+    // A user who saves an invitation creates the event here, but is still only its attendee.
+    let is_guest = || is_invited && meeting.organizer().is_some() && !is_only_copy();
+    let is_own = calendars.people().of(uid).belongs_to(user) && !is_guest();
+
     match (is_meeting, is_invited) {
         _ if is_own || meeting.is_organized_by(user) => Role::Organizer,
         (true, true) => Role::Attendee,
@@ -58,16 +61,18 @@ pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &
 
 /// Whether the organizer is outside the network, so that Fasti has only an attendee's copy.
 pub(crate) fn is_external(calendars: &CalendarState, uid: &str, event: &Object) -> bool {
-    let (meeting, author) = (Meeting::of(event), calendars.people().of(uid).author);
+    let meeting = Meeting::of(event);
+    let Some(organizer) = meeting.organizer() else { return false };
+    let author = calendars.people().of(uid).author;
     let is_author = |address: &str| {
         let all = calendars.directory().addresses_of(address).iter().map(String::as_str);
         all.chain([address]).any(|address| author == Some(Tag::of(address)))
     };
-    meeting.organizer().is_some_and(|organizer| {
-        !is_user(calendars, organizer)
-            && !is_author(organizer)
-            && (is_invited_elsewhere(event) || meeting.attendees().any(is_author))
-    })
+
+    if is_user(calendars, organizer) || is_author(organizer) {
+        return false;
+    }
+    is_invited_elsewhere(event) || meeting.attendees().any(is_author)
 }
 
 /// Whether a user saved an outsider's invitation. Its other recipients share its time, and keep their own details.
@@ -82,7 +87,8 @@ pub(crate) fn joins(
     [event, copy]: [&Object; 2],
     user: &User,
 ) -> bool {
-    let (old, new) = (Meeting::of(event), Meeting::of(copy));
+    let old = Meeting::of(event);
+    let new = Meeting::of(copy);
     new.find(None, new.address_among(&user.addresses)).is_some()
         && old.organizer() == new.organizer()
         && role(calendars, uid, event, user) == Role::Bystander
@@ -91,8 +97,8 @@ pub(crate) fn joins(
 
 /// Whether an address belongs to a user at any office.
 pub(crate) fn is_user(calendars: &CalendarState, address: &str) -> bool {
-    calendars.directory().knows(address)
-        || address::is_of_network(address) && !address::is_of_resource(address)
+    let is_internal = address::is_of_network(address) && !address::is_of_resource(address);
+    is_internal || calendars.directory().knows(address)
 }
 
 /// Whether an address belongs to a user other than this one.
@@ -123,39 +129,51 @@ pub(crate) fn is_edit_of_stand_in(
     edit: &ImportEdit,
 ) -> bool {
     let Some(people) = restricted(calendars, &edit.uid) else { return false };
-    // Several calendars can have one event, but knowing its UID gives no claim to a user's.
-    let is_another_original = || {
-        edit.before.is_none()
-            && people.author.is_none()
-            && people.owner.is_some_and(|owner| people.sources.contains(&owner))
-            && edit
-                .event
-                .as_ref()
-                .is_some_and(|copy| copy.get("title").is_none_or(|title| title != BUSY))
-    };
     let is_external = || {
         let copy = calendars.event(log, &edit.uid);
         copy.is_some_and(|copy| is_external_meeting(copy.event.object()))
     };
-    // Stand-ins name no organizer, so this calendar had a real invitation before it became the owner.
-    let was_invited = || {
-        let before = edit.before.as_ref().and_then(|(before, _)| before.get("replyTo"));
-        let copy = calendars
-            .event(log, &edit.uid)
-            .filter(|copy| is_invited_elsewhere(copy.event.object()));
-        people.author.is_none()
-            && before.is_some()
-            && edit.event.as_ref().is_some_and(|after| after.get("replyTo") != before)
-            && copy.is_some_and(|copy| copy.event.object().get("replyTo") == before)
-    };
+    let has_original =
+        || is_another_original(&people, edit) || was_invited(log, calendars, &people, edit);
+
     let is_real_copy = match edit.owner {
-        CopyOwner::Shared => is_another_original() || was_invited(),
+        CopyOwner::Shared => has_original(),
         _ if edit.owner.is_former() => false,
         // Adding an attendee to a stand-in makes it an organizer's copy too.
-        CopyOwner::Organizer => is_external() || is_another_original() || was_invited(),
+        CopyOwner::Organizer => is_external() || has_original(),
         CopyOwner::Attendee(_) | CopyOwner::Room(_) => true,
     };
     !is_real_copy && !shares_with(&people, subscription)
+}
+
+/// Whether a newly found item is a second original of an event that came from a synced calendar. Several calendars can have
+/// one event, but knowing its UID gives no claim to a user's.
+fn is_another_original(people: &EventPeople, edit: &ImportEdit) -> bool {
+    let Some(copy) = &edit.event else { return false };
+    let came_from_calendar = people.author.is_none()
+        && people.owner.is_some_and(|owner| people.sources.contains(&owner));
+    let has_details = copy.get("title").is_none_or(|title| title != BUSY);
+    edit.before.is_none() && came_from_calendar && has_details
+}
+
+/// Whether a calendar had a real invitation before it became the owner. A stand-in would have named no organizer.
+fn was_invited(
+    log: &Replica,
+    calendars: &CalendarState,
+    people: &EventPeople,
+    edit: &ImportEdit,
+) -> bool {
+    let Some((before, _)) = &edit.before else { return false };
+    let Some(after) = &edit.event else { return false };
+    let Some(organizer) = before.get("replyTo") else { return false };
+    if people.author.is_some() || after.get("replyTo") == Some(organizer) {
+        return false;
+    }
+
+    calendars.event(log, &edit.uid).is_some_and(|stored| {
+        let stored = stored.event.object();
+        is_invited_elsewhere(stored) && stored.get("replyTo") == Some(organizer)
+    })
 }
 
 /// How much of an event or a calendar an actor sees.
@@ -167,8 +185,13 @@ pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, ui
     if actor.is_named_token() && calendars.private().contains(uid) {
         return calendars.people().of(uid).access(&User::public());
     }
-    let access = || Some(restricted(calendars, uid)?.access(&viewer(log, actor)?));
-    is_limited(actor).then(access).flatten().unwrap_or(Access::Full)
+    if is_limited(actor)
+        && let Some(people) = restricted(calendars, uid)
+        && let Some(viewer) = viewer(log, actor)
+    {
+        return people.access(&viewer);
+    }
+    Access::Full
 }
 
 /// Whether an event is a draft policy and the actor is not an editor.
@@ -222,14 +245,18 @@ pub(crate) fn check_editable(
     actor: &Actor,
     uid: &str,
 ) -> Result<(), CommandError> {
-    let is_per_user = calendars.people().visibility() == PrivateVisibility::User;
-    let Some(user) = user(log, actor).filter(|_| is_per_user) else { return Ok(()) };
+    if calendars.people().visibility() != PrivateVisibility::User {
+        return Ok(());
+    }
+    let Some(user) = user(log, actor) else { return Ok(()) };
     check_visible(log, calendars, actor, uid)?;
+
     let Some(copy) = calendars.event(log, uid) else { return Ok(()) };
     let is_foreign = match restricted(calendars, uid) {
         Some(people) => {
             !people.belongs_to(&user) && !Meeting::of(copy.event.object()).is_organized_by(&user)
         }
+        // Another office has its details.
         None => {
             copy.event.privacy() != Privacy::Public
                 && copy.event.policy().is_none()

@@ -184,7 +184,8 @@ pub(crate) fn event_calendar(
     actor: &Actor,
     name: &str,
 ) -> Result<(String, Option<String>), CommandError> {
-    let (folded, projection) = (fold(name), state.projection());
+    let folded = fold(name);
+    let projection = state.projection();
     // A deleted private calendar still keeps the events under its ID private.
     let is_id =
         is_calendar_id(state, name) || state.private().contains(&format!("{CALENDAR_UIDS}{name}"));
@@ -194,10 +195,12 @@ pub(crate) fn event_calendar(
     if is_id && !projection.calendars().iter().any(is_namesake) {
         return Ok((name.to_owned(), None));
     }
+
     let mut names = calendars(log, state, actor);
     if is_id {
         return Ok((name.to_owned(), names.namesake_warning(name)));
     }
+
     // An earlier item of a batch may have added the calendar.
     for id in projection.destinations().filter(|id| !projection.calendars().contains_key(*id)) {
         if fold(id) == folded {

@@ -25,12 +25,14 @@ pub(crate) fn resolve(log: &Replica, path: &str, name: &str) -> Result<NamedOffi
     let members = roster.members().iter().flat_map(|(key, member)| {
         roster.office_keys(key).into_iter().map(move |key| (key, &*member.name))
     });
+
     let keys: Vec<OfficeId> = match name.parse().ok().filter(|key| roster.known(key).is_some()) {
         Some(key) => vec![key],
         None => names::offices(members, name),
     };
     let is_former_name = keys.is_empty();
     let keys = if is_former_name { formerly_named(log, name) } else { keys };
+
     let found = BTreeSet::from_iter(keys.iter().map(|key| roster.identity(key)));
     let problem = match Vec::from_iter(&found)[..] {
         [&identity] => return Ok(NamedOffice { identity, is_former_name }),
@@ -59,6 +61,7 @@ pub(crate) fn warnings(log: &Replica, terms: &Object) -> Vec<String> {
         .flat_map(|(_, fields)| [OFFICES.name, SUSPENDED.name].map(|name| fields.get(name)));
     let lists = amended.chain([OFFICES.member, SUSPENDED.member].map(|member| terms.get(member)));
     let names = lists.flatten().filter_map(Value::as_array).flatten().filter_map(Value::as_str);
+
     let warning = |name: &str| {
         let office = resolve(log, "", name).ok()?;
         match log.roster().member(&log.roster().current_key(&office.identity.first_key())) {
@@ -79,9 +82,11 @@ pub(crate) fn is_repeat(log: &Replica, stored: &Value, new: &Value) -> bool {
         let key = office["office"].as_str().and_then(|key| key.parse::<OfficeId>().ok());
         key.is_some_and(|key| office["name"] != log.current_name(&key))
     };
-    stored == new
-        || new.as_array().is_some_and(|offices| offices.iter().any(has_former_name))
-            && office_keys(stored) == office_keys(new)
+    if stored == new {
+        return true;
+    }
+    new.as_array().is_some_and(|offices| offices.iter().any(has_former_name))
+        && office_keys(stored) == office_keys(new)
 }
 
 /// The keys that were admitted under a name, or were given it later.

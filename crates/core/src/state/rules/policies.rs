@@ -74,20 +74,27 @@ pub(crate) fn uids_after(
     let decided = calendars.approvals().policies_after(after);
     let decided = decided.filter(|(_, policy)| !policy.said.is_empty());
     let mut found: BTreeSet<String> = decided.map(|(uid, _)| uid.clone()).take(limit).collect();
-    let (prefix, mut published) = (policy::uid(""), Vec::new());
+
+    let prefix = policy::uid("");
+    let mut published = Vec::new();
     let mut from = after.max(&prefix).to_owned();
     while published.len() < limit {
         // A disk cannot be read again from inside a range.
         let mut candidates = Vec::new();
         calendars.projection().each_uid(&from, |uid| {
-            let is_candidate = uid.starts_with(&prefix);
-            candidates.extend((is_candidate && uid != from).then_some(uid));
-            is_candidate && candidates.len() < limit
+            if !uid.starts_with(&prefix) {
+                return false;
+            }
+            if uid != from {
+                candidates.push(uid);
+            }
+            candidates.len() < limit
         });
         let Some(last) = candidates.last() else { break };
         from.clone_from(last);
         published.extend(candidates.into_iter().filter(|uid| id_of(log, calendars, uid).is_some()));
     }
+
     found.extend(published);
     found.into_iter().take(limit).collect()
 }

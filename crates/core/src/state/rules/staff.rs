@@ -33,6 +33,7 @@ pub(crate) fn check_target(
     if is_policy(calendars, uid) {
         return Err(editors_only(CHANGE_POLICIES));
     }
+
     let people = calendars.people().of(uid);
     let is_allowed = match calendars.event(log, uid) {
         Some(copy) => is_own(copy.event.object(), &people, &user),
@@ -70,6 +71,7 @@ pub(crate) fn check_result(
     if is_official(after) {
         return Err(editors_only(CHANGE_POLICIES));
     }
+
     let calendar = after.get(CALENDAR);
     if calendar != before.and_then(|event| event.object().get(CALENDAR))
         && let Some(id) = calendar.and_then(Value::as_str).filter(|id| is_name(id))
@@ -77,7 +79,9 @@ pub(crate) fn check_result(
     {
         return Err(editors_only(&format!("create a calendar, and none is named {id:?}")));
     }
-    let (old, new) = (before.map(|event| Meeting::of(event.object())), Meeting::of(after));
+
+    let old = before.map(|event| Meeting::of(event.object()));
+    let new = Meeting::of(after);
     let is_colleague = |address: &str| meetings::is_colleague(calendars, &user, address);
     let is_new = |address: &&str| old.as_ref().and_then(Meeting::organizer) != Some(*address);
     if new.organizer().filter(is_new).is_some_and(is_colleague) {
@@ -88,7 +92,10 @@ pub(crate) fn check_result(
 
 /// Whether a user created or organizes an ordinary event.
 pub(crate) fn is_own(event: &Object, people: &EventPeople, user: &User) -> bool {
-    !is_official(event) && (people.belongs_to(user) || Meeting::of(event).is_organized_by(user))
+    if is_official(event) {
+        return false;
+    }
+    people.belongs_to(user) || Meeting::of(event).is_organized_by(user)
 }
 
 /// Whether a UID is reserved for a policy, its meeting or its deadline, or names an event that was proposed for approval.

@@ -3,7 +3,7 @@
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
 use fasti_events::address;
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
-use fasti_events::event::Flat;
+use fasti_events::event::{Flat, Leaf};
 use fasti_events::meeting::Meeting;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
@@ -73,19 +73,8 @@ pub(super) fn publish_as(
     let uid = publication.uid();
     let mut warnings = publication.warnings.clone();
     warnings.extend(office_names::warnings(tx.log(), &publication.terms));
-    let needs_advice = !publication.terms.is_empty() || advice::nulls(publication).next().is_some();
-    if let Some(before) = needs_advice.then(|| tx.event(&uid).ok()).flatten() {
-        let mut advice = advice::on_publication(publication, before.event.object());
-        // A publisher also changes the adopted version.
-        if !advice.is_empty()
-            && publisher::adopts(tx, publication)
-            && let Some(adopted) = tx.policy(&uid).lifecycle.separate_content()
-        {
-            let other = advice::on_publication(publication, adopted);
-            advice.retain(|warning| other.contains(warning));
-        }
-        warnings.extend(advice);
-    }
+    warnings.extend(advice_before(tx, publication));
+
     let is_dated = matches!(change, Change::Publish(_))
         && [SUSPENDED, FROM].iter().any(|term| publication.terms.contains_key(term.member));
     let written = match change {
@@ -103,17 +92,39 @@ pub(super) fn publish_as(
         }
         other => other,
     })?;
+
     if is_dated && let Ok(after) = tx.event(&uid) {
         warnings.extend(advice::on_stay(publication, after.event.object(), tx.calendars().today()));
         let overridden = advice::on_dated(publication, after.event.object()).into_iter();
         warnings.extend(overridden.filter(|warning| !written.warnings.contains(warning)));
     }
-    warnings
-        .extend(outcomes::warnings(&still_pending(tx, publication, &written).unwrap_or_default()));
+    let pending_fields = still_pending(tx, publication, &written).unwrap_or_default();
+    warnings.extend(outcomes::warnings(&pending_fields));
+
     if dating::is_proposal(publication) {
         submission::submit(tx, &uid, true)?;
     }
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
+}
+
+/// The warnings that follow from comparing a publication with the policy that it is about to change.
+fn advice_before(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<String> {
+    if publication.terms.is_empty() && advice::nulls(publication).next().is_none() {
+        return Vec::new();
+    }
+    let uid = publication.uid();
+    let Ok(working) = tx.event(&uid) else { return Vec::new() };
+    let mut warnings = advice::on_publication(publication, working.event.object());
+
+    // A publisher also changes the adopted version, so a warning must be true of both.
+    if !warnings.is_empty()
+        && publisher::adopts(tx, publication)
+        && let Some(adopted) = tx.policy(&uid).lifecycle.separate_content()
+    {
+        let on_adopted = advice::on_publication(publication, adopted);
+        warnings.retain(|warning| on_adopted.contains(warning));
+    }
+    warnings
 }
 
 /// The fields of an applied publication that still have a pending change. Those that only repeat it did not take effect.
@@ -126,27 +137,34 @@ pub(super) fn still_pending(
     if written.pending || written.warnings.is_empty() {
         return None;
     }
-    let (record, fields) =
-        (tx.policy(&publication.uid()), paths::flatten(publication.fields()).ok()?);
+
+    let record = tx.policy(&publication.uid());
+    let fields = paths::flatten(publication.fields()).ok()?;
     let day = paths::from_day(&fields).unwrap_or(record.today);
     let [adopted, working] = [record.protected()?, record.working().event.object()]
         .map(|version| record_of(&amendments::on(version, day), version));
+
     let differs = |path: &String| adopted.get(path) != working.get(path);
     // Null also removes an object's members.
     let removes_member = |path: &String| {
         fields[path] == amendments::null() && under(&adopted, &format!("{path}/")).any(differs)
     };
     let pending = fields.keys().filter(|path| differs(path) || removes_member(path));
-    let has_value = |version: &Flat, path: &String| {
-        version.get(path).and_then(|leaf| sent_value(tx, path, leaf))
-            == sent_value(tx, path, &fields[path])
-            && under(version, &format!("{path}/")).next().is_none()
-    };
-    let outcome = |path| match has_value(&working, path) && !has_value(&adopted, path) {
-        true => OutcomeKind::Pending,
-        false => OutcomeKind::Applied,
-    };
-    Some(pending.map(|path| outcome(path).of(path, Some(STILL_PENDING))).collect())
+
+    let outcomes = pending.map(|path| {
+        let sent = &fields[path];
+        let repeats_pending =
+            has_value(tx, &working, path, sent) && !has_value(tx, &adopted, path, sent);
+        let kind = if repeats_pending { OutcomeKind::Pending } else { OutcomeKind::Applied };
+        kind.of(path, Some(STILL_PENDING))
+    });
+    Some(outcomes.collect())
+}
+
+/// Whether a version has the value that was sent for a field, and no members below it.
+fn has_value(tx: &Transaction<'_>, version: &Flat, path: &str, sent: &Leaf) -> bool {
+    let stored = version.get(path).and_then(|leaf| sent_value(tx, path, leaf));
+    stored == sent_value(tx, path, sent) && under(version, &format!("{path}/")).next().is_none()
 }
 
 /// Writes a calendar app's copy, and books the resources that it invites.
@@ -173,11 +191,13 @@ pub(super) fn upload(
             return apply(tx, &uid, interpretation);
         }
     };
+
     let is_approved = tx.policy(&uid).protected().is_some();
     if is_approved && matches!(interpretation, Interpretation::Unchanged(_)) {
         // The app may have repeated a pending change, and now shows it.
         tx.resend(&uid);
     }
+
     let before = before.filter(|event| is_approved || Place::of(&uid, event.object()).is_some());
     let created = before.is_none();
     claims::check_invitations(tx, &uid, before, after)?;
@@ -185,12 +205,15 @@ pub(super) fn upload(
         // An invited resource may have been added since the last save.
         claims::follow_edit(tx, &uid, before, after)?;
     }
+
+    // `None` unless this is an edit of an approved policy. Such an edit also removes an earlier note.
     let replaces_pending = match &interpretation {
         Interpretation::Edit(edit) if is_approved => {
             Some(edit.effect().outcomes.iter().any(|field| field.outcome == OutcomeKind::Conflict))
         }
         _ => None,
     };
+
     let written = apply(tx, &uid, interpretation)?;
     let replacement = if written.pending { SUBMITTED_IN_PLACE } else { REPLACED_PENDING };
     let note = (replaces_pending == Some(true)).then(|| replacement.to_owned());
@@ -205,20 +228,20 @@ pub(super) fn upload(
 fn note_replacement(tx: &mut Transaction<'_>, written: &Written, text: Option<&str>) {
     let uid = &written.uid;
     let shown = text.and_then(|_| effective::scheduled(tx.log(), tx.calendars(), uid));
-    let note = shown.zip(text).map(|(event, text)| {
-        let mut note = EditNote::new(uid, event.object(), text.into(), tx.time());
-        (note.is_undone, note.is_pending) = (false, written.pending);
-        note
-    });
-    tx.set_note(uid, note.as_ref());
-    if note.is_some() {
-        let (record, at) = (tx.policy(uid), tx.log().graph().index(&written.entry));
-        let changes = record.pending().changes.iter();
-        let own = changes.filter(|change| at.is_some_and(|at| change.edits.contains(&at)));
-        let keys = Vec::from_iter(own.map(|change| change.key.clone()));
-        tx.await_changes(uid, keys.into_iter());
-        show_note(tx, uid);
-    }
+    let (Some(event), Some(text)) = (shown, text) else { return tx.set_note(uid, None) };
+
+    let mut note = EditNote::new(uid, event.object(), text.into(), tx.time());
+    note.is_undone = false;
+    note.is_pending = written.pending;
+    tx.set_note(uid, Some(&note));
+
+    let record = tx.policy(uid);
+    let edit = tx.log().graph().index(&written.entry);
+    let changes = record.pending().changes.iter();
+    let own = changes.filter(|change| edit.is_some_and(|at| change.edits.contains(&at)));
+    let keys = Vec::from_iter(own.map(|change| change.key.clone()));
+    tx.await_changes(uid, keys.into_iter());
+    show_note(tx, uid);
 }
 
 /// Has the user's apps fetch their note. It is read with the user's personal data, which may have no row yet.
@@ -248,6 +271,7 @@ pub(crate) fn respond(tx: &mut Transaction<'_>, request: Respond) -> Result<Writ
             ));
         }
     };
+
     let occurrence = recurrence_id.map(|id| id.to_string());
     write(tx, &uid, Change::Respond(Reply { address, occurrence, response }), &condition)
 }
@@ -262,9 +286,11 @@ pub(crate) fn edit_calendar(
     if patch.is_none() {
         holds::check_calendar(&holds::rules(tx.log(), tx.calendars()), calendar)?;
     }
+
     let sets_privacy = patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD));
     let uid = format!("{CALENDAR_UIDS}{calendar}");
     let written = write(tx, &uid, Change::Calendar(patch), &Condition::Always)?;
+
     if sets_privacy {
         let mut uids = tx.calendars().projection().events_in(calendar, usize::MAX);
         uids.retain(|uid| tx.calendars().private().contains(uid));
@@ -296,6 +322,7 @@ pub(super) fn apply(
             return Err(CommandError::UnknownEvent(uid.to_owned()));
         }
     };
+
     let (entry, Effect { before, after, etag, warnings, outcomes, is_own_part, cause, .. }) =
         carry::commit(tx, *edit)?;
     if !is_own_part {
@@ -304,23 +331,30 @@ pub(super) fn apply(
             submission::submit_if_required(tx, uid);
         }
     }
+
     let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
-    let written = Written::new(uid, entry, own_etag(tx, uid, etag), before.is_none());
-    let edit = tx.log().graph().index(&entry);
-    let edit = edit.filter(|at| before.is_none() || !history::only_sets_type(tx.log(), *at));
-    let mut written =
-        if is_own_part { written } else { note_pending(tx, Written { warnings, ..written }, edit) };
+    let is_new = before.is_none();
+    let mut written = Written::new(uid, entry, own_etag(tx, uid, etag), is_new);
+    if !is_own_part {
+        let edit = tx.log().graph().index(&entry);
+        let edit = edit.filter(|at| is_new || !history::only_sets_type(tx.log(), *at));
+        written = note_pending(tx, Written { warnings, ..written }, edit);
+    }
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok(written)
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.
 pub(super) fn log_diagnostics(tx: &mut Transaction<'_>, written: &Written) {
+    if written.warnings.is_empty() {
+        return;
+    }
     if written.warnings.iter().any(|warning| warning == STAYS_PRIVATE) {
         tx.alarm(format!("event {:?}: {STAYS_PRIVATE}", written.uid));
     }
-    let copy = (!written.warnings.is_empty()).then(|| tx.event(&written.uid).ok()).flatten();
-    for diagnostic in copy.iter().flat_map(|copy| fasti_calendar::diagnose(copy.event.object())) {
+
+    let Ok(copy) = tx.event(&written.uid) else { return };
+    for diagnostic in fasti_calendar::diagnose(copy.event.object()) {
         tx.alarm(format!("event {:?}: {diagnostic}; see `fasti event check`", written.uid));
     }
 }

@@ -46,7 +46,8 @@ pub(crate) fn restore(
     request: &Restore,
 ) -> Result<Written, CommandError> {
     let Restore { uid, as_of, fields, condition } = request;
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
+    let calendars = tx.calendars();
     staff::check_target(log, calendars, tx.actor(), uid)?;
     let target = Target::load(log, calendars, uid);
     target.existing(condition)?;
@@ -55,16 +56,15 @@ pub(crate) fn restore(
             "event {uid:?} is private and has no history"
         )));
     }
+
     let (earlier, _) = history::fields_as_of(log, calendars, uid, as_of)?;
     let is_inside = |path: &str, field: &str| {
         path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
     let mut edits = event::replace(target.fields(), &earlier);
-    edits.retain(|path, _| {
-        !event::is_kept(path)
-            && (fields.is_empty() || fields.iter().any(|field| is_inside(path, field)))
-    });
+    edits.retain(|path, _| !event::is_kept(path));
     if !fields.is_empty() {
+        edits.retain(|path, _| fields.iter().any(|field| is_inside(path, field)));
         let has_day = [FIRST_DAY, LAST_DAY].iter().any(|path| edits.contains_key(*path));
         let authority = if has_day { Authority::Terms } else { Authority::Calendar };
         align_days(&target, &mut edits, authority)?;
@@ -78,7 +78,8 @@ fn align_days(
     edits: &mut FieldEdits,
     authority: Authority,
 ) -> Result<(), CommandError> {
-    let (uid, before) = (target.uid(), target.fields());
+    let uid = target.uid();
+    let before = target.fields();
     let after = event::edited(before.clone(), edits);
     // A difference that the policy already has is a conflict, and stays.
     let [was_aligned, is_aligned] =
@@ -100,16 +101,21 @@ pub(crate) fn undo(
     if tx.actor().name().is_some_and(|name| !account.has_author(name)) {
         tx.actor().require(UserRole::Operator, "undo other users' changes")?;
     }
+
     let selection = Selection {
         request,
         authors: [account.authors, Person::token_authors(&request.person)].concat(),
         keys: tx.log().roster().keys(&tx.log().origin()),
     };
     let (uids, mut omitted) = selection.events(tx);
-    omitted.extend((request.after.is_empty() && selection.has_private_edit(tx)).then_some(PRIVATE));
-    if request.after.is_empty() && !omitted.is_empty() {
+    let is_first_batch = request.after.is_empty();
+    if is_first_batch && selection.has_private_edit(tx) {
+        omitted.insert(PRIVATE);
+    }
+    if is_first_batch && !omitted.is_empty() {
         tx.warn(format!("these cannot be undone: {}", Vec::from_iter(omitted).join(", ")));
     }
+
     // The caller continues after the last result, so a batch must not end without one.
     let mut uids = uids.into_iter();
     let undone = uids.by_ref().filter_map(|uid| undo_event(tx, uid, &selection)).take(BATCH);
@@ -120,7 +126,8 @@ pub(crate) fn undo(
 /// The names of the other offices that have entries which an undo there would select.
 pub(crate) fn other_offices(log: &Replica, query: &OtherEditingOffices) -> Vec<String> {
     let OtherEditingOffices { person, since, until } = query;
-    let (graph, own) = (log.graph(), log.roster().keys(&log.origin()));
+    let graph = log.graph();
+    let own = log.roster().keys(&log.origin());
     let authors = [vec![person.clone()], Person::token_authors(person)].concat();
     let is_own = |at: Index| own.contains(&graph.author(at));
     let is_selected = |at: Index| {
@@ -129,6 +136,7 @@ pub(crate) fn other_offices(log: &Replica, query: &OtherEditingOffices) -> Vec<S
             && log.is_accepted(at)
             && matches!(log.statement(at), Some(Statement::Edit(_) | Statement::Approval(_)))
     };
+
     // An entry of the period arrived after this office's earlier entries.
     let earliest = since.saturating_sub(CLOCK_SLACK);
     let recent =
@@ -163,11 +171,14 @@ impl Selection<'_> {
 
     /// Whether the user may have edited private details in the period. They have no entries, and only their last time.
     fn has_private_edit(&self, tx: &Transaction<'_>) -> bool {
-        let (calendars, Undo { since, until, person, .. }) = (tx.calendars(), self.request);
+        let Undo { since, until, person, .. } = self.request;
+        let calendars = tx.calendars();
         calendars.private().uids_after("", usize::MAX).iter().any(|uid| {
             let people = calendars.people().of(uid);
             let is_own = |name: &String| people.owner == Some(Tag::of(name));
-            (person.is_empty() && people.author.is_none() || self.authors.iter().any(is_own))
+            let is_tokens = person.is_empty() && people.author.is_none();
+            let is_selected = is_tokens || self.authors.iter().any(is_own);
+            is_selected
                 && calendars.private().get(uid).is_some_and(|details| {
                     details.created() <= *until && details.updated() >= *since
                 })
@@ -176,8 +187,9 @@ impl Selection<'_> {
 
     /// The events that the entries are about, after the request's cursor, and the kinds of entries that an undo omits.
     fn events(&self, tx: &Transaction<'_>) -> (BTreeSet<String>, BTreeSet<&'static str>) {
-        let (log, mut uids, mut omitted) = (tx.log(), BTreeSet::new(), BTreeSet::new());
-        let (graph, earliest) = (log.graph(), self.request.since.saturating_sub(CLOCK_SLACK));
+        let log = tx.log();
+        let graph = log.graph();
+        let earliest = self.request.since.saturating_sub(CLOCK_SLACK);
         let local = (0..graph.len()).rev().filter(|at| self.keys.contains(&graph.author(*at)));
         let selected = local
             .take_while(|at| graph.node(*at).time >= earliest)
@@ -187,6 +199,9 @@ impl Selection<'_> {
             let said = tx.calendars().approvals().policy(uid).and_then(|all| all.said.get(&at));
             said.is_some_and(|said| matches!(said.what, What::Withdrawn))
         };
+
+        let mut uids = BTreeSet::new();
+        let mut omitted = BTreeSet::new();
         for (at, statement) in selected.filter_map(|at| Some((at, log.statement(at)?))) {
             omitted.extend(match &statement {
                 Statement::Edit(edit) if is_calendar(&edit.uid) => Some("changes to calendars"),
@@ -207,32 +222,39 @@ impl Selection<'_> {
                 _ => {}
             }
         }
+
         // A former editor must neither end a proposal nor read a draft's title in the response.
         let is_refused = |uid: &String| {
             !tx.actor().has_role(UserRole::Editor) && staff::is_policy(tx.calendars(), uid)
         };
-        omitted.extend(uids.iter().any(is_refused).then_some("changes to policies"));
+        if uids.iter().any(is_refused) {
+            omitted.insert("changes to policies");
+        }
         uids.retain(|uid| *uid > self.request.after && !is_refused(uid));
         (uids, omitted)
     }
 }
 
+/// Undoes the selected edits and decisions about one event. `None` if there is nothing to undo or report.
 fn undo_event(
     tx: &mut Transaction<'_>,
     uid: String,
     selection: &Selection<'_>,
 ) -> Option<UndoOutcome> {
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
+    let calendars = tx.calendars();
     if calendars.private().contains(&uid) {
         // Private details have no history.
         return None;
     }
+
     let (selected, mut later): (Vec<Index>, Vec<Index>) = history::edits(log, calendars, &uid)
         .into_iter()
         .partition(|at| selection.contains(log, *at));
     later.retain(|at| !log.graph().is_ancestor(*at, &selected));
     let target = Target::load(log, calendars, &uid);
     let event = &target.current()?.event;
+
     let without =
         history::fields_at(log, calendars, &uid, |at| !selected.contains(&at)).unwrap_or_default();
     let existed = event::is_created(&without);
@@ -246,23 +268,17 @@ fn undo_event(
     };
     let mut problem =
         align_days(&target, &mut edits, Authority::Terms).err().map(|error| error.to_string());
-    edits.retain(|_, _| problem.is_none());
-    let made = !existed && !edits.is_empty();
-    let reversal = approvals::plan(tx, &uid, &|at| selection.contains(log, at), made).transpose();
+    if problem.is_some() {
+        edits.clear();
+    }
+
+    let cancels_event = !existed && !edits.is_empty();
+    let reversal =
+        approvals::plan(tx, &uid, &|at| selection.contains(log, at), cancels_event).transpose();
     let Reopening { needs_review, needs_proposal } =
         approvals::reopening(tx, &uid, &selected, &|at| selection.contains(log, at));
-    let needs_proposal = needs_proposal && !made;
-    let paths_of = |at: &Index| {
-        let fields = edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
-        fields.map(|(path, _)| path).filter(|path| !keeps_conflict(path))
-    };
-    let selected_paths: BTreeSet<String> = selected.iter().flat_map(paths_of).collect();
-    let mut kept = Vec::new();
-    for at in &later {
-        let paths = paths_of(at).filter(|path| !existed || selected_paths.contains(path));
-        let paths = paths.filter(|path| !edits.contains_key(path));
-        kept.extend(paths.map(|field| KeptFieldView { field, by: history::signature(log, *at) }));
-    }
+    let needs_proposal = needs_proposal && !cancels_event;
+    let kept = kept_fields(log, &selected, &later, &edits, existed);
     if edits.is_empty()
         && kept.is_empty()
         && reversal.is_none()
@@ -271,7 +287,9 @@ fn undo_event(
     {
         return None;
     }
-    let (title, mut fields) = (event.title().to_owned(), Vec::from_iter(edits.keys().cloned()));
+
+    let title = event.title().to_owned();
+    let mut fields = Vec::from_iter(edits.keys().cloned());
     let is_preview = selection.request.preview;
     let is_reopened = needs_review && !edits.is_empty();
     if is_reopened {
@@ -281,15 +299,22 @@ fn undo_event(
         && !is_preview
         && let Err(error) = write(tx, &uid, Change::Undo(edits), &Condition::Always)
     {
-        (problem, fields) = (Some(error.to_string()), Vec::new());
+        problem = Some(error.to_string());
+        fields.clear();
     }
-    let effect = reversal.and_then(|reversal| {
+
+    let mut effect = None;
+    if let Some(reversal) = reversal {
         let result = reversal.and_then(|Reversal { statement, effect }| {
             if is_preview { Ok(effect) } else { tx.append(statement).map(|_| effect) }
         });
-        result.inspect_err(|error| problem = Some(error.to_string())).ok()
-    });
-    let (made, withdrawn) = (made && !fields.is_empty(), effect.is_some());
+        match result {
+            Ok(description) => effect = Some(description),
+            Err(error) => problem = Some(error.to_string()),
+        }
+    }
+    let withdrawn = effect.is_some();
+
     if needs_proposal
         && !is_preview
         && problem.is_none()
@@ -297,9 +322,36 @@ fn undo_event(
     {
         problem = propose(tx, &uid, &Condition::Always).err().map(|error| error.to_string());
     }
-    let awaits_approval = (is_reopened || needs_proposal) && problem.is_none();
-    let effect =
-        effect.or_else(|| awaits_approval.then(|| "the work awaits approval again".into()));
+    let awaits_approval = is_reopened || needs_proposal;
+    if awaits_approval && problem.is_none() && !withdrawn {
+        effect = Some("the work awaits approval again".into());
+    }
+
+    let made = cancels_event && !fields.is_empty();
     let event = UndoneView { uid, title, fields, made, withdrawn, kept, problem };
     Some(UndoOutcome { event, effect })
+}
+
+/// The fields that `undo_edits` leave alone because of `later` edits. If the event `existed` without the selected edits,
+/// only the fields that those wrote count.
+fn kept_fields(
+    log: &Replica,
+    selected: &[Index],
+    later: &[Index],
+    undo_edits: &FieldEdits,
+    existed: bool,
+) -> Vec<KeptFieldView> {
+    let paths_of = |at: &Index| {
+        let fields = edit_of(log.graph(), *at).into_iter().flat_map(|edit| edit.fields);
+        fields.map(|(path, _)| path).filter(|path| !keeps_conflict(path))
+    };
+    let selected_paths: BTreeSet<String> = selected.iter().flat_map(paths_of).collect();
+
+    let mut kept = Vec::new();
+    for at in later {
+        let paths = paths_of(at).filter(|path| !existed || selected_paths.contains(path));
+        let paths = paths.filter(|path| !undo_edits.contains_key(path));
+        kept.extend(paths.map(|field| KeptFieldView { field, by: history::signature(log, *at) }));
+    }
+    kept
 }

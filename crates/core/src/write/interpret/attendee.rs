@@ -43,7 +43,8 @@ impl<'a> Responder<'a> {
     fn set(&mut self, occurrence: Option<&str>, response: Response) -> bool {
         let Some(attendee) = self.meeting.find(occurrence, self.address) else { return false };
         // An occurrence inherits the response to the series, which this edit may change.
-        if attendee.response() != response || occurrence.is_some() && !self.edits.is_empty() {
+        let may_inherit_change = occurrence.is_some() && !self.edits.is_empty();
+        if attendee.response() != response || may_inherit_change {
             self.edits.extend(Slot::new(occurrence, attendee.id()).set(self.fields, response));
         }
         true
@@ -51,17 +52,23 @@ impl<'a> Responder<'a> {
 
     /// Responds to the series, and to those occurrences with a response of their own that `replaces` selects.
     fn set_all(&mut self, response: Response, replaces: impl Fn(Response) -> bool) -> bool {
-        let is_own = |id: &&str| {
-            let in_series = self.meeting.find(None, self.address);
-            self.meeting.find(Some(id), self.address).is_some_and(|attendee| {
-                let path = Slot::new(Some(id), attendee.id()).path(self.fields);
-                (in_series.is_none() || self.fields.contains_key(&path))
-                    && replaces(attendee.response())
-            })
-        };
-        let ids: Vec<String> = self.meeting.occurrences().filter(is_own).map(Into::into).collect();
-        let is_invited = self.set(None, response);
-        ids.iter().fold(is_invited, |is_invited, id| self.set(Some(id), response) || is_invited)
+        let occurrences = self.meeting.occurrences();
+        let replaced = occurrences.filter(|id| self.own_response(id).is_some_and(&replaces));
+        let replaced: Vec<String> = replaced.map(Into::into).collect();
+
+        let mut is_invited = self.set(None, response);
+        for id in &replaced {
+            is_invited |= self.set(Some(id), response);
+        }
+        is_invited
+    }
+
+    /// The response to an occurrence, unless it is inherited from the series.
+    fn own_response(&self, id: &str) -> Option<Response> {
+        let attendee = self.meeting.find(Some(id), self.address)?;
+        let is_in_series = self.meeting.find(None, self.address).is_some();
+        let path = Slot::new(Some(id), attendee.id()).path(self.fields);
+        (!is_in_series || self.fields.contains_key(&path)).then(|| attendee.response())
     }
 }
 
@@ -74,6 +81,7 @@ pub(super) fn respond(target: &Target<'_>, reply: &Reply) -> Result<FieldEdits, 
     {
         return Err(invalid("attendee", "a resource's response follows from its bookings"));
     }
+
     let is_invited = match occurrence {
         Some(id) if !has_occurrence(&event, id) => {
             return Err(invalid("recurrence_id", format!("the event has no occurrence at {id}")));
@@ -111,46 +119,31 @@ pub(super) fn upload(
     copy: &Object,
     personal: &mut Personal,
 ) -> Result<FieldEdits, CommandError> {
-    let (old, new) = (Meeting::of(shown), Meeting::of(copy));
+    let old = Meeting::of(shown);
+    let new = Meeting::of(copy);
     if !new.resources().is_subset(&old.resources()) {
         return Err(CollectionError::OrganizerOnly("add a room").into());
     }
-    // A meeting can invite a user at several addresses, and an app answers for one.
-    let is_answered = |address: &&String| {
-        let versions = old.find(None, address).zip(new.find(None, address));
-        versions.is_some_and(|(old, new)| old.response() != new.response())
-    };
-    let answered = user.addresses.iter().find(is_answered);
-    let address = answered.map_or_else(|| old.address_among(&user.addresses), String::as_str);
+
+    let address = answering_address(user, &old, &new);
     let response = |meeting: &Meeting, id| meeting.find(id, address).map(Participant::response);
     let mut responder = Responder::new(target, address);
-    let rescheduled = || Err(CollectionError::OrganizerOnly("change its time").into());
     personal.is_deleted = false;
 
-    // A mailed invitation to single occurrences has only those. The first stands in for the series.
     if let Some(id) = copy.get("recurrenceId").and_then(Value::as_str)
         && !shown.contains_key("recurrenceId")
     {
-        if !has_occurrence(shown, id) || !timing::is_time_of_occurrence(shown, id, copy) {
-            return rescheduled();
-        }
-        personal.deleted_occurrences.remove(id);
-        response(&new, None).map(|answer| responder.set(Some(id), answer));
-        for (id, _) in overrides::all(copy) {
-            if !has_occurrence(shown, id) || !timing::is_same_time(shown, copy, Some(id)) {
-                return rescheduled();
-            }
-            personal.deleted_occurrences.remove(id);
-            response(&new, Some(id)).map(|answer| responder.set(Some(id), answer));
-        }
+        answer_occurrences(&mut responder, shown, copy, id, personal)?;
         return Ok(responder.edits);
     }
+
     if !timing::is_same_time(shown, copy, None) || !timing::has_same_occurrences(shown, copy) {
-        return rescheduled();
+        return Err(rescheduled());
     }
     if let Some(answer) = response(&new, None).filter(|new| Some(*new) != response(&old, None)) {
         responder.set(None, answer);
     }
+
     let was_deleted = std::mem::take(&mut personal.deleted_occurrences);
     let ids: BTreeSet<&String> =
         overrides::all(copy).map(|(id, _)| id).chain(&was_deleted).collect();
@@ -158,29 +151,74 @@ pub(super) fn upload(
     for id in ids.into_iter().filter(|id| existing.contains(*id)) {
         let patch = copy.get(OVERRIDES).and_then(|all| all.get(id));
         if patch.is_some_and(overrides::is_excluded) {
+            // An attendee who deletes an occurrence declines it.
             if responder.set(Some(id), Response::Declined) {
                 personal.deleted_occurrences.insert(id.clone());
             }
         } else if patch.is_some() && !timing::is_same_time(shown, copy, Some(id)) {
-            return rescheduled();
+            return Err(rescheduled());
         } else if let Some(answer) = response(&new, Some(id))
             && Some(answer) != response(&old, Some(id))
         {
             responder.set(Some(id), answer);
         }
     }
-    let is_invited = |address: &str| old.attendees().any(|other| other == address);
-    let adds_attendees =
-        || !new.attendees().all(|other| is_invited(other) || old.organizer() == Some(other));
-    if responder.edits.is_empty() && (summary(shown) != summary(copy) || adds_attendees()) {
+
+    let is_known =
+        |address| old.organizer() == Some(address) || old.attendees().any(|other| other == address);
+    let changes_details = || summary(shown) != summary(copy) || !new.attendees().all(is_known);
+    if responder.edits.is_empty() && changes_details() {
         return Err(CollectionError::OrganizerOnly("change its details").into());
     }
     Ok(responder.edits)
 }
 
+/// A meeting can invite a user at several addresses, and an app answers for one.
+fn answering_address<'a>(user: &'a User, old: &'a Meeting, new: &Meeting) -> &'a str {
+    let answered = user.addresses.iter().find(|address| {
+        let versions = old.find(None, address).zip(new.find(None, address));
+        versions.is_some_and(|(old, new)| old.response() != new.response())
+    });
+    answered.map_or_else(|| old.address_among(&user.addresses), String::as_str)
+}
+
+/// Reads a mailed invitation to single occurrences. It has only those, and the first stands in for the series.
+fn answer_occurrences(
+    responder: &mut Responder<'_>,
+    shown: &Object,
+    copy: &Object,
+    first_id: &str,
+    personal: &mut Personal,
+) -> Result<(), CommandError> {
+    let answers = Meeting::of(copy);
+    if !has_occurrence(shown, first_id) || !timing::is_time_of_occurrence(shown, first_id, copy) {
+        return Err(rescheduled());
+    }
+    personal.deleted_occurrences.remove(first_id);
+    if let Some(attendee) = answers.find(None, responder.address) {
+        responder.set(Some(first_id), attendee.response());
+    }
+
+    for (id, _) in overrides::all(copy) {
+        if !has_occurrence(shown, id) || !timing::is_same_time(shown, copy, Some(id)) {
+            return Err(rescheduled());
+        }
+        personal.deleted_occurrences.remove(id);
+        if let Some(attendee) = answers.find(Some(id), responder.address) {
+            responder.set(Some(id), attendee.response());
+        }
+    }
+    Ok(())
+}
+
+fn rescheduled() -> CommandError {
+    CollectionError::OrganizerOnly("change its time").into()
+}
+
 /// Refuses the changes of an uninvited user that [`upload`] would take for an attendee's own.
 pub(super) fn check_uninvited(shown: &Object, copy: &Object) -> Result<(), CollectionError> {
-    let (old, new) = (Meeting::of(shown), Meeting::of(copy));
+    let old = Meeting::of(shown);
+    let new = Meeting::of(copy);
     let addresses = |meeting: &Meeting| -> BTreeSet<String> {
         let all = meeting.at(None).iter().filter_map(Participant::address);
         all.chain(meeting.organizer()).map(str::to_owned).collect()
@@ -191,6 +229,7 @@ pub(super) fn check_uninvited(shown: &Object, copy: &Object) -> Result<(), Colle
             && patch.as_object().map(summary).unwrap_or_default()
                 != old.map(summary).unwrap_or_default()
     };
+
     let action = if old.organizer() != new.organizer() {
         "replace its organizer"
     } else if addresses(&old) != addresses(&new) {
@@ -211,13 +250,13 @@ pub(super) fn check_uninvited(shown: &Object, copy: &Object) -> Result<(), Colle
 /// Copies the participants that `is_wanted` selects by address into a version that lacks them.
 pub(super) fn add_missing(from: &Object, to: &mut Object, is_wanted: impl Fn(&str) -> bool) {
     let known = Meeting::of(to);
-    for one in Participant::all(from) {
-        if one
-            .address()
-            .is_some_and(|address| is_wanted(address) && known.find(None, address).is_none())
-            && let Value::Object(all) = to.entry(PARTICIPANTS).or_insert(Object::new().into())
-        {
-            all.entry(one.id()).or_insert(from[PARTICIPANTS][one.id()].clone());
+    for participant in Participant::all(from) {
+        let Some(address) = participant.address() else { continue };
+        if !is_wanted(address) || known.find(None, address).is_some() {
+            continue;
+        }
+        if let Value::Object(all) = to.entry(PARTICIPANTS).or_insert(Object::new().into()) {
+            all.entry(participant.id()).or_insert(from[PARTICIPANTS][participant.id()].clone());
         }
     }
 }
@@ -235,6 +274,7 @@ pub(super) fn is_organizers_update(shown: &Object, copy: &Object) -> bool {
             || Status::has_cancellation(shown) != Status::has_cancellation(copy)
             || overrides::dropped(shown) != overrides::dropped(copy)
     };
+
     sequence(copy) > sequence(shown)
         && is_revised()
         && copy.contains_key("recurrenceId") == shown.contains_key("recurrenceId")

@@ -50,20 +50,32 @@ pub(crate) fn remove(
         Source::App(now) => now - APP_LAG_MAX,
         Source::Current => i64::MAX,
     };
+
+    let may_have_room = has_location(event) || event.contains_key(OVERRIDES);
     // A policy's meeting has its own rule: see `interpret::meeting`.
-    let may_have_room =
-        (has_location(event) || event.contains_key(OVERRIDES)) && !parts::is_part(uid);
-    let names = if may_have_room { room_names(calendars, uid, since) } else { Vec::new() };
-    let stored = (!names.is_empty()).then(|| effective::scheduled(log, calendars, uid)).flatten();
-    let Some(stored) = stored.filter(|stored| !has_location(stored.object())) else { return false };
-    remove_named(event, stored.object(), &names)
+    if !may_have_room || parts::is_part(uid) {
+        return false;
+    }
+    let names = room_names(calendars, uid, since);
+    if names.is_empty() {
+        return false;
+    }
+
+    match effective::scheduled(log, calendars, uid) {
+        Some(stored) if !has_location(stored.object()) => {
+            remove_named(event, stored.object(), &names)
+        }
+        _ => false,
+    }
 }
 
 /// Like [`remove`], for the locations that list only these names.
 fn remove_named(event: &mut Object, stored: &Object, names: &[String]) -> bool {
     let series = event.get(LOCATIONS).cloned().unwrap_or_default();
     let is_shown = is_only_rooms(&series, names);
+    // The recurrence IDs whose preserved LOCATION line must go too. The series has the empty ID.
     let mut cleared = Vec::from_iter(is_shown.then(String::new));
+
     for (id, patch) in patches(event) {
         let is_stored = stored.get(OVERRIDES).is_some_and(|all| !all[id][LOCATIONS].is_null());
         let own = patch.iter().filter(|(path, _)| is_of_locations(path));
@@ -72,6 +84,7 @@ fn remove_named(event: &mut Object, stored: &Object, names: &[String]) -> bool {
         if apply_patch(&mut instance, &own).is_err() {
             continue;
         }
+
         let places = instance.shift_remove(LOCATIONS).unwrap_or_default();
         if !is_stored && is_only_rooms(&places, names) {
             patch.retain(|path, _| !is_of_locations(path));
@@ -82,6 +95,7 @@ fn remove_named(event: &mut Object, stored: &Object, names: &[String]) -> bool {
             patch.insert(LOCATIONS.into(), places);
         }
     }
+
     if is_shown {
         event.shift_remove(LOCATIONS);
     }
@@ -109,8 +123,12 @@ pub(crate) fn remove_from_copy(
             remove_named(version, &stored, &observed.booked_rooms);
         }
     }
-    let may_repeat = (before.as_mut())
-        .is_none_or(|(before, _)| remove(log, calendars, uid, before, Source::Archive));
+
+    // A copy that had the room at its last sync may still have it, however long ago the booking ended.
+    let may_repeat = match before {
+        Some((before, _)) => remove(log, calendars, uid, before, Source::Archive),
+        None => true,
+    };
     if let Some(event) = event {
         let source = if may_repeat { Source::Archive } else { Source::Current };
         remove(log, calendars, uid, event, source);
@@ -142,12 +160,16 @@ pub(super) fn is_of_locations(path: &str) -> bool {
 
 /// All names, present and former, of the rooms that an event books or whose bookings changed since a Unix time in milliseconds.
 fn room_names(calendars: &CalendarState, uid: &str, since: i64) -> Vec<String> {
-    let (bookings, names) = (calendars.bookings(), RefCell::new(Vec::new()));
+    let bookings = calendars.bookings();
+    let names = RefCell::new(Vec::new());
     for room in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
-        let is_recent = || room.books(uid).any(|book| room.book(book).time >= since);
-        if room.description().kind == ResourceKind::Room
-            && (bookings.is_booked(&room.id, uid) || is_recent())
+        if room.description().kind != ResourceKind::Room {
+            continue;
+        }
+        if bookings.is_booked(&room.id, uid)
+            || room.books(uid).any(|book| room.book(book).time >= since)
         {
+            // A test that never matches visits every name.
             room.was_named(|name| {
                 names.borrow_mut().push(name.trim().to_owned());
                 false
@@ -161,6 +183,8 @@ fn room_names(calendars: &CalendarState, uid: &str, since: i64) -> Vec<String> {
 fn is_only_rooms(places: &Value, names: &[String]) -> bool {
     let place = places.as_object().filter(|all| all.len() == 1).and_then(|all| all.values().next());
     let Some(text) = place.and_then(|place| place["name"].as_str()) else { return false };
+
+    // A name may contain the separator, so this removes the longest matching name instead of splitting the text.
     let mut rest = format!("{}{ROOM_SEPARATOR}", text.trim());
     while let Some(shorter) = (names.iter())
         .filter_map(|name| rest.strip_prefix(name.as_str())?.strip_prefix(ROOM_SEPARATOR))

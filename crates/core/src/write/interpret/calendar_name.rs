@@ -56,6 +56,7 @@ pub(super) fn resolve(
         Err(_) if naming == Naming::Configured => return Ok(None),
         Err(error) => return Err(error),
     };
+
     if id != name {
         let is_repeat = fields.get(CALENDAR).and_then(Leaf::as_str) == Some(id.as_str());
         match after {
@@ -67,5 +68,8 @@ pub(super) fn resolve(
             }
         }
     }
-    Ok(warning.filter(|_| matches!(naming, Naming::Typed | Naming::Chosen)))
+    Ok(match naming {
+        Naming::Typed | Naming::Chosen => warning,
+        Naming::Configured | Naming::Other => None,
+    })
 }

@@ -138,6 +138,7 @@ pub(super) struct Remarks {
     pub(super) merges: FieldNotes,
 }
 
+/// Turns a change into edits of its target's fields, and checks its precondition.
 pub(super) fn resolve(
     log: &Replica,
     calendars: &CalendarState,
@@ -145,29 +146,9 @@ pub(super) fn resolve(
     change: Change<'_>,
     condition: &Condition,
 ) -> Result<(Resolved, Remarks), CommandError> {
-    let (uid, fields) = (target.uid(), target.fields());
-    let save = |edits, saw_effective: bool| {
-        let mut named = terms::resolve(log, calendars, fields, edits)?;
-        let record = saw_effective.then(|| PolicyRecord::now(log, calendars, uid));
-        let adopted = record.as_ref().and_then(PolicyRecord::protected).map(event::flatten);
-        let mut base = adopted.transpose()?;
-        let awaits_approval = |record: PolicyRecord<'_>| {
-            named.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once()
-        };
-        if let Some(base) = &mut base
-            && log.levels().active() >= ANNOTATIONS.level
-            && record.is_some_and(awaits_approval)
-        {
-            seen::merge_with_pending(log.levels().active(), fields, base, &mut named);
-        }
-        let names_end = saw_effective || named.contains_key(LAST_DAY);
-        let mut edits = target.complete(named)?;
-        if !names_end && edits.contains_key(LAST_DAY) {
-            terms::keep_days_pending(log, calendars, uid, &mut edits);
-        }
-        let outcomes = seen::outcomes(target, base.as_ref().unwrap_or(fields), &edits);
-        Ok((Resolved::Current(edits), Remarks { outcomes, ..Remarks::default() }))
-    };
+    let uid = target.uid();
+    let fields = target.fields();
+
     // A program that read the effective version says so with that version's ETag.
     let seen = match condition {
         Condition::Matches(etags) if check_condition(condition, target.current()).is_err() => {
@@ -175,8 +156,8 @@ pub(super) fn resolve(
         }
         _ => None,
     };
-    let given = condition;
-    let condition = if seen.is_some() { &Condition::Exists } else { given };
+    let on_working_copy = if seen.is_some() { &Condition::Exists } else { condition };
+
     let edits = match change {
         Change::Import { edit, observed, branch_log } => {
             let resolved = import::compare(log, calendars, target, edit, observed, branch_log)?;
@@ -185,124 +166,54 @@ pub(super) fn resolve(
         Change::Respond(reply) => attendee::respond(target, &reply),
         Change::Reclassify => return Ok((Resolved::Reclassify, Remarks::default())),
         Change::Publish(publication) => {
-            check_condition(condition, target.current())?;
+            check_condition(on_working_copy, target.current())?;
             publication::edits(log, calendars, target, publication, None)
         }
         Change::Adopt { publication, adopted } => {
-            check_condition(condition, target.current())?;
+            check_condition(on_working_copy, target.current())?;
             publication::publisher_edits(log, calendars, target, publication, adopted)
         }
         Change::WriteBack(changes) => {
-            check_condition(condition, target.current())?;
+            check_condition(on_working_copy, target.current())?;
             let (edits, merges) = write_back::edits(log, calendars, target, changes)?;
             return Ok((Resolved::Current(edits), Remarks { merges, ..Remarks::default() }));
         }
         Change::PolicyRow { publication, periods, cleared, .. } => {
             let mut edits =
                 publication::edits(log, calendars, target, publication, periods.as_ref())?;
-            let is_cleared = |path: &&String| {
-                cleared
-                    .iter()
-                    .filter_map(|field| path.strip_prefix(field))
-                    .any(|rest| rest.is_empty() || rest.starts_with('/'))
-            };
-            edits.extend(fields.keys().filter(is_cleared).map(|path| (path.clone(), None)));
+            let paths =
+                fields.keys().filter(|path| cleared.iter().any(|field| is_within(path, field)));
+            edits.extend(paths.map(|path| (path.clone(), None)));
             Ok(edits)
         }
         Change::Replace(event) | Change::ReplaceFromFile(event) => {
-            // A file exported from a calendar app has no ETag, but has the effective version's notes.
-            let text = event.get("description");
-            let is_echo = |copy: &WorkingCopy| copy.event.object().get("description") == text;
-            let is_new_text = text.is_some() && !target.current().is_some_and(is_echo);
-            let echoed = || is_new_text.then(|| target.effective(log, calendars))?.filter(is_echo);
-            let seen = seen.or_else(echoed);
-            let edits = target.replace_with(event, condition)?;
-            let replaced = |_: &Flat| Ok(event::edited(fields.clone(), &edits));
-            return match &seen {
-                Some(seen) => save(from_seen(target, seen, replaced)?, true),
-                None => save(edits, false),
-            };
-        }
-        Change::Patch(mut patch) => {
-            text::complete_removal(target.existing(condition)?.event.object(), &mut patch);
-            if patch.get("uid").is_some_and(|other| other != uid) {
-                return Err(invalid(
-                    "uid",
-                    "an event's uid cannot change; create a new event instead",
-                ));
+            let seen = seen.or_else(|| echoed_version(log, calendars, target, &event));
+            let mut edits = target.replace_with(event, on_working_copy)?;
+            if let Some(seen) = &seen {
+                edits = from_seen(target, seen, |_| Ok(event::edited(fields.clone(), &edits)))?;
             }
-            remove_derived(&mut patch);
-            let apply = |before: &Flat| {
-                Ok(event::edited(before.clone(), &event::merge_patch(before, &patch)?))
-            };
-            return match &seen {
-                Some(seen) => save(from_seen(target, seen, apply)?, true),
-                None => save(event::merge_patch(fields, &patch)?, false),
-            };
+            return save(log, calendars, target, edits, seen.is_some());
         }
-        Change::Cancel => event::merge_patch(
-            fields,
-            &Status::cancellation(target.existing(condition)?.event.kind()),
-        ),
+        Change::Patch(patch) => {
+            let edits = patch_edits(target, seen.as_ref(), patch, on_working_copy)?;
+            return save(log, calendars, target, edits, seen.is_some());
+        }
+        Change::Cancel => {
+            let kind = target.existing(on_working_copy)?.event.kind();
+            event::merge_patch(fields, &Status::cancellation(kind))
+        }
         Change::Upload { event, place, .. } => {
             let effective = target.effective(log, calendars);
-            let edits = upload(target, effective.as_ref(), &event, &place, given)?;
-            return save(edits, effective.is_some());
+            let edits = upload(target, effective.as_ref(), &event, &place, condition)?;
+            return save(log, calendars, target, edits, effective.is_some());
         }
-        Change::Remove => {
-            let effective = target.effective(log, calendars);
-            let listed = target.listed(effective.as_ref());
-            let listed = listed.ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?;
-            check_condition(given, Some(listed))?;
-            let mut patch = Status::cancellation(listed.event.kind());
-            patch.insert(REMOVED.into(), json!(true));
-            event::merge_patch(fields, &patch)
-        }
+        Change::Remove => remove(log, calendars, target, condition),
         Change::Choose { path, value } if path.starts_with(event::AMENDMENTS) => {
             terms::choose(log, calendars, target, path, &patch_for(path, value.clone()), &value)
         }
-        Change::Choose { path, value } => {
-            let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
-            if [FIRST_DAY, LAST_DAY].contains(&path) {
-                edits = target.complete(edits)?;
-            }
-            edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
-            terms::keep_choice_pending(log, calendars, uid, path, &mut edits);
-            // The adopted version can have a copy of the text that a pending change removed.
-            let has_copy = match fields.get(text::COPY_PATH) {
-                Some(copy) => matches!(copy, Leaf::Text(_)),
-                None => {
-                    fields.contains_key(Policy::KIND_PATH)
-                        && !fields.contains_key(text::FIELD)
-                        && !fields.keys().any(|other| other.starts_with(text::COPY_PATH))
-                }
-            };
-            if let Some(chosen @ (None | Some(Leaf::Text(_)))) = edits.get(path).cloned()
-                && [text::FIELD, text::COPY_PATH].contains(&path)
-                && has_copy
-            {
-                edits.extend(
-                    [text::FIELD, text::COPY_PATH].map(|path| (path.to_owned(), chosen.clone())),
-                );
-                text::fit(fields, &mut edits, log.capacity().bytes);
-            }
-            Ok(edits)
-        }
+        Change::Choose { path, value } => choose(log, calendars, target, path, value),
         Change::Revert(content) | Change::Reinstate(content) => {
-            let mut wanted = event::flatten(&content)?;
-            let preserved = fields.iter().filter(|(path, _)| event::is_kept(path));
-            wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
-            let mut edits = event::replace(fields, &wanted);
-            // Restoring a published policy is no second start.
-            if PolicyRecord::now(log, calendars, uid).lifecycle.was_only_published()
-                && edits.contains_key(Policy::KIND_PATH)
-            {
-                edits.insert(
-                    Policy::KIND_PATH.into(),
-                    Some(Leaf::Text(PolicyKind::Update.as_str().into())),
-                );
-            }
-            Ok(edits)
+            revert(log, calendars, uid, fields, &content)
         }
         Change::Fields(edits) | Change::Undo(edits) => Ok(edits),
         Change::Carry(edits, merges) => {
@@ -325,6 +236,167 @@ pub(super) fn resolve(
     Ok((Resolved::Current(edits?), Remarks::default()))
 }
 
+/// Completes the edits of a saved event, and gives each field an outcome. `saw_effective` says that its author edited the
+/// effective version, which lacks the pending changes.
+fn save(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    edits: FieldEdits,
+    saw_effective: bool,
+) -> Result<(Resolved, Remarks), CommandError> {
+    let uid = target.uid();
+    let fields = target.fields();
+    let mut requested = terms::resolve(log, calendars, fields, edits)?;
+
+    let mut base = None;
+    if saw_effective {
+        let record = PolicyRecord::now(log, calendars, uid);
+        base = record.protected().map(event::flatten).transpose()?;
+        let level = log.levels().active();
+        if let Some(base) = &mut base
+            && level >= ANNOTATIONS.level
+        {
+            let awaits_approval =
+                requested.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once();
+            if awaits_approval {
+                seen::merge_with_pending(level, fields, base, &mut requested);
+            }
+        }
+    }
+
+    let names_end = saw_effective || requested.contains_key(LAST_DAY);
+    let mut edits = target.complete(requested)?;
+    if !names_end && edits.contains_key(LAST_DAY) {
+        terms::keep_days_pending(log, calendars, uid, &mut edits);
+    }
+
+    let outcomes = seen::outcomes(target, base.as_ref().unwrap_or(fields), &edits);
+    Ok((Resolved::Current(edits), Remarks { outcomes, ..Remarks::default() }))
+}
+
+/// The effective version, if an event has its description and not the working copy's. A file exported from a calendar app
+/// has no ETag, but has the effective version's notes.
+fn echoed_version(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    event: &Object,
+) -> Option<WorkingCopy> {
+    let text = event.get("description")?;
+    let has_text = |copy: &WorkingCopy| copy.event.object().get("description") == Some(text);
+    if target.current().is_some_and(has_text) {
+        return None;
+    }
+    target.effective(log, calendars).filter(has_text)
+}
+
+/// The edits of a merge patch. `seen` is the effective version, if the patch is meant for that.
+fn patch_edits(
+    target: &Target<'_>,
+    seen: Option<&WorkingCopy>,
+    mut patch: Object,
+    condition: &Condition,
+) -> Result<FieldEdits, CommandError> {
+    text::complete_removal(target.existing(condition)?.event.object(), &mut patch);
+    if patch.get("uid").is_some_and(|other| other != target.uid()) {
+        return Err(invalid("uid", "an event's uid cannot change; create a new event instead"));
+    }
+    remove_derived(&mut patch);
+
+    match seen {
+        Some(seen) => from_seen(target, seen, |before| {
+            Ok(event::edited(before.clone(), &event::merge_patch(before, &patch)?))
+        }),
+        None => event::merge_patch(target.fields(), &patch),
+    }
+}
+
+fn remove(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    condition: &Condition,
+) -> Result<FieldEdits, CommandError> {
+    let effective = target.effective(log, calendars);
+    let Some(listed) = target.listed(effective.as_ref()) else {
+        return Err(CommandError::UnknownEvent(target.uid().to_owned()));
+    };
+    check_condition(condition, Some(listed))?;
+
+    let mut patch = Status::cancellation(listed.event.kind());
+    patch.insert(REMOVED.into(), json!(true));
+    event::merge_patch(target.fields(), &patch)
+}
+
+/// The edits that settle a conflict outside the amendments.
+fn choose(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    path: &str,
+    value: Value,
+) -> Result<FieldEdits, CommandError> {
+    let fields = target.fields();
+    let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
+    if [FIRST_DAY, LAST_DAY].contains(&path) {
+        edits = target.complete(edits)?;
+    }
+    // Even the value that already shows must be written, to replace the concurrent ones.
+    edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
+    terms::keep_choice_pending(log, calendars, target.uid(), path, &mut edits);
+
+    // A choice for a policy's text, or for its copy, settles both.
+    let text_paths = [text::FIELD, text::COPY_PATH];
+    if text_paths.contains(&path)
+        && has_text_copy(fields)
+        && let Some(chosen @ (None | Some(Leaf::Text(_)))) = edits.get(path).cloned()
+    {
+        edits.extend(text_paths.map(|path| (path.to_owned(), chosen.clone())));
+        text::fit(fields, &mut edits, log.capacity().bytes);
+    }
+    Ok(edits)
+}
+
+fn has_text_copy(fields: &Flat) -> bool {
+    match fields.get(text::COPY_PATH) {
+        Some(copy) => matches!(copy, Leaf::Text(_)),
+        // The adopted version can have a copy of the text that a pending change removed.
+        None => {
+            fields.contains_key(Policy::KIND_PATH)
+                && !fields.contains_key(text::FIELD)
+                && !fields.keys().any(|other| other.starts_with(text::COPY_PATH))
+        }
+    }
+}
+
+fn revert(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    fields: &Flat,
+    content: &Object,
+) -> Result<FieldEdits, CommandError> {
+    let mut wanted = event::flatten(content)?;
+    let preserved = fields.iter().filter(|(path, _)| event::is_kept(path));
+    wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
+    let mut edits = event::replace(fields, &wanted);
+
+    // Restoring a published policy is no second start.
+    if PolicyRecord::now(log, calendars, uid).lifecycle.was_only_published()
+        && edits.contains_key(Policy::KIND_PATH)
+    {
+        let update = Leaf::Text(PolicyKind::Update.as_str().into());
+        edits.insert(Policy::KIND_PATH.into(), Some(update));
+    }
+    Ok(edits)
+}
+
+/// Whether a path is that of a field, or of one of its members.
+fn is_within(path: &str, field: &str) -> bool {
+    path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
 /// The edits to the working copy, given how a change turns the effective version's fields into others.
 fn from_seen(
     target: &Target<'_>,
@@ -339,6 +411,7 @@ fn from_seen(
     Ok(event::carried_over(target.fields(), &edits))
 }
 
+/// The edits of a calendar app's save: the fields that it changed, and the event's address.
 fn upload(
     target: &Target<'_>,
     effective: Option<&WorkingCopy>,
@@ -353,6 +426,7 @@ fn upload(
     client_uid.map(check_uid).transpose()?;
     let listed = target.listed(effective);
     check_condition(condition, listed)?;
+
     let wanted = match listed {
         Some(copy) => {
             let before = ical::as_read(&content(copy.event.object()));
@@ -367,11 +441,13 @@ fn upload(
             event::replace(target.fields(), &event::flatten(&event)?)
         }
     };
+
     // A stored place can spell out its defaults, and removing them would be an edit.
     let stored = listed.and_then(|copy| Place::of(uid, copy.event.object()));
     let mut address =
         if stored.as_ref() == Some(place) { Object::new() } else { place.members(uid) };
     address.insert(KNOWN_AS.into(), json!(client_uid.filter(|client_uid| *client_uid != uid)));
+
     let mut edits = event::carried_over(target.fields(), &wanted);
     let base = match (listed, effective) {
         (None, _) => &Flat::new(),

@@ -9,7 +9,7 @@ mod invitee;
 mod organizer;
 mod responses;
 
-use fasti_base::error::{CommandError, Condition, invalid};
+use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::{EntryHash, Incarnation, LogId};
 use fasti_calendar::ical;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
@@ -38,10 +38,24 @@ use crate::model::{CopyOwner, ImportEdit, Observation, Scheduling};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::rows::Effective;
+use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::privacy::has_private_part;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{effective, history};
 
+/// An import of an event that exists here.
+struct Comparison<'a> {
+    log: &'a Replica,
+    calendars: &'a CalendarState,
+    target: &'a Target<'a>,
+    current: &'a WorkingCopy,
+    import: &'a ImportEdit,
+    observed: &'a Observation,
+    /// An unused log, in case the edit is concurrent.
+    branch_log: Incarnation,
+}
+
+/// Turns a system's copy into edits of the current version, or of the earlier one that the system had.
 pub(super) fn compare(
     log: &Replica,
     calendars: &CalendarState,
@@ -50,195 +64,310 @@ pub(super) fn compare(
     observed: &Observation,
     branch_log: Incarnation,
 ) -> Result<Resolved, CommandError> {
-    let mut resolved = resolve(log, calendars, target, import, observed, branch_log)?;
+    check_uid(target.uid())?;
+    let mut resolved = match target.current() {
+        Some(current) => {
+            Comparison { log, calendars, target, current, import, observed, branch_log }
+                .resolve()?
+        }
+        None => create(log, calendars, target, import)?,
+    };
+
+    // A calendar with an unknown owner may hold only an invitation. The mark lets the organizer's copy overrule it later.
     if let Resolved::Current(edits) | Resolved::Concurrent { edits, .. } = &mut resolved
-        && let Some(source) = observed.calendar.as_ref().filter(|_| observed.has_organizer)
+        && let Some(source) = &observed.calendar
+        && observed.has_organizer
         && import.owner == CopyOwner::Shared
-        && edits.iter().any(|(path, leaf)| {
-            !is_response(path)
-                && !event::is_kept(path)
-                && target.fields().get(path) != leaf.as_ref()
-        })
+        && changes_content(target.fields(), edits)
     {
         edits.insert(format!("{UNVERIFIED}/{source}"), Some(Leaf::Bool(true)));
     }
     Ok(resolved)
 }
 
-fn resolve(
-    log: &Replica,
-    calendars: &CalendarState,
-    target: &Target<'_>,
-    import: &ImportEdit,
-    observed: &Observation,
-    branch_log: Incarnation,
-) -> Result<Resolved, CommandError> {
-    let (uid, graph) = (target.uid(), log.graph());
-    check_uid(uid)?;
-    let Some(current) = target.current() else { return create(log, calendars, target, import) };
-    if let Some(address) = import.owner.invitee() {
-        if answers_earlier_time(log, calendars, current.event.object(), import) {
-            return Ok(Resolved::Current(FieldEdits::new()));
+impl Comparison<'_> {
+    fn resolve(&self) -> Result<Resolved, CommandError> {
+        let Self { log, calendars, target, current, import, observed, .. } = *self;
+        let uid = target.uid();
+
+        if let Some(address) = import.owner.invitee() {
+            return self.invitees_edits(address).map(Resolved::Current);
         }
-        let mut edits =
-            invitee::edits(log, calendars, target, current.event.object(), import, address)?;
+        if self.replaces_other_copies() {
+            let copy = import.event.as_ref();
+            let edits =
+                organizer::replace_external(calendars, target, current.event.object(), copy)?;
+            return Ok(Resolved::Current(edits));
+        }
+
+        let Effective { event: effective, is_hidden, .. } = effective::of(log, calendars, current);
+        // Fasti itself cancels the copy of a policy that this office must not show. A restored node has no record of that.
+        let is_canceled = import.event.as_ref().is_some_and(Status::has_cancellation);
+        if is_hidden && is_canceled && import.before.is_none() {
+            return Ok(Resolved::Outdated(history::heads(log, calendars, uid)));
+        }
+
+        let mut wanted = self.wanted_edits(effective.as_ref())?;
+        let seen = base::heads(log, calendars, import, observed);
+        let subject = calendars.documents().about(uid);
+        if !seen.is_empty() && is_erased(log.graph(), calendars, &subject, &seen) {
+            return Ok(Resolved::Outdated(self.hashes(&seen)));
+        }
+        if drop_late_write(log, calendars, target, &observed.unwritten_since, &mut wanted) {
+            return Ok(Resolved::Outdated(observed.unwritten_since.clone()));
+        }
+
+        privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
+        self.place_in_history(wanted, &seen, effective.is_some())
+    }
+
+    fn invitees_edits(&self, address: &str) -> Result<FieldEdits, CommandError> {
+        let Self { log, calendars, target, current, import, observed, .. } = *self;
+        let event = current.event.object();
+        if answers_earlier_time(log, calendars, event, import) {
+            return Ok(FieldEdits::new());
+        }
+
+        let mut edits = invitee::edits(log, calendars, target, event, import, address)?;
         // These services ask again after a move, so a moved copy's response is to its new time.
         if observed.scheduling == Scheduling::Service && current.event.policy().is_none() {
             let meeting = event::edited(target.fields().clone(), &edits);
             edits.extend(answered_time::repeated_response(&meeting, import));
         }
-        return Ok(Resolved::Current(edits));
+        Ok(edits)
     }
-    // A guest who becomes the owner may be the only participant left.
-    let is_owner = import.owner == CopyOwner::Organizer || organizer::lost_all_participants(import);
-    let has_returned = observed.became_organizer && current.event.policy().is_none();
-    let overrules = import.owner == CopyOwner::Organizer
-        && observed.outranks(&import.owner, current.event.object());
-    if is_owner && (has_returned || overrules || is_external_meeting(current.event.object())) {
-        let (current, copy) = (current.event.object(), import.event.as_ref());
-        return organizer::replace_external(calendars, target, current, copy)
-            .map(Resolved::Current);
+
+    /// Whether this is the owner's copy of a meeting that Fasti has from other calendars.
+    fn replaces_other_copies(&self) -> bool {
+        let Self { current, import, observed, .. } = *self;
+        let is_organizer = import.owner == CopyOwner::Organizer;
+        // A guest who becomes the owner may be the only participant left.
+        if !is_organizer && !organizer::lost_all_participants(import) {
+            return false;
+        }
+
+        let has_returned = observed.became_organizer && current.event.policy().is_none();
+        let overrules = is_organizer && observed.outranks(&import.owner, current.event.object());
+        has_returned || overrules || is_external_meeting(current.event.object())
     }
-    let Effective { event: effective, is_hidden, .. } = effective::of(log, calendars, current);
-    // Fasti itself cancels the copy of a policy that this office must not show. A restored node has no record of that.
-    let is_canceled = import.event.as_ref().is_some_and(Status::has_cancellation);
-    if is_hidden && is_canceled && import.before.is_none() {
-        return Ok(Resolved::Outdated(history::heads(log, calendars, uid)));
+
+    /// The changes in the copy that count as its user's edits.
+    fn wanted_edits(&self, effective: Option<&WorkingCopy>) -> Result<FieldEdits, CommandError> {
+        let Self { log, calendars, target, current, import, .. } = *self;
+        let uid = target.uid();
+        let shown = &effective.unwrap_or(current).event;
+        let mut wanted = difference(shown, import)?;
+        wanted.retain(|path, _| !path.starts_with(UNVERIFIED));
+
+        if import.owner == CopyOwner::Shared
+            && wanted.keys().any(|path| is_response(path))
+            && answers_earlier_time(log, calendars, current.event.object(), import)
+        {
+            wanted.retain(|path, leaf| leaf.is_none() || !is_response(path));
+        }
+        drop_resource_responses(shown.object(), &mut wanted);
+
+        // The system's copy may have labels and notes from before the latest decision.
+        let may_have_labels = effective.is_some() || calendars.approvals().knows(uid);
+        if may_have_labels && let Some(after) = &import.event {
+            let before = import.before.as_ref().map_or(shown.object(), |(before, _)| before);
+            wanted = seen::rebase(target, before, after, wanted)?;
+        }
+
+        if import.before.is_none()
+            && has_private_part(calendars, uid, target.fields(), &FieldEdits::new())
+        {
+            keep_private_details(calendars, target, &mut wanted)?;
+        }
+        organizer::complete(calendars, target.fields(), import, &mut wanted);
+        Ok(wanted)
     }
-    let shown = &effective.as_ref().unwrap_or(current).event;
-    let mut wanted = difference(shown, import)?;
-    wanted.retain(|path, _| !path.starts_with(UNVERIFIED));
-    if import.owner == CopyOwner::Shared
-        && wanted.keys().any(|path| is_response(path))
-        && answers_earlier_time(log, calendars, current.event.object(), import)
-    {
-        wanted.retain(|path, leaf| leaf.is_none() || !is_response(path));
+
+    /// Decides whether the edits follow the current version, or are concurrent with the edits after `seen`.
+    fn place_in_history(
+        &self,
+        mut wanted: FieldEdits,
+        seen: &[Index],
+        has_effective_version: bool,
+    ) -> Result<Resolved, CommandError> {
+        let Self { log, calendars, target, import, .. } = *self;
+        let uid = target.uid();
+        let fields = target.fields();
+        let is_sequential = self.hashes(seen) == history::heads(log, calendars, uid)
+            || self.rebase_over_responses(seen, &mut wanted);
+
+        // Private details have no history, and so no concurrent values.
+        if has_private_part(calendars, uid, fields, &wanted) {
+            if let Some((copy, _)) = &import.before
+                && !wanted.contains_key("start")
+                && let Some(moved) = Move::between(&event::flatten(copy)?, fields)
+            {
+                wanted = moved.rebase(&wanted);
+            }
+            return self.sequential(&wanted, FieldEdits::new());
+        }
+
+        let was_seen = |at: Index| log.graph().is_ancestor(at, seen);
+        let base = if is_sequential {
+            fields
+        } else {
+            &history::fields_at(log, calendars, uid, was_seen).unwrap_or_default()
+        };
+        let marks = if has_effective_version {
+            self.merge_with_pending(base, &mut wanted)
+        } else {
+            FieldEdits::new()
+        };
+        if is_sequential {
+            return self.sequential(&wanted, marks);
+        }
+
+        let edits = event::carried_over(base, &wanted);
+        match series_edit::combine(base, fields, &edits) {
+            Some(combined) => self.sequential(&combined, marks),
+            None => self.concurrent(base, seen, edits, marks),
+        }
     }
-    // A resource's response comes from its bookings. Another office may have written it to this calendar.
-    let meeting = Meeting::of(shown.object());
-    let is_derived = |slot: Slot| {
-        meeting
-            .get(slot.occurrence.as_deref(), &slot.participant)
-            .is_some_and(Participant::is_resource)
-    };
-    wanted.retain(|path, leaf| leaf.is_none() || !Slot::parse(path).is_some_and(is_derived));
-    // The system's copy may have labels and notes from before the latest decision.
-    if let Some(after) = &import.event
-        && (effective.is_some() || calendars.approvals().knows(uid))
-    {
-        let before = import.before.as_ref().map_or(shown.object(), |(before, _)| before);
-        wanted = seen::rebase(target, before, after, wanted)?;
-    }
-    if import.before.is_none()
-        && has_private_part(calendars, uid, target.fields(), &FieldEdits::new())
-    {
-        keep_private_details(calendars, target, &mut wanted)?;
-    }
-    organizer::complete(calendars, target.fields(), import, &mut wanted);
-    let seen = base::heads(log, calendars, import, observed);
-    let seen_hashes: Vec<EntryHash> = seen.iter().map(|at| graph.node(*at).hash).collect();
-    if !seen.is_empty() && is_erased(graph, calendars, &calendars.documents().about(uid), &seen) {
-        return Ok(Resolved::Outdated(seen_hashes));
-    }
-    if drop_late_write(log, calendars, target, &observed.unwritten_since, &mut wanted) {
-        return Ok(Resolved::Outdated(observed.unwritten_since.clone()));
-    }
-    privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
-    let heads = history::heads(log, calendars, uid);
-    let was_seen = |at: Index| graph.is_ancestor(at, &seen);
-    let unseen = || {
-        let edits = history::edits(log, calendars, uid).into_iter().filter(|at| !was_seen(*at));
-        edits.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields)
-    };
-    let mut is_sequential = seen_hashes == heads;
-    // Responses conflict with nothing. One that came from the attendee is newer than this copy's.
-    if !is_sequential && !seen.is_empty() && unseen().next().is_some() {
-        is_sequential = unseen().all(|(path, _)| is_response(&path));
-        if is_sequential && import.owner == CopyOwner::Organizer {
+
+    /// Returns true if the system has missed only responses, which conflict with nothing. One that came from the attendee
+    /// is newer than the organizer's record of it, which is then dropped from `wanted`.
+    fn rebase_over_responses(&self, seen: &[Index], wanted: &mut FieldEdits) -> bool {
+        if seen.is_empty() {
+            return false;
+        }
+        let mut latest = FieldEdits::new();
+        for (path, leaf) in self.unseen_fields(seen) {
+            if !is_response(&path) {
+                return false;
+            }
+            latest.insert(path, leaf);
+        }
+
+        if self.import.owner == CopyOwner::Organizer {
             // A response on which both agree still has to replace a concurrent one.
-            let latest: FieldEdits = unseen().collect();
             wanted.retain(|path, leaf| {
                 leaf.is_none() || latest.get(path).is_none_or(|own| own == leaf)
             });
         }
+        !latest.is_empty()
     }
-    // Private details have no history, and so no concurrent values.
-    let is_private = has_private_part(calendars, uid, target.fields(), &wanted);
-    if let Some((copy, _)) = import.before.as_ref().filter(|_| is_private)
-        && !wanted.contains_key("start")
-        && let Some(moved) = Move::between(&event::flatten(copy)?, target.fields())
-    {
-        wanted = moved.rebase(&wanted);
-    }
-    let base = (!is_sequential && !is_private)
-        .then(|| history::fields_at(log, calendars, uid, was_seen).unwrap_or_default());
-    // The copy shows the adopted text, even if the system was sent it after a pending change.
-    let mut marks = FieldEdits::new();
-    if let Some((copy, _)) = import.before.as_ref().filter(|_| effective.is_some() && !is_private) {
-        let record = PolicyRecord::now(log, calendars, uid);
-        let known = base.as_ref().unwrap_or(target.fields());
-        let level = Some(log.levels().active())
-            .filter(|level| *level >= ANNOTATIONS.level && !record.applies_edits_at_once());
-        if record.protected().is_some() {
-            marks = seen::merge_copy(copy, current.event.object(), known, level, &mut wanted);
+
+    /// The copy shows the adopted text, even if the system was sent it after a pending change. So its edits are merged with
+    /// that change. Returns the marks that go with them.
+    fn merge_with_pending(&self, base: &Flat, wanted: &mut FieldEdits) -> FieldEdits {
+        let Self { log, calendars, target, current, import, .. } = *self;
+        let Some((copy, _)) = &import.before else { return FieldEdits::new() };
+        let record = PolicyRecord::now(log, calendars, target.uid());
+        if record.protected().is_none() {
+            return FieldEdits::new();
         }
+
+        let level = log.levels().active();
+        let merges = level >= ANNOTATIONS.level && !record.applies_edits_at_once();
+        seen::merge_copy(copy, current.event.object(), base, merges.then_some(level), wanted)
     }
-    let combined = base.as_ref().and_then(|base| {
-        series_edit::combine(base, target.fields(), &event::carried_over(base, &wanted))
-    });
-    // A CalDAV server may keep responses when a meeting moves.
-    let keeps_responses = observed.scheduling != Scheduling::Service
-        && import.before.is_some()
-        && current.event.object().contains_key(INVITE);
-    let Some(base) = base.filter(|_| combined.is_none()) else {
-        let wanted = combined.unwrap_or(wanted);
-        let mut edits = target.complete(event::carried_over(target.fields(), &wanted))?;
-        if keeps_responses {
-            follow_series(target.fields(), &mut edits);
-            reset(target.fields(), &mut edits, None, false);
+
+    fn sequential(&self, wanted: &FieldEdits, marks: FieldEdits) -> Result<Resolved, CommandError> {
+        let fields = self.target.fields();
+        let mut edits = self.target.complete(event::carried_over(fields, wanted))?;
+        if self.server_keeps_responses() {
+            follow_series(fields, &mut edits);
+            reset(fields, &mut edits, None, false);
         }
         edits.extend(marks);
-        return Ok(Resolved::Current(edits));
-    };
-    let mut edits = event::carried_over(&base, &wanted);
-    if keeps_responses {
-        follow_series(&base, &mut edits);
+        Ok(Resolved::Current(edits))
     }
-    // Only the system's own version shows which occurrences it added.
-    let own = if base.is_empty() { target.fields() } else { &base };
-    series_edit::complete(
-        own,
-        &mut event::unflatten(&event::edited(own.clone(), &edits)),
-        &mut edits,
-    );
-    edits.retain(|path, leaf| target.fields().get(path) != leaf.as_ref());
-    if edits.is_empty() {
-        return Ok(Resolved::Outdated(if import.before.is_some() { seen_hashes } else { heads }));
-    }
-    // A value written here since then reached the system in a delivery whose response was lost.
-    for (path, leaf) in unseen() {
-        if edits.get(&path) == Some(&leaf) {
-            edits.remove(&path);
+
+    /// `base` is the version at `seen`. It is empty if the two sides have no common version.
+    fn concurrent(
+        &self,
+        base: &Flat,
+        seen: &[Index],
+        mut edits: FieldEdits,
+        marks: FieldEdits,
+    ) -> Result<Resolved, CommandError> {
+        let Self { log, calendars, target, import, branch_log, .. } = *self;
+        let uid = target.uid();
+        let fields = target.fields();
+
+        if self.server_keeps_responses() {
+            follow_series(base, &mut edits);
         }
-    }
-    let mut edits = target.complete(edits)?;
-    let after = target.after(&edits)?;
-    if edits.is_empty() {
-        return Ok(Resolved::Outdated(seen_hashes));
-    }
-    // A conflict shows each side's whole schedule, and this edit has no ancestor that supplies the rest.
-    let is_schedule = |path: &str| path != "status" && says_when(path) && !is_response(path);
-    if base.is_empty() && edits.keys().any(|path| is_schedule(path)) {
-        for (path, leaf) in target.fields().iter().filter(|(path, _)| is_schedule(path)) {
-            edits.entry(path.clone()).or_insert_with(|| Some(leaf.clone()));
+        // Only the system's own version shows which occurrences it added.
+        let own = if base.is_empty() { fields } else { base };
+        let mut own_after = event::unflatten(&event::edited(own.clone(), &edits));
+        series_edit::complete(own, &mut own_after, &mut edits);
+
+        edits.retain(|path, leaf| fields.get(path) != leaf.as_ref());
+        if edits.is_empty() {
+            return Ok(Resolved::Outdated(match import.before {
+                Some(_) => self.hashes(seen),
+                None => history::heads(log, calendars, uid),
+            }));
         }
+
+        // A value written here since then reached the system in a delivery whose response was lost.
+        for (path, leaf) in self.unseen_fields(seen) {
+            if edits.get(&path) == Some(&leaf) {
+                edits.remove(&path);
+            }
+        }
+        let mut edits = target.complete(edits)?;
+        let after = target.after(&edits)?;
+        if edits.is_empty() {
+            return Ok(Resolved::Outdated(self.hashes(seen)));
+        }
+
+        // A conflict shows each side's whole schedule, and this edit has no ancestor that supplies the rest.
+        let is_schedule = |path: &str| path != "status" && says_when(path) && !is_response(path);
+        if base.is_empty() && edits.keys().any(|path| is_schedule(path)) {
+            for (path, leaf) in fields.iter().filter(|(path, _)| is_schedule(path)) {
+                edits.entry(path.clone()).or_insert_with(|| Some(leaf.clone()));
+            }
+        }
+
+        edits.extend(marks);
+        let branch = branch(log, calendars, uid, seen, branch_log);
+        Ok(Resolved::Concurrent { edits, branch, after })
     }
-    edits.extend(marks);
-    Ok(Resolved::Concurrent {
-        edits,
-        branch: branch(log, calendars, uid, &seen, branch_log),
-        after,
+
+    /// A CalDAV server may keep responses when a meeting moves.
+    fn server_keeps_responses(&self) -> bool {
+        self.observed.scheduling != Scheduling::Service
+            && self.import.before.is_some()
+            && self.current.event.object().contains_key(INVITE)
+    }
+
+    /// The fields of the edits that the system has not seen.
+    fn unseen_fields(&self, seen: &[Index]) -> impl Iterator<Item = (String, Option<Leaf>)> {
+        let graph = self.log.graph();
+        history::edits(self.log, self.calendars, self.target.uid())
+            .into_iter()
+            .filter(move |at| !graph.is_ancestor(*at, seen))
+            .filter_map(move |at| edit_of(graph, at))
+            .flat_map(|edit| edit.fields)
+    }
+
+    fn hashes(&self, entries: &[Index]) -> Vec<EntryHash> {
+        entries.iter().map(|at| self.log.graph().node(*at).hash).collect()
+    }
+}
+
+/// Whether edits change more than responses and preserved iCalendar lines.
+fn changes_content(fields: &Flat, edits: &FieldEdits) -> bool {
+    edits.iter().any(|(path, leaf)| {
+        !is_response(path) && !event::is_kept(path) && fields.get(path) != leaf.as_ref()
     })
+}
+
+/// A resource's response comes from its bookings. Another office may have written it to this calendar.
+fn drop_resource_responses(shown: &Object, wanted: &mut FieldEdits) {
+    let meeting = Meeting::of(shown);
+    let is_of_resource = |slot: Slot| {
+        let participant = meeting.get(slot.occurrence.as_deref(), &slot.participant);
+        participant.is_some_and(Participant::is_resource)
+    };
+    wanted.retain(|path, leaf| leaf.is_none() || !Slot::parse(path).is_some_and(is_of_resource));
 }
 
 /// Drops the changes that repeat edits that were just undone, because a write of those took effect late.
@@ -258,6 +387,7 @@ fn drop_late_write(
     if written.is_empty() || changes.keys().all(|path| is_response(path)) {
         return false;
     }
+
     let unwritten = history::edits(log, calendars, target.uid())
         .into_iter()
         .filter(|at| !graph.is_ancestor(*at, &written));
@@ -277,13 +407,15 @@ fn create(
     import: &ImportEdit,
 ) -> Result<Resolved, CommandError> {
     // The system's copy of an erased event is about to be deleted.
-    let is_leftover = import.before.is_some() && history::was_erased(log, calendars, target.uid());
-    let event = import.event.as_ref().filter(|event| Status::of(event) != Status::Canceled);
-    let mut event = event.filter(|_| !is_leftover).cloned();
+    if import.before.is_some() && history::was_erased(log, calendars, target.uid()) {
+        return Ok(Resolved::Absent);
+    }
+    let mut event = import.event.clone().filter(|event| Status::of(event) != Status::Canceled);
     if let Some(address) = import.owner.invitee() {
         event = event.and_then(|copy| invitee::external_meeting(copy, address));
     }
     let Some(mut event) = event else { return Ok(Resolved::Absent) };
+
     if event.contains_key("participants") {
         event.insert(INVITE.into(), json!(false));
     }
@@ -301,6 +433,7 @@ fn difference(current: &Event, import: &ImportEdit) -> Result<FieldEdits, Comman
     if let Some((before, _)) = &import.before {
         return event::replace_members(&ical::changed(before, copy), before, copy);
     }
+
     let before = ical::as_read(current.object());
     let mut changed = ical::changed(&before, copy);
     // Different formatting is not an edit when neither side is known to be the original.
@@ -319,6 +452,7 @@ fn keep_private_details(
     if !calendars.private().contains(target.uid()) {
         return Ok(());
     }
+
     let differs = |path: &&str| wanted.contains_key(*path) && target.fields().contains_key(*path);
     if let Some(path) = ["title", "description"].into_iter().find(differs) {
         let problem = "this private event has different details here; make the same change in the synced calendar, or delete it there";
@@ -353,8 +487,11 @@ fn reusable_log(
     uid: &str,
     seen: &[Index],
 ) -> Option<Incarnation> {
-    let (graph, incarnation) = (log.graph(), log.writer().aside?);
-    let tip = [graph.index(&graph.last(&LogId { author: log.office(), incarnation })?.hash)?];
+    let graph = log.graph();
+    let incarnation = log.writer().aside?;
+    let last = graph.last(&LogId { author: log.office(), incarnation })?;
+    let tip = [graph.index(&last.hash)?];
+
     let is_unseen = |at: &Index| graph.is_ancestor(*at, &tip) && !graph.is_ancestor(*at, seen);
     (!history::edits(log, calendars, uid).iter().any(is_unseen)).then_some(incarnation)
 }

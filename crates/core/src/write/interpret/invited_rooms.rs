@@ -24,37 +24,36 @@ pub(super) fn relocate(
     target: &Target<'_>,
     edits: &mut FieldEdits,
 ) -> Result<(), CommandError> {
-    let changes_participants = edits.keys().any(|path| path.contains(PARTICIPANTS));
-    let Some(before) = target.current().filter(|_| changes_participants).map(|copy| &copy.event)
-    else {
+    if !edits.keys().any(|path| path.contains(PARTICIPANTS)) {
         return Ok(());
-    };
+    }
+    let Some(before) = target.current().map(|copy| &copy.event) else { return Ok(()) };
     let old = Invited::of(calendars, target.uid(), before);
     if old.ids().is_empty() {
         return Ok(());
     }
+
     let after = Event::new(target.after(edits)?);
-    let (new, mut result) = (Invited::of(calendars, target.uid(), &after), after.object().clone());
+    let new = Invited::of(calendars, target.uid(), &after);
+    let mut result = after.object().clone();
     let changed =
         overrides::all(after.object()).filter(|(_, patch)| !overrides::is_excluded(patch));
+    // The empty ID stands for the series.
     for id in [""].into_iter().chain(changed.map(|(id, _)| id.as_str())) {
         let [old, new] = [&old, &new].map(|invited| rooms(calendars, invited, id));
         let mut wanted = places(after.object(), id);
-        let is_same = old.iter().map(|room| room.id).eq(new.iter().map(|room| room.id));
-        if !is_same
+        let has_same_rooms = old.iter().map(|room| room.id).eq(new.iter().map(|room| room.id));
+        if !has_same_rooms
             && wanted == places(before.object(), id)
             && let Some(key) = listing(&wanted, &old)
         {
-            let name = Vec::from_iter(new.iter().map(|room| room.description().name.as_str()))
-                .join(ROOM_SEPARATOR);
-            wanted = json!(
-                (!new.is_empty()).then(|| json!({ key: { "@type": "Location", "name": name } }))
-            );
+            wanted = location_of(key, &new);
         }
         if wanted != places(&result, id) {
             set_places(&mut result, id, wanted);
         }
     }
+
     if result != *after.object() {
         edits.extend(event::replace(&event::flatten(after.object())?, &event::flatten(&result)?));
     }
@@ -74,6 +73,15 @@ fn rooms<'a>(
     rooms
 }
 
+/// The locations that list these rooms under one ID. Null if there is no room.
+fn location_of(key: String, rooms: &[ResourceBookings<'_>]) -> Value {
+    if rooms.is_empty() {
+        return Value::Null;
+    }
+    let names = Vec::from_iter(rooms.iter().map(|room| room.description().name.as_str()));
+    json!({ key: { "@type": "Location", "name": names.join(ROOM_SEPARATOR) } })
+}
+
 /// The ID of the only location, if it has nothing but present or former names of these rooms.
 fn listing(places: &Value, rooms: &[ResourceBookings<'_>]) -> Option<String> {
     let (key, place) = places.as_object().filter(|all| all.len() == 1)?.iter().next()?;
@@ -85,6 +93,7 @@ fn listing(places: &Value, rooms: &[ResourceBookings<'_>]) -> Option<String> {
     parts.all(|part| is_room(part) || part.split(',').all(is_room)).then(|| key.clone())
 }
 
+/// The locations of an occurrence, or for the empty ID those of the series.
 fn places(event: &Object, id: &str) -> Value {
     let of_locations = |part: &Object| -> Object {
         let own = part.iter().filter(|(path, _)| is_of_locations(path));
@@ -92,9 +101,12 @@ fn places(event: &Object, id: &str) -> Value {
     };
     let mut instance = of_locations(event);
     let patch = event.get(OVERRIDES).and_then(|all| all.get(id)?.as_object());
-    let is_valid =
-        patch.is_none_or(|patch| apply_patch(&mut instance, &of_locations(patch)).is_ok());
-    instance.shift_remove(LOCATIONS).filter(|_| is_valid).unwrap_or_default()
+    if let Some(patch) = patch
+        && apply_patch(&mut instance, &of_locations(patch)).is_err()
+    {
+        return Value::Null;
+    }
+    instance.shift_remove(LOCATIONS).unwrap_or_default()
 }
 
 fn set_places(event: &mut Object, id: &str, places: Value) {

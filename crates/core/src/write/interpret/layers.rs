@@ -47,6 +47,18 @@ struct Divider<'a> {
     condition: Condition,
 }
 
+/// What an app's save of an existing event is compared with.
+struct SavedOver {
+    /// The version that the app was given, without personal data.
+    shown: Object,
+    /// Whether the app saves the event where it already is.
+    is_in_place: bool,
+    /// Whether an ETag proves that the app has the latest version.
+    is_current: bool,
+    /// False if the save has only single occurrences of a series.
+    is_whole: bool,
+}
+
 /// Programs with the node's token write only the shared layer, including the defaults for personal data.
 pub(super) fn divide<'a>(
     log: &Replica,
@@ -73,6 +85,7 @@ pub(super) fn divide<'a>(
         };
         return Ok(Layers { replicated, personal: None });
     };
+
     let stored = calendars.people().personal(target.uid(), user);
     let is_from_app = matches!(change, Change::Upload { .. });
     let condition = shared_condition(condition, &stored, is_from_app);
@@ -128,6 +141,7 @@ impl Divider<'_> {
         Ok(Replicated::Shared(change, self.condition.clone()))
     }
 
+    /// Divides an app's save according to the user's role in the event.
     fn upload<'a>(
         &mut self,
         mut event: Object,
@@ -144,92 +158,137 @@ impl Divider<'_> {
             return Ok(Replicated::Shared(upload, self.condition.clone()));
         };
         self.check_listed(listed)?;
-        let (uid, stored) = (target.uid(), listed.event.object());
-        let mut shown = content(stored);
-        room_status::notes(log, calendars, uid, &listed.event, None).set_location(&mut shown);
-        let shown = ical::as_read(&shown);
-        let is_in_place = Place::of(uid, stored).as_ref() == Some(&place)
-            || calendars.projection().uid_at(&place).as_deref() == Some(uid);
-        let is_current = matches!(self.condition, Condition::Matches(_));
+
+        let uid = target.uid();
+        let stored = listed.event.object();
+        let base = self.saved_over(listed, &event, &place);
+        let shown = &base.shown;
         let joins = meetings::joins(calendars, uid, [stored, &event], user);
         let role = match meetings::role(calendars, uid, stored, user) {
             _ if joins => Role::Attendee,
             Role::Bystander if listed.event.policy().is_some() => Role::Colleague,
             role => role,
         };
+        // An attendee's app also saves the revisions that an outside organizer mails to them.
         let is_update = role == Role::Attendee
             && meetings::is_external(calendars, uid, stored)
-            && attendee::is_organizers_update(&shown, &event);
-        let is_whole = !event.contains_key("recurrenceId") || shown.contains_key("recurrenceId");
+            && attendee::is_organizers_update(shown, &event);
+
         if role == Role::Attendee
-            && is_whole
+            && base.is_whole
             && meetings::is_saved_invitation(calendars, uid, stored)
         {
-            // Each recipient's copy may name only them, and have their own joining link.
-            attendee::add_missing(&shown, &mut event, |address| {
-                meetings::is_user(calendars, address)
-            });
-            if is_update && calendars.people().of(uid).belongs_to(user) {
-                self.personal.aspects.remove(&Aspect::Details);
-            } else {
-                personal::split_aspect(Aspect::Details, &mut event, &shown, &mut self.personal);
-            }
+            self.split_invitation(shown, &mut event, is_update);
         }
         if role == Role::Bystander {
-            attendee::check_uninvited(&shown, &event)?;
+            attendee::check_uninvited(shown, &event)?;
         }
         if matches!(role, Role::Attendee | Role::Bystander) && !is_update {
-            let mut edits = FieldEdits::new();
-            if joins {
-                let mut joined = shown.clone();
-                attendee::add_missing(&event, &mut joined, |address| user.has_address(address));
-                edits = replace_members(&[PARTICIPANTS].into(), &shown, &joined)?;
-                event.shift_remove(PARTICIPANTS);
-            }
-            edits.extend(attendee::upload(target, user, &shown, &event, &mut self.personal)?);
-            if is_whole {
-                // An app that answers a mailed invitation may also save the mail's older responses.
-                let is_other = |address: &str, _| !user.has_address(address);
-                others::check_upload(&shown, &event, is_current && edits.is_empty(), &is_other)?;
-            }
-            if !is_in_place && edits.is_empty() {
-                return Err(CollectionError::OrganizerOnly("move it to another calendar").into());
-            }
-            if is_whole {
-                let mut shared = personal::split(event, Some(&shown), &mut self.personal).shared;
-                personal::split_aspect(Aspect::Labels, &mut shared, &shown, &mut self.personal);
-            }
-            return Ok(Replicated::Responses(edits));
+            return self.responses_in(event, &base, joins).map(Replicated::Responses);
         }
+
         let Split { shared: mut event, has_news } =
-            personal::split(event, Some(&shown), &mut self.personal);
+            personal::split(event, Some(shown), &mut self.personal);
         self.personal.aspects.remove(&Aspect::Labels);
+
         let is_kept = |address: &str, was_invited: bool| {
-            meetings::is_colleague(calendars, user, address)
-                || merges_responses && was_invited && !user.has_address(address)
+            let may_be_outdated = merges_responses && was_invited && !user.has_address(address);
+            meetings::is_colleague(calendars, user, address) || may_be_outdated
         };
         // The responses to a moved series are reset, and its occurrences have new IDs.
-        if !is_update && timing::is_same_time(&shown, &event, None) {
-            others::check_upload(&shown, &event, is_current, &is_kept)?;
+        if !is_update && timing::is_same_time(shown, &event, None) {
+            others::check_upload(shown, &event, base.is_current, &is_kept)?;
         }
-        others::keep(&shown, &mut event, &is_kept)?;
+        others::keep(shown, &mut event, &is_kept)?;
+
         let is_official =
             listed.event.policy().is_some() || policies::has_approvals(calendars, uid);
         if is_official || has_news || has_participants(stored) {
-            timing::keep_wording(&shown, &mut event);
+            timing::keep_wording(shown, &mut event);
         }
-        if is_in_place && personal::is_only_rewritten(&shown, &event, has_news, is_official) {
+        if base.is_in_place && personal::is_only_rewritten(shown, &event, has_news, is_official) {
             return Ok(Replicated::Responses(FieldEdits::new()));
         }
-        // An app cannot show a warning, so a save that only edits labels and notes must fail.
-        if let Some(copy) =
-            target.current().filter(|_| is_in_place && effective.is_some() && !has_news)
-            && let Some(restored) = seen::with_additions(&shown, &event, copy.event.object())
-            && personal::is_only_rewritten(&shown, &restored, true, true)
+        if base.is_in_place && effective.is_some() && !has_news {
+            self.refuse_edited_labels(shown, &event)?;
+        }
+        Ok(Replicated::Shared(Change::Upload { event, place, merges_responses }, Condition::Always))
+    }
+
+    fn saved_over(&self, listed: &WorkingCopy, saved: &Object, place: &Place) -> SavedOver {
+        let Self { log, calendars, target, .. } = *self;
+        let uid = target.uid();
+        let stored = listed.event.object();
+
+        let mut shown = content(stored);
+        room_status::notes(log, calendars, uid, &listed.event, None).set_location(&mut shown);
+        let shown = ical::as_read(&shown);
+
+        SavedOver {
+            is_in_place: Place::of(uid, stored).as_ref() == Some(place)
+                || calendars.projection().uid_at(place).as_deref() == Some(uid),
+            is_current: matches!(self.condition, Condition::Matches(_)),
+            is_whole: !saved.contains_key("recurrenceId") || shown.contains_key("recurrenceId"),
+            shown,
+        }
+    }
+
+    /// Each recipient's copy of a mailed invitation may name only them, and have their own joining link. So the other users
+    /// stay invited, and the details are personal, except in an update from the user to whom the event belongs.
+    fn split_invitation(&mut self, shown: &Object, saved: &mut Object, is_update: bool) {
+        let Self { calendars, target, user, .. } = *self;
+        attendee::add_missing(shown, saved, |address| meetings::is_user(calendars, address));
+        if is_update && calendars.people().of(target.uid()).belongs_to(user) {
+            self.personal.aspects.remove(&Aspect::Details);
+        } else {
+            personal::split_aspect(Aspect::Details, saved, shown, &mut self.personal);
+        }
+    }
+
+    /// Reads the save of a user who can only respond and keep personal data. With `joins`, it adds them as an attendee.
+    fn responses_in(
+        &mut self,
+        mut saved: Object,
+        base: &SavedOver,
+        joins: bool,
+    ) -> Result<FieldEdits, CommandError> {
+        let Self { target, user, .. } = *self;
+        let shown = &base.shown;
+
+        let mut edits = FieldEdits::new();
+        if joins {
+            let mut joined = shown.clone();
+            attendee::add_missing(&saved, &mut joined, |address| user.has_address(address));
+            edits = replace_members(&[PARTICIPANTS].into(), shown, &joined)?;
+            saved.shift_remove(PARTICIPANTS);
+        }
+        edits.extend(attendee::upload(target, user, shown, &saved, &mut self.personal)?);
+
+        if base.is_whole {
+            // An app that answers a mailed invitation may also save the mail's older responses.
+            let is_other = |address: &str, _| !user.has_address(address);
+            others::check_upload(shown, &saved, base.is_current && edits.is_empty(), &is_other)?;
+        }
+        if !base.is_in_place && edits.is_empty() {
+            return Err(CollectionError::OrganizerOnly("move it to another calendar").into());
+        }
+
+        if base.is_whole {
+            let mut shared = personal::split(saved, Some(shown), &mut self.personal).shared;
+            personal::split_aspect(Aspect::Labels, &mut shared, shown, &mut self.personal);
+        }
+        Ok(edits)
+    }
+
+    /// An app cannot show a warning, so a save that only edits labels and notes must fail.
+    fn refuse_edited_labels(&self, shown: &Object, saved: &Object) -> Result<(), CommandError> {
+        if let Some(copy) = self.target.current()
+            && let Some(restored) = seen::with_additions(shown, saved, copy.event.object())
+            && personal::is_only_rewritten(shown, &restored, true, true)
         {
             return Err(invalid("description", "Fasti's labels and notes cannot be edited"));
         }
-        Ok(Replicated::Shared(Change::Upload { event, place, merges_responses }, Condition::Always))
+        Ok(())
     }
 
     /// A late response to a deleted meeting must not bring it back (RFC 5546, section 2.1.5).
@@ -238,7 +297,8 @@ impl Divider<'_> {
         let Some(copy) = target.current().filter(|copy| copy.event.policy().is_none()) else {
             return Ok(());
         };
-        let (uid, event) = (target.uid(), copy.event.object());
+        let uid = target.uid();
+        let event = copy.event.object();
         match meetings::role(calendars, uid, event, user) {
             Role::Attendee | Role::Bystander
                 if !meetings::is_saved_invitation(calendars, uid, event) =>
@@ -275,7 +335,7 @@ impl Divider<'_> {
     /// Checks the precondition. For the user who deleted an invitation, it is absent.
     fn check_listed(&self, listed: &WorkingCopy) -> Result<(), CommandError> {
         let is_hidden = self.personal.hides(listed.event.object(), &self.user.addresses);
-        check_condition(&self.condition, Some(listed).filter(|_| !is_hidden))
+        check_condition(&self.condition, if is_hidden { None } else { Some(listed) })
     }
 
     fn holds_for_any_version(&self) -> bool {
@@ -302,8 +362,9 @@ fn shared_condition(condition: &Condition, personal: &Personal, is_from_app: boo
     let Condition::Matches(etags) = condition else { return condition.clone() };
     let shared_part = |etag: &String| {
         let shared = etag.split(ETAG_SEPARATOR).next()?;
-        (personal.etag(shared) == *etag || !is_from_app && shared == etag)
-            .then(|| shared.to_owned())
+        let is_current = personal.etag(shared) == *etag;
+        let is_allowed_alone = !is_from_app && shared == etag;
+        (is_current || is_allowed_alone).then(|| shared.to_owned())
     };
     Condition::Matches(etags.iter().filter_map(shared_part).collect())
 }

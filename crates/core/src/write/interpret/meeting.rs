@@ -42,23 +42,26 @@ impl MeetingInput {
         }
         let target = Target::load(log, calendars, uid);
         let Some(current) = target.current() else { return Ok(None) };
+
         let change = match change {
             Change::Replace(event) => Change::Replace(without_additions(event)),
             Change::Patch(patch) => Change::Patch(without_additions(patch)),
             Change::Upload { event, place, .. }
                 if calendars.projection().uid_at(place).as_deref() == Some(uid) =>
             {
-                let (event, place) = (without_additions(event), place.clone());
-                Change::Upload { event, place, merges_responses: false }
+                let event = without_additions(event);
+                Change::Upload { event, place: place.clone(), merges_responses: false }
             }
             _ => return Ok(None),
         };
+
         let user = meetings::user(log, actor);
         let Layers { replicated, personal } =
             layers::divide(log, calendars, &target, user.as_ref(), change, condition)?;
         let Replicated::Shared(change, condition) = replicated else { return Ok(None) };
         staff::check_target(log, calendars, actor, uid)?;
         check_condition(&condition, Some(current))?;
+
         let stored = current.event.object();
         let (before, after) = match change {
             Change::Upload { event, .. } => (as_in_calendars(log, calendars, current), event),

@@ -35,18 +35,26 @@ pub(super) fn keep(
     copy: &mut Object,
     is_kept: IsKept<'_>,
 ) -> Result<(), CommandError> {
-    let (old, new) = (Meeting::of(stored), Meeting::of(copy));
+    let old = Meeting::of(stored);
+    let new = Meeting::of(copy);
     if new.attendees().next().is_none() {
         return Ok(());
     }
-    let (stored, uploaded) = (event::flatten(stored)?, event::flatten(copy)?);
+
+    let stored = event::flatten(stored)?;
+    let uploaded = event::flatten(copy)?;
     let kept_address = |meeting: &Meeting, slot: &Slot| {
         let occurrence = slot.occurrence.as_deref();
-        let one = meeting.get(occurrence, &slot.participant)?;
-        let address = one.address().filter(|_| meeting.is_attendee(one))?;
+        let participant = meeting.get(occurrence, &slot.participant)?;
+        if !meeting.is_attendee(participant) {
+            return None;
+        }
+        let address = participant.address()?;
         let was_invited = old.find(occurrence, address).is_some();
         is_kept(address, was_invited).then(|| address.to_owned())
     };
+
+    // First remove the copy's responses for those attendees.
     let mut edits = FieldEdits::new();
     for (slot, path, status) in responses::stated(&uploaded) {
         // In the series, an absent response and an unanswered one are the same.
@@ -56,11 +64,12 @@ pub(super) fn keep(
             edits.insert(path.clone(), None);
         }
     }
-    // An attendee is identified by their address, because a copy can give them another ID.
+
+    // Then add the stored ones. An attendee is identified by their address, because a copy can give them another ID.
     let in_copy = |slot: Slot| {
         let occurrence = slot.occurrence.as_deref();
-        let one = new.find(occurrence, &kept_address(&old, &slot)?)?;
-        new.is_attendee(one).then(|| Slot::new(occurrence, one.id()))
+        let participant = new.find(occurrence, &kept_address(&old, &slot)?)?;
+        new.is_attendee(participant).then(|| Slot::new(occurrence, participant.id()))
     };
     let kept =
         responses::stated(&stored).filter_map(|(slot, _, status)| Some((in_copy(slot)?, status)));
@@ -72,6 +81,7 @@ pub(super) fn keep(
             edits.insert(slot.path(&uploaded), Some((*status).clone()));
         }
     }
+
     let edits = event::carried_over(&uploaded, &edits);
     if !edits.is_empty() {
         *copy = event::unflatten(&event::edited(uploaded, &edits));
@@ -100,7 +110,8 @@ pub(super) fn keep_in_edits(
 
 /// Reports the requested responses that an edit did not set.
 pub(super) fn report(requested: &Object, effect: &mut Effect) -> Result<(), CommandError> {
-    let (wanted, stored) = (event::flatten(requested)?, event::flatten(effect.after.object())?);
+    let wanted = event::flatten(requested)?;
+    let stored = event::flatten(effect.after.object())?;
     for FieldOutcome { field, outcome, .. } in &mut effect.outcomes {
         if responses::is_response(field) && wanted.get(field) != stored.get(field) {
             *outcome = OutcomeKind::NotApplied;
@@ -112,8 +123,11 @@ pub(super) fn report(requested: &Object, effect: &mut Effect) -> Result<(), Comm
 
 /// Names the attendees who do not have the requested response.
 pub(super) fn warning(requested: &Object, result: &Object) -> Option<String> {
-    let (result, requested) = (Meeting::of(result), Meeting::of(requested));
-    let addresses = listed(differences(&result, &requested).filter_map(|(_, one)| one.address()))?;
+    let result = Meeting::of(result);
+    let requested = Meeting::of(requested);
+    let addresses = listed(
+        differences(&result, &requested).filter_map(|(_, participant)| participant.address()),
+    )?;
     Some(format!("you can respond only for yourself, so the response of {addresses} was not set"))
 }
 
@@ -127,12 +141,14 @@ pub(super) fn check_upload(
     is_current: bool,
     is_kept: IsKept<'_>,
 ) -> Result<(), CommandError> {
-    let (old, new) = (Meeting::of(shown), Meeting::of(copy));
-    let answered = differences(&old, &new).filter_map(|(occurrence, one)| {
-        let before = old.find(occurrence, one.address()?).and_then(Participant::sent_by);
-        let is_sent = one.sent_by().is_some_and(|sender| Some(sender) != before);
-        let is_answer = one.response() != Response::NeedsAction && (is_current || is_sent);
-        one.address().filter(|address| is_answer && is_kept(address, true))
+    let old = Meeting::of(shown);
+    let new = Meeting::of(copy);
+    let answered = differences(&old, &new).filter_map(|(occurrence, participant)| {
+        let before = old.find(occurrence, participant.address()?).and_then(Participant::sent_by);
+        let is_sent = participant.sent_by().is_some_and(|sender| Some(sender) != before);
+        let is_deliberate = is_current || is_sent;
+        let is_answer = is_deliberate && participant.response() != Response::NeedsAction;
+        participant.address().filter(|address| is_answer && is_kept(address, true))
     });
     match listed(answered) {
         Some(addresses) => Err(CommandError::NotAllowed(format!(
@@ -148,10 +164,12 @@ fn differences<'a>(
     new: &'a Meeting,
 ) -> impl Iterator<Item = (Option<&'a str>, &'a Participant)> {
     let occurrences = std::iter::once(None).chain(new.occurrences().map(Some));
-    let all = occurrences.flat_map(|id| new.at(id).iter().map(move |one| (id, one)));
-    all.filter(|(id, one)| {
-        let before = one.address().and_then(|address| old.find(*id, address));
-        new.is_attendee(one) && before.is_some_and(|before| before.response() != one.response())
+    let all =
+        occurrences.flat_map(|id| new.at(id).iter().map(move |participant| (id, participant)));
+    all.filter(|(id, participant)| {
+        let before = participant.address().and_then(|address| old.find(*id, address));
+        new.is_attendee(participant)
+            && before.is_some_and(|before| before.response() != participant.response())
     })
 }
 

@@ -39,24 +39,23 @@ pub(super) fn check(
             return Err(meetings::private_to_another_user(&calendar));
         }
     }
+
     let listed = target.current().filter(|copy| Place::of(uid, copy.event.object()).is_some());
     let Some(event) = listed.map(|copy| copy.event.object()) else { return Ok(()) };
     let level = |fields| privacy::effective(calendars, uid, fields);
     let after = event::edited(target.fields().clone(), edits);
-    if is_calendar(uid)
-        || level(target.fields()) != Privacy::Public
-        || level(&after) == Privacy::Public
-    {
+    let becomes_private = !is_calendar(uid)
+        && level(target.fields()) == Privacy::Public
+        && level(&after) != Privacy::Public;
+    if !becomes_private {
         return Ok(());
     }
-    let creator = history::edits(log, calendars, uid).first().and_then(|at| log.person_of(*at));
+
     match meetings::role(calendars, uid, event, user) {
         Role::Organizer => Ok(()),
-        Role::Colleague if creator.is_some_and(|name| name.starts_with(SYSTEM_PREFIX)) => {
-            Err(CommandError::NotAllowed(format!(
-                "event {uid:?} comes from a connected calendar; make it private there"
-            )))
-        }
+        Role::Colleague if is_from_system(log, calendars, uid) => Err(CommandError::NotAllowed(
+            format!("event {uid:?} comes from a connected calendar; make it private there"),
+        )),
         Role::Colleague if calendars.people().of(uid).author.is_none() => Ok(()),
         _ => Err(CommandError::NotAllowed(format!(
             "only the user who organizes or created event {uid:?} can make it private"
@@ -89,39 +88,55 @@ pub(super) fn set_inviter(
         return;
     }
     let after = event::unflatten(&event::edited(target.fields().clone(), edits));
-    let (uid, meeting) = (target.uid(), Meeting::of(&after));
+    let meeting = Meeting::of(&after);
     if meeting.attendees().next().is_none() {
         return;
     }
+
     let is_organizer = user.is_some_and(|user| meeting.is_organized_by(user));
     let is_copy = after.contains_key(KNOWN_AS);
     let was_off = target.fields().get(INVITE) == Some(&Leaf::Bool(false));
-    let is_from_system = || {
-        let first = history::edits(log, calendars, uid).first().and_then(|at| log.person_of(*at));
-        first.is_some_and(|author| author.starts_with(SYSTEM_PREFIX))
-    };
-    let is_outsiders = || match target.current().map(|copy| copy.event.object()) {
-        Some(before) if Meeting::of(before).organizer() == meeting.organizer() => {
-            meetings::is_external(calendars, uid, before)
-        }
-        _ => meeting.organizer().is_some_and(|address| !meetings::is_user(calendars, address)),
-    };
     let is_off = if is_from_app && is_copy && target.current().is_none() {
         true
     } else if is_organizer {
-        was_off && (is_copy || is_from_system())
-    } else {
+        // A second copy and a synced meeting stay off, because their original invites.
+        let has_original = || is_copy || is_from_system(log, calendars, target.uid());
+        was_off && has_original()
+    } else if was_off && user.is_some() {
         // Replacing the whole event must not turn mail on by omitting the member.
-        was_off && user.is_some()
-            || is_invited_elsewhere(&after)
-            || is_from_app && user.is_some() && is_outsiders()
+        true
+    } else if is_invited_elsewhere(&after) {
+        true
+    } else {
+        is_from_app && user.is_some() && has_outside_organizer(calendars, target, &meeting)
     };
+
     match (was_off, is_off) {
         (false, true) => edits.insert(INVITE.into(), Some(Leaf::Bool(false))),
         (true, false) => edits.insert(INVITE.into(), None),
         (true, true) => edits.remove(INVITE),
         (false, false) => None,
     };
+}
+
+/// Whether a connected system created the event.
+fn is_from_system(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
+    let creator = history::edits(log, calendars, uid).first().and_then(|at| log.person_of(*at));
+    creator.is_some_and(|name| name.starts_with(SYSTEM_PREFIX))
+}
+
+/// `meeting` is the target after the edit.
+fn has_outside_organizer(
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    meeting: &Meeting,
+) -> bool {
+    match target.current().map(|copy| copy.event.object()) {
+        Some(before) if Meeting::of(before).organizer() == meeting.organizer() => {
+            meetings::is_external(calendars, target.uid(), before)
+        }
+        _ => meeting.organizer().is_some_and(|address| !meetings::is_user(calendars, address)),
+    }
 }
 
 /// Tells the organizer of a private meeting which invitees will not see its details.
@@ -133,16 +148,17 @@ pub(super) fn warn_of_remote_invitees(
 ) -> Option<String> {
     let own_domain = address::of_person("_", &log.address_name_of(&log.office()));
     let is_remote = |address: &&str| {
-        calendars.directory().is_remote(address)
-            || address::is_of_network(address)
-                && !calendars.directory().is_local(address)
-                && address.rsplit('@').next() != own_domain.rsplit('@').next()
+        let has_other_offices_domain = address::is_of_network(address)
+            && !calendars.directory().is_local(address)
+            && address.rsplit('@').next() != own_domain.rsplit('@').next();
+        calendars.directory().is_remote(address) || has_other_offices_domain
     };
     let meeting = Meeting::of(after);
     let remote: BTreeSet<&str> = meeting.attendees().filter(is_remote).collect();
     if remote.is_empty() || Status::has_cancellation(after) {
         return None;
     }
+
     let mut listed = Vec::from_iter(remote.iter().take(LISTED_MAX).copied()).join(", ");
     if remote.len() > LISTED_MAX {
         listed += &format!(" and {} more", remote.len() - LISTED_MAX);

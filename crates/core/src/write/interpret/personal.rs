@@ -25,7 +25,8 @@ pub(super) struct Split {
 ///
 /// A new event's color and availability become its defaults, because other offices need them for free/busy.
 pub(super) fn split(mut event: Object, current: Option<&Object>, personal: &mut Personal) -> Split {
-    let (old, empty) = (personal.aspects.clone(), Object::new());
+    let old = personal.aspects.clone();
+    let empty = Object::new();
     let mut occurrences = BTreeSet::new();
     for aspect in Aspect::COMMON {
         if current.is_some() || matches!(aspect, Aspect::Reminders | Aspect::Bookkeeping) {
@@ -35,22 +36,27 @@ pub(super) fn split(mut event: Object, current: Option<&Object>, personal: &mut 
             );
         }
     }
+
+    // An override that the app added only for a personal value is now empty, and must not be shared.
     for (id, _) in current.into_iter().flat_map(overrides::all) {
         occurrences.remove(id);
     }
     personal::remove_empty_overrides(&mut event, &occurrences);
+
     let is_changed = |aspect: Aspect| old.get(&aspect) != personal.aspects.get(&aspect);
     let has_news = [Aspect::Reminders, Aspect::Availability, Aspect::Color].map(is_changed);
     Split { shared: event, has_news: has_news.contains(&true) }
 }
 
+/// Replaces one aspect of an event with its default from `current`, and keeps the user's value if that differs.
 pub(super) fn split_aspect(
     aspect: Aspect,
     event: &mut Object,
     current: &Object,
     personal: &mut Personal,
 ) {
-    let (own, default) = (aspect.take(event), aspect.take(&mut current.clone()));
+    let own = aspect.take(event);
+    let default = aspect.take(&mut current.clone());
     personal::put(event, &default);
     if own == default {
         personal.aspects.remove(&aspect);
@@ -70,11 +76,14 @@ pub(super) fn split_patch(
     if parts.iter().all(Object::is_empty) {
         return Ok(patch);
     }
+
     let mut shown = current.clone();
     personal.apply(&mut shown);
     let after = patched(&shown, &whole)?;
     event::validate(&after, Some(&shown))?;
     split(after, Some(current), personal);
+
+    // Remove the objects that held only personal values.
     let emptied: BTreeSet<String> = parts.iter().flat_map(personal::occurrences_in).collect();
     let is_empty = |value: &Value| value.as_object().is_some_and(Object::is_empty);
     if let Some(Value::Object(patches)) = patch.get_mut(OVERRIDES) {
@@ -92,9 +101,13 @@ pub(super) fn split_settings(
 ) -> Result<bool, CommandError> {
     let mut shown = current.cloned().unwrap_or_default();
     personal.apply(&mut shown);
-    let (after, members) = (patched(&shown, patch)?, patch.len());
-    for name in CALENDAR_SETTINGS.into_iter().filter(|name| patch.shift_remove(*name).is_some()) {
-        personal.settings.insert(name.into(), after.get(name).cloned().unwrap_or_default());
+    let after = patched(&shown, patch)?;
+
+    let members = patch.len();
+    for name in CALENDAR_SETTINGS {
+        if patch.shift_remove(name).is_some() {
+            personal.settings.insert(name.into(), after.get(name).cloned().unwrap_or_default());
+        }
     }
     Ok(patch.len() < members)
 }
@@ -111,6 +124,7 @@ pub(crate) fn is_only_rewritten(
     if !has_personal_news && !is_official {
         return false;
     }
+
     let text = |event: &Object, name: &str| {
         let text = event.get(name).and_then(Value::as_str).unwrap_or_default();
         text.trim_end().replace("\r\n", "\n")
@@ -129,8 +143,9 @@ pub(crate) fn is_only_rewritten(
         "priority" => is_official && priority(shown) == priority(saved),
         _ => false,
     };
+
     let changed = ical::changed(shown, saved);
-    (has_personal_news || !changed.is_empty()) && changed.iter().all(is_equivalent)
+    if changed.is_empty() { has_personal_news } else { changed.iter().all(is_equivalent) }
 }
 
 fn patched(object: &Object, patch: &Object) -> Result<Object, CommandError> {

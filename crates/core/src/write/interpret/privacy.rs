@@ -1,4 +1,10 @@
 //! Divides an edit between the log and this office's private details.
+//!
+//! | Privacy | In the log | In the local [`Overlay`] |
+//! |---|---|---|
+//! | Public | Everything | Nothing |
+//! | Private | A redacted event, which shows as "Busy" | The differences from that |
+//! | Secret | Nothing, or a canceled placeholder if it was shared before | Everything |
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
@@ -30,16 +36,19 @@ pub(super) fn divide(
     time: i64,
     is_catching_up: bool,
 ) -> Result<(FieldEdits, Option<PrivateUpdate>), CommandError> {
-    let (uid, graph) = (target.uid(), log.graph());
+    let uid = target.uid();
+    let graph = log.graph();
     if !has_private_part(calendars, uid, target.fields(), &edits) {
         if is_calendar(uid) {
             edits.remove(Privacy::FIELD);
         }
         return Ok((edits, None));
     }
+
     // Includes orphaned overrides, which would otherwise be deleted.
     let after = event::edited(calendars.local_fields(graph, uid), &edits);
-    let (shared, overlay) = (calendars.shared_fields(graph, uid), calendars.private().get(uid));
+    let shared = calendars.shared_fields(graph, uid);
+    let overlay = calendars.private().get(uid);
     let privacy = effective(calendars, uid, &after);
     // Another office marked the event private. Its fields stay shared, but this office's additions
     // do not, and its mark never blocks an edit.
@@ -47,6 +56,7 @@ pub(super) fn divide(
     if !is_foreign && privacy != Privacy::Public {
         check_may_be_private(log, calendars, uid, &after, privacy, shared.is_empty())?;
     }
+
     let new_shared = match privacy {
         Privacy::Public => after.clone(),
         _ if is_foreign => {
@@ -65,6 +75,7 @@ pub(super) fn divide(
         }
         Privacy::Secret => placeholder(uid, &shared),
     };
+
     let is_secret = privacy == Privacy::Secret && !is_foreign;
     let is_deleted = is_secret && after.get(REMOVED) == Some(&Leaf::Bool(true));
     if let Some(overlay) = &overlay {
@@ -78,9 +89,10 @@ pub(super) fn divide(
             is_catching_up,
         )?;
     }
-    let has_no_details = privacy == Privacy::Public
-        || is_foreign && new_shared == after
-        || is_deleted && !is_calendar(uid);
+
+    let is_all_shared = is_foreign && new_shared == after;
+    let is_deleted_event = is_deleted && !is_calendar(uid);
+    let has_no_details = privacy == Privacy::Public || is_all_shared || is_deleted_event;
     let update = if has_no_details {
         PrivateUpdate::Remove
     } else {
@@ -91,6 +103,7 @@ pub(super) fn divide(
         let created = overlay.map_or(time, |overlay| overlay.created());
         PrivateUpdate::Set(Overlay::new(is_secret, fields, created, time)?)
     };
+
     let mut shared_edits = event::replace(&shared, &new_shared);
     // Resolving a conflict writes a value even if it is the winner already.
     edits.retain(|path, leaf| leaf.is_some() && new_shared.get(path) == leaf.as_ref());
@@ -117,6 +130,7 @@ pub(super) fn protect_occurrences(
     if wanted == Privacy::Public {
         return Ok(None);
     }
+
     let creator = target.current().and_then(|copy| copy.creator);
     let is_ours = creator.is_none_or(|office| log.roster().keys(&log.origin()).contains(&office));
     if !is_ours && effective(calendars, target.uid(), target.fields()) == Privacy::Public {
@@ -131,6 +145,7 @@ pub(super) fn protect_occurrences(
             "a private occurrence would hide this series from the office that created it; add a separate private event instead",
         ));
     }
+
     if Privacy::of_fields(&after) != Privacy::Public {
         return Ok(None);
     }
@@ -152,10 +167,15 @@ fn check_may_be_private(
     is_new: bool,
 ) -> Result<(), CommandError> {
     let is_shared_calendar = |calendar: &str| {
-        [DEFAULT_CALENDAR, POLICIES].contains(&calendar)
-            || !calendars.private().contains(uid)
-                && (!is_new || !calendars.projection().events_in(calendar, 1).is_empty())
+        if [DEFAULT_CALENDAR, POLICIES].contains(&calendar) {
+            return true;
+        }
+        if calendars.private().contains(uid) {
+            return false;
+        }
+        !is_new || !calendars.projection().events_in(calendar, 1).is_empty()
     };
+
     let problem = if policy::is_policy(uid, fields)
         || policies::id_of(log, calendars, uid).is_some()
     {

@@ -1,8 +1,10 @@
 //! The fields that a publication writes: corrections go to the periods that supply them, and dated fields to amendments.
 
+use std::collections::BTreeMap;
+
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event::LeafExt as _;
-use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::policy_terms::Policy;
 use fasti_policy::amendments::{self, is_substantive, path_in};
 use fasti_policy::dating::Dated;
@@ -59,67 +61,96 @@ fn edits_in(
     periods: Option<&Object>,
     is_record: bool,
 ) -> Result<FieldEdits, CommandError> {
-    let (fields, present) = (target.fields(), target.current().map(|copy| copy.event.object()));
+    let fields = target.fields();
+    let present = target.current().map(|copy| copy.event.object());
     let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
     let amended = present.filter(|event| AMENDMENTS.value(event).is_some());
+    let today = calendars.today();
+
     let mut edits = match periods.or(amended) {
-        None => terms::resolve(
-            log,
-            calendars,
-            fields,
-            event::merge_patch(fields, &correction.patch(present)?)?,
-        )?,
+        None => {
+            let edits = event::merge_patch(fields, &correction.patch(present)?)?;
+            terms::resolve(log, calendars, fields, edits)?
+        }
+        // If an amendment in force has raised a limit, an undated limit corrects that amendment, and not the first period.
         Some(event) => {
-            let day = if periods.is_some() { Date::MAX } else { calendars.today() };
-            let event = &amendments::correctable(event, correction.start, calendars.today());
+            let day = if periods.is_some() { Date::MAX } else { today };
+            let event = &amendments::correctable(event, correction.start, today);
             let shown = amendments::on(event, day);
             let before = event::flatten(&shown)?;
             let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;
             let edits = terms::resolve(log, calendars, &before, edits)?;
+
             // A correction must not disappear with an amendment that this publication removes.
             let removed = amendments.iter().filter(|(_, fields)| fields.is_none());
             let remaining = amendments::without(event, removed.map(|(day, _)| *day));
             event::carried_over(fields, &amendments::correct(&remaining, edits, day))
         }
     };
+
     if let Some(stay) = stay {
-        let (today, stay) = (calendars.today(), terms::stay(log, SUSPENDED.name, &stay)?.to_json());
+        let stay = terms::stay(log, SUSPENDED.name, &stay)?.to_json();
         let current =
             amended.and_then(|event| SUSPENDED.value(&amendments::on(event, today)).cloned());
         // Whole records repeat the delivered stay. Storing it would add an amendment on each day that they are published.
-        let is_record = is_record || publication.start.is_some() && amendments.is_empty();
-        if !is_record || !office_names::is_repeat(log, &current.unwrap_or(json!(false)), &stay) {
-            amendments
-                .entry(today)
-                .or_default()
-                .get_or_insert_default()
-                .insert(SUSPENDED.name.into(), stay);
+        let looks_like_record = publication.start.is_some() && amendments.is_empty();
+        let may_repeat = is_record || looks_like_record;
+        if !may_repeat || !office_names::is_repeat(log, &current.unwrap_or(json!(false)), &stay) {
+            let amendment = amendments.entry(today).or_default().get_or_insert_default();
+            amendment.insert(SUSPENDED.name.into(), stay);
         }
     }
+
     if !amendments.is_empty() || review.is_some() {
         log.levels().require(log.graph(), TIMELINES)?;
     }
-    let mut dated = FieldEdits::new();
+    let dated = terms::resolve(log, calendars, fields, amendment_edits(fields, amendments)?)?;
+    add_dated(&mut edits, dated)?;
+    check_review(log, calendars, target, review, &edits)?;
+
+    if edits.keys().any(|path| is_substantive(path)) {
+        keep_approved_spelling(log, calendars, target.uid(), &mut edits)?;
+        target.open_requests(&mut edits);
+        text::fit(fields, &mut edits, log.capacity().bytes);
+        if let Some(review) = review {
+            edits.insert(REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into())));
+        }
+    } else {
+        // Another spelling of the same content is no change. Type filters at all offices still need the type.
+        edits.retain(|path, _| path == Policy::KIND_PATH);
+    }
+    Ok(edits)
+}
+
+/// The edits that write amendments, by their first day. `None` removes one.
+fn amendment_edits(
+    fields: &Flat,
+    amendments: BTreeMap<Date, Option<Object>>,
+) -> Result<FieldEdits, CommandError> {
+    let mut edits = FieldEdits::new();
     for (from, amendment) in amendments {
         match amendment {
             None => {
-                dated.extend(under(fields, &path_in(from, "")).map(|path| (path.clone(), None)));
+                edits.extend(under(fields, &path_in(from, "")).map(|path| (path.clone(), None)));
             }
             Some(given) if given.is_empty() => {}
             Some(given) => {
                 let terms = json!({ AMENDMENTS.member: { from.to_string(): given } });
                 let given =
                     event::flatten(&Object::from_iter([(Policy::FIELD.to_owned(), terms)]))?;
-                dated.extend(given.into_iter().map(|(path, leaf)| (path, Some(leaf))));
+                edits.extend(given.into_iter().map(|(path, leaf)| (path, Some(leaf))));
             }
         }
     }
-    for (path, leaf) in terms::resolve(log, calendars, fields, event::carried_over(fields, &dated))?
-    {
+    Ok(event::carried_over(fields, &edits))
+}
+
+/// Adds the edits of amendments to those of a correction. Fails if they give one field two values.
+fn add_dated(edits: &mut FieldEdits, dated: FieldEdits) -> Result<(), CommandError> {
+    for (path, leaf) in dated {
         if let Some((day, name)) = amendments::locate(&path)
-            && edits
-                .get(&path)
-                .is_some_and(|other| other.is_some() && leaf.is_some() && *other != leaf)
+            && let Some(Some(corrected)) = edits.get(&path)
+            && leaf.as_ref().is_some_and(|amended| amended != corrected)
         {
             let problem = format!(
                 "has another value in the amendment from {day}, which is in force; change only one"
@@ -128,43 +159,53 @@ fn edits_in(
         }
         edits.insert(path, leaf);
     }
+    Ok(())
+}
+
+/// Refuses a draft of an existing policy, and a replacement of another policy that no approver would see.
+fn check_review(
+    log: &Replica,
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    review: Option<&str>,
+    edits: &FieldEdits,
+) -> Result<(), CommandError> {
     let is_draft = || PolicyRecord::now(log, calendars, target.uid()).lifecycle.is_hidden();
-    if review == Some(DRAFT) && present.is_some() && !is_draft() {
-        return Err(invalid(
-            REVIEW.name,
-            "only a new policy can be a draft; submit the change as a \"proposal\"",
-        ));
+    if review == Some(DRAFT) && target.current().is_some() && !is_draft() {
+        let problem = "only a new policy can be a draft; submit the change as a \"proposal\"";
+        return Err(invalid(REVIEW.name, problem));
     }
-    if let Some(Some(Leaf::Text(id))) = edits.get(&REPLACES.path()) {
-        if !policies::find(log, calendars, id).is_ok_and(|other| other.uid != target.uid()) {
-            return Err(invalid(REPLACES.name, format!("there is no other policy {id:?}")));
-        }
-        if review.is_none() && !is_draft() {
-            let problem = "only an approval replaces a policy; set fasti:review too";
-            return Err(invalid(REPLACES.name, problem));
+
+    let Some(Some(Leaf::Text(id))) = edits.get(&REPLACES.path()) else { return Ok(()) };
+    if !policies::find(log, calendars, id).is_ok_and(|other| other.uid != target.uid()) {
+        return Err(invalid(REPLACES.name, format!("there is no other policy {id:?}")));
+    }
+    if review.is_none() && !is_draft() {
+        let problem = "only an approval replaces a policy; set fasti:review too";
+        return Err(invalid(REPLACES.name, problem));
+    }
+    Ok(())
+}
+
+/// A return to the approved value must end the pending change, in any spelling.
+fn keep_approved_spelling(
+    log: &Replica,
+    calendars: &CalendarState,
+    uid: &str,
+    edits: &mut FieldEdits,
+) -> Result<(), CommandError> {
+    if !calendars.approvals().knows(uid) {
+        return Ok(());
+    }
+    let record = PolicyRecord::now(log, calendars, uid);
+    let Some(approved) = record.lifecycle.separate_content() else { return Ok(()) };
+
+    for (path, old) in event::flatten(approved)? {
+        if let Some(Some(new)) = edits.get_mut(&path)
+            && new.means(&old)
+        {
+            *new = old;
         }
     }
-    if edits.keys().any(|path| is_substantive(path)) {
-        // A return to the approved value must end the pending change, in any spelling.
-        let record = || PolicyRecord::now(log, calendars, target.uid());
-        let approved = calendars
-            .approvals()
-            .knows(target.uid())
-            .then(|| record().lifecycle.separate_content().cloned());
-        for (path, old) in event::flatten(&approved.flatten().unwrap_or_default())? {
-            if let Some(Some(new)) = edits.get_mut(&path)
-                && new.means(&old)
-            {
-                *new = old;
-            }
-        }
-        target.open_requests(&mut edits);
-        text::fit(fields, &mut edits, log.capacity().bytes);
-        edits
-            .extend(review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into())))));
-    } else {
-        // Another spelling of the same content is no change. Type filters at all offices still need the type.
-        edits.retain(|path, _| path == Policy::KIND_PATH);
-    }
-    Ok(edits)
+    Ok(())
 }

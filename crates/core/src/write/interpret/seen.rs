@@ -3,6 +3,8 @@
 //! Only what the editor changed is written. Saving an approved policy unchanged therefore never
 //! reverts a pending change, and labels and notes never become content.
 
+use std::ops::Range;
+
 use fasti_base::error::{CommandError, Object};
 use fasti_base::level::Level;
 use fasti_calendar::three_way::{self, Outcome};
@@ -32,10 +34,14 @@ pub(super) fn outcomes(target: &Target<'_>, base: &Flat, edits: &FieldEdits) -> 
     let Some(current) = target.current() else { return Vec::new() };
     let is_policy = current.event.policy().is_some();
     let outcome = |(path, leaf): (&String, &Option<Leaf>)| {
+        let is_side_effect = is_policy && is_derived(path, edits);
+        if event::is_kept(path) || is_side_effect {
+            return None;
+        }
+
         let values = [target.fields().get(path), leaf.as_ref(), base.get(path)];
         let [stored, incoming, seen] = values.map(|leaf| leaf.map(Leaf::to_json));
         match three_way::merge(stored.as_ref(), incoming.as_ref(), |value| value == seen.as_ref()) {
-            _ if event::is_kept(path) || is_policy && is_derived(path, edits) => None,
             Outcome::Same => None,
             Outcome::Applied => Some(OutcomeKind::Applied.of(path, None)),
             // The editor changed the field, so its value is not stale.
@@ -57,13 +63,20 @@ pub(super) fn merge_with_pending(
 ) {
     let seen = base.clone();
     for (path, leaf) in edits.iter_mut() {
-        let (Some(shape), Some(own)) = (Shape::of(path), leaf.as_ref()) else { continue };
+        let Some(shape) = Shape::of(path) else { continue };
+        let Some(own) = leaf.as_ref() else { continue };
         let [old, pending] = [&seen, working_copy].map(|fields| carry::value_at(fields, path));
-        let variants =
-            (old != pending).then(|| merge_at(level, shape, &old, &[&own.to_json(), &pending]));
-        let Some([merged, other]) = variants.as_ref().and_then(Option::as_deref) else { continue };
-        *leaf =
-            Leaf::of(merged).filter(|_| !merged.is_null() || path.starts_with(event::AMENDMENTS));
+        if old == pending {
+            continue;
+        }
+
+        // The two variants differ where the sides clash. The first has the editor's passage there.
+        let variants = merge_at(level, shape, &old, &[&own.to_json(), &pending]);
+        let Some([merged, other]) = variants.as_deref() else { continue };
+        // Only an amendment stores a null, with which it clears a term.
+        let removes_field = merged.is_null() && !path.starts_with(event::AMENDMENTS);
+        *leaf = if removes_field { None } else { Leaf::of(merged) };
+
         if merged == other {
             base.remove(path);
             base.extend(working_copy.get(path).map(|leaf| (path.clone(), leaf.clone())));
@@ -90,11 +103,13 @@ pub(super) fn merge_copy(
     if shown.split_whitespace().eq(pending.as_str().unwrap_or_default().split_whitespace()) {
         return FieldEdits::new();
     }
+
     let mut base = Flat::from_iter((!shown.is_empty()).then(|| (path.clone(), Leaf::Text(shown))));
     let mut own = FieldEdits::from_iter(edits.remove_entry(&path));
     if let Some(level) = level {
         merge_with_pending(level, known, &mut base, &mut own);
     }
+
     let replaces = base.get(&path) != known.get(&path)
         && own.get(&path).is_some_and(|leaf| leaf.as_ref() != known.get(&path));
     edits.extend(own);
@@ -124,6 +139,7 @@ pub(super) fn rebase(
     let Some(working_copy) = target.current().map(|copy| copy.event.object()) else {
         return Ok(edits);
     };
+
     for name in TEXTS {
         if edits.remove(name).is_some() {
             let [old, new] =
@@ -133,6 +149,7 @@ pub(super) fn rebase(
             }
         }
     }
+
     // Dragging the approved version must not inherit the length of a pending change.
     if SCHEDULE.iter().any(|name| edits.contains_key(*name)) {
         let differs = |name: &&str| before.get(*name) != working_copy.get(*name);
@@ -178,19 +195,29 @@ fn text<'a>(event: &'a Object, name: &str) -> &'a str {
 }
 
 /// An all-day policy's start and length in days. The day that the editor left alone keeps its pending value.
+///
+/// The adopted policy runs from March 1 to 31, and a pending change ends it on April 15. An editor who sees the adopted
+/// days, and changes only the first to March 5, gets March 5 to April 15.
 fn combine_days(before: &Object, after: &Object, working_copy: &Object) -> Option<(DateTime, i32)> {
-    let span = |event: &Object| {
-        let schedule = Schedule::of(event);
-        schedule.local_span().filter(|_| schedule.is_all_day() && !schedule.has_rules())
-    };
-    let (shown, edited, pending) = (span(before)?, span(after)?, span(working_copy)?);
+    let shown = all_day_span(before)?;
+    let edited = all_day_span(after)?;
+    let pending = all_day_span(working_copy)?;
     let has_end = Policy::of(working_copy)?.end().is_some();
-    let start = if edited.0 == shown.0 { pending.0 } else { edited.0 };
+
     // A policy without a last day shows as one day, and moving that day says nothing about its end.
     let is_open_ended = Policy::of(before).is_some_and(|policy| policy.end().is_none())
-        && edited.1.duration_since(edited.0) == shown.1.duration_since(shown.0);
-    let keeps_end = has_end && (edited.1 == shown.1 || is_open_ended);
-    let end = if keeps_end { pending.1 } else { edited.1 };
+        && edited.end.duration_since(edited.start) == shown.end.duration_since(shown.start);
+    let left_end_alone = edited.end == shown.end || is_open_ended;
+
+    let start = if edited.start == shown.start { pending.start } else { edited.start };
+    let end = if has_end && left_end_alone { pending.end } else { edited.end };
     let days = start.date().until(end.date()).ok()?.get_days();
     (days > 0).then_some((start, days))
+}
+
+/// `None` for an event that has a time of day, or recurs.
+fn all_day_span(event: &Object) -> Option<Range<DateTime>> {
+    let schedule = Schedule::of(event);
+    let (start, end) = schedule.local_span()?;
+    (schedule.is_all_day() && !schedule.has_rules()).then_some(start..end)
 }

@@ -107,7 +107,7 @@ impl<'a> Target<'a> {
 
     /// The event, if it exists and meets the condition. Calendars have requests of their own.
     pub(crate) fn existing(&self, condition: &Condition) -> Result<&WorkingCopy, CommandError> {
-        let current = self.current().filter(|_| !is_calendar(self.uid));
+        let current = if is_calendar(self.uid) { None } else { self.current() };
         let current = current.ok_or_else(|| CommandError::UnknownEvent(self.uid.to_owned()))?;
         check_condition(condition, Some(current))?;
         Ok(current)
@@ -128,6 +128,7 @@ impl<'a> Target<'a> {
             ));
         }
         check_condition(condition, self.current())?;
+
         remove_derived(&mut event);
         event.entry("@type").or_insert(Kind::Event.name().into());
         Ok(event::replace(&self.fields, &event::flatten(&event)?))
@@ -143,8 +144,10 @@ impl<'a> Target<'a> {
             let free = Some(event::Leaf::Text("free".into()));
             edits.retain(|path, leaf| path != "freeBusyStatus" || *leaf != free);
         }
+
         text::complete_edits(&self.fields, &mut edits);
         text::fit(&self.fields, &mut edits, self.capacity.bytes);
+
         let fields = event::edited(self.fields.clone(), &edits);
         let patch = policy::complete_edit(current.event.object(), &event::unflatten(&fields))?;
         for (path, leaf) in event::merge_patch(&fields, &patch)? {

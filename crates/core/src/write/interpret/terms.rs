@@ -39,49 +39,64 @@ pub(super) fn resolve(
     edits.retain(|path, new| {
         !fields.get(path).zip(new.as_ref()).is_some_and(|(old, new)| old.means(new))
     });
-    let level = |path: &str| match Term::at(path) {
-        _ if path.starts_with(event::AMENDMENTS) || marks::is_mark(path) => TIMELINES.level,
-        term => term.map_or(Level::BASE, |term| term.level),
-    };
-    let written = edits.iter().filter(|(path, _)| level(path) > Level::BASE);
+
+    let written = edits.iter().filter(|(path, _)| level_of(path) > Level::BASE);
     let written =
         Vec::from_iter(written.filter_map(|(path, leaf)| Some((path.clone(), leaf.clone()?))));
     if written.is_empty() {
         return Ok(edits);
     }
+
     for (path, leaf) in written {
-        log.levels()
-            .require(log.graph(), if level(&path) > TERMS.level { TIMELINES } else { TERMS })?;
+        let feature = if level_of(&path) > TERMS.level { TIMELINES } else { TERMS };
+        log.levels().require(log.graph(), feature)?;
         let stored = validate(log, calendars, &path, leaf)?;
-        let is_repeat = Term::at(&path)
-            .is_some_and(|term| matches!(term.kind, Kind::Offices | Kind::Stay))
-            && fields.get(&path).zip(stored.as_ref()).is_some_and(|(old, new)| {
-                office_names::is_repeat(log, &old.to_json(), &new.to_json())
-            });
-        if is_repeat || fields.get(&path) == stored.as_ref() {
+        if is_unchanged(log, &path, fields.get(&path), stored.as_ref()) {
             edits.remove(&path);
         } else {
             edits.insert(path, stored);
         }
     }
-    let after = event::edited(fields.clone(), &edits);
-    for (term, max) in
-        [(DEADLINES, DEADLINES_MAX), (MOVES, MOVES_MAX), (AMENDMENTS, AMENDMENTS_MAX)]
-    {
+
+    check_counts(fields, &event::edited(fields.clone(), &edits))?;
+    Ok(edits)
+}
+
+/// The feature level that a write to this path requires.
+fn level_of(path: &str) -> Level {
+    if path.starts_with(event::AMENDMENTS) || marks::is_mark(path) {
+        return TIMELINES.level;
+    }
+    Term::at(path).map_or(Level::BASE, |term| term.level)
+}
+
+/// Compares stored forms. A list of offices may repeat the old one under other names.
+fn is_unchanged(log: &Replica, path: &str, old: Option<&Leaf>, new: Option<&Leaf>) -> bool {
+    let names_offices =
+        Term::at(path).is_some_and(|term| matches!(term.kind, Kind::Offices | Kind::Stay));
+    match (old, new) {
+        _ if old == new => true,
+        (Some(old), Some(new)) if names_offices => {
+            office_names::is_repeat(log, &old.to_json(), &new.to_json())
+        }
+        _ => false,
+    }
+}
+
+/// Refuses too many deadlines, moves or amendments. A policy that is already over a limit, as after a merge, stays editable.
+fn check_counts(before: &Flat, after: &Flat) -> Result<(), CommandError> {
+    let limits = [(DEADLINES, DEADLINES_MAX), (MOVES, MOVES_MAX), (AMENDMENTS, AMENDMENTS_MAX)];
+    for (term, max) in limits {
         let count = |fields: &Flat| {
-            BTreeSet::from_iter(
-                fields.keys().filter_map(|path| term.rest_of(path)?.split('/').nth(1)),
-            )
-            .len()
+            let keys = fields.keys().filter_map(|path| term.rest_of(path)?.split('/').nth(1));
+            BTreeSet::from_iter(keys).len()
         };
-        if count(&after) > count(fields).max(max) {
-            return Err(invalid(
-                &term.path(),
-                format!("a policy has at most {max} {}", term.label.to_lowercase()),
-            ));
+        if count(after) > count(before).max(max) {
+            let problem = format!("a policy has at most {max} {}", term.label.to_lowercase());
+            return Err(invalid(&term.path(), problem));
         }
     }
-    Ok(edits)
+    Ok(())
 }
 
 /// The edits that settle a conflict in an amendment. `patch` sets the path to the chosen value.
@@ -93,16 +108,19 @@ pub(super) fn choose(
     patch: &Object,
     choice: &Value,
 ) -> Result<FieldEdits, CommandError> {
-    let (uid, fields) = (target.uid(), target.fields());
+    let uid = target.uid();
+    let fields = target.fields();
     let Some(day) = marks::removal(path) else {
         let chosen = event::replace(&Flat::new(), &event::flatten(patch)?);
         let mut edits = resolve(log, calendars, fields, event::carried_over(fields, &chosen))?;
         edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
+
         let scope = adoption::Scope::now(log, calendars);
         // Null would otherwise clear the term, although the offered side only took it out of the amendment.
         if choice.is_null() && sides::of(scope, uid, path).iter().any(|(_, leaf)| leaf.is_none()) {
             edits.insert(path.to_owned(), None);
         }
+
         keep_choice_pending(log, calendars, uid, path, &mut edits);
         if outdated::open(scope, uid)
             .iter()
@@ -112,6 +130,7 @@ pub(super) fn choose(
         }
         return Ok(edits);
     };
+
     match choice.as_str() {
         Some("keep") => Ok([(path.to_owned(), None)].into()),
         Some("remove") => Ok(marks::under(fields, &amendments::path_in(day, ""))
@@ -134,8 +153,9 @@ pub(super) fn keep_choice_pending(
     if record.lifecycle.was_approved() || record.lifecycle.held_back().is_empty() {
         return;
     }
-    let (chosen, offered) =
-        (edits.get(path).and_then(Option::as_ref), sides::of(record.scope, uid, path));
+
+    let chosen = edits.get(path).and_then(Option::as_ref);
+    let offered = sides::of(record.scope, uid, path);
     let mut authors =
         offered.iter().map(|(at, _)| *at).chain(sides::writers(record.scope, uid, path));
     if offered.iter().any(|(_, leaf)| leaf.as_ref() == chosen)
@@ -242,15 +262,18 @@ pub(crate) fn stored_form(
     Some(validate(log, calendars, path, leaf).ok()?.map_or(Value::Null, |leaf| leaf.to_json()))
 }
 
+/// Checks one value, and returns its stored form. `None` removes the field.
 fn validate(
     log: &Replica,
     calendars: &CalendarState,
     path: &str,
     leaf: Leaf,
 ) -> Result<Option<Leaf>, CommandError> {
-    let (is_amended, value) = (path.starts_with(event::AMENDMENTS), leaf.to_json());
+    let is_amended = path.starts_with(event::AMENDMENTS);
+    let value = leaf.to_json();
     let name = amendments::locate(path).map(|(_, name)| name);
     let refuse = |problem: &str| Err(invalid(path, problem));
+
     // A payload has no inline documents, so an edit of the event can ask to await approval too.
     if path == marks::REVIEW_PATH && value == marks::PROPOSAL {
         return Ok(Some(leaf));
@@ -261,6 +284,7 @@ fn validate(
     if is_amended && name.is_none() {
         return refuse("expected fields by day, such as {\"2027-07-01\": {\"limit\": 75}}");
     }
+
     let Some(term) = Term::at(path) else { return Ok(Some(leaf)) };
     let stored = match term.kind {
         _ if is_amended && term.scope != Scope::Dated => {
@@ -289,6 +313,8 @@ fn validate(
         _ if value.is_string() => Some(leaf),
         _ => return refuse("expected a string"),
     };
+
+    // An amendment clears a term with an explicit null. Without the field, the earlier period's value would continue.
     Ok(stored.or_else(|| is_amended.then(amendments::null)))
 }
 
@@ -318,6 +344,7 @@ fn meeting(
         Some([meeting @ Value::Object(_)]) => meeting.clone(),
         _ => return Err(invalid(path, "expected one meeting")),
     };
+
     if let Some(room) = meeting.get_mut("room").filter(|room| !room.is_null()) {
         let name = room.get("id").unwrap_or(room).as_str();
         let name = name.ok_or_else(|| invalid(path, "room must be a name or an ID"))?;

@@ -1,8 +1,7 @@
 //! The fields that a write-back writes, and the marks that keep the values it overwrites as conflicts.
 
 use fasti_base::error::CommandError;
-use fasti_events::event::FieldEdits;
-use fasti_events::event::LeafExt as _;
+use fasti_events::event::{FieldEdits, Flat, LeafExt as _};
 use fasti_events::overwrite;
 use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
 use fasti_policy::write_back::{MergedValue, WriteBack};
@@ -18,6 +17,7 @@ use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::lasting::TextEdit;
 
+/// Returns the edits with their marks, and the notes on the values that were merged.
 pub(super) fn edits(
     log: &Replica,
     calendars: &CalendarState,
@@ -28,12 +28,20 @@ pub(super) fn edits(
     let periods = target.current().map(|copy| periods.select(copy.event.object()));
     let edits_of = |fields| publication::edits(log, calendars, target, fields, periods.as_ref());
     let mut edits = edits_of(publication)?;
-    // One day alone may be out of order.
+
+    // The keys of `unseen` are the paths whose current value the system has not seen. The days are added separately,
+    // because one day alone may be out of order.
     let mut undated = collisions.clone();
-    (undated.start, undated.end) = (None, None);
+    undated.start = None;
+    undated.end = None;
     let mut unseen = edits_of(&undated)?;
-    unseen.extend(collisions.start.map(|_| (FIRST_DAY.to_owned(), None)));
-    unseen.extend(collisions.end.map(|_| (LAST_DAY.to_owned(), None)));
+    if collisions.start.is_some() {
+        unseen.insert(FIRST_DAY.to_owned(), None);
+    }
+    if collisions.end.is_some() {
+        unseen.insert(LAST_DAY.to_owned(), None);
+    }
+
     // A conflict about other passages needs no mark.
     let lasts = |path: &str| {
         let new = edits.get(path).and_then(Option::as_ref);
@@ -46,6 +54,7 @@ pub(super) fn edits(
         let open = history.overwritten().into_keys().chain(undecided::paths(&history));
         unseen.extend(open.filter(|path| !lasts(path)).map(|path| (path, None)));
     }
+
     let mut notes = FieldNotes::new();
     for (path, leaf) in edits.iter().filter(|(path, _)| !seen::is_derived(path, &edits)) {
         let is_result = |merge: &&MergedValue| {
@@ -57,14 +66,28 @@ pub(super) fn edits(
         let is_open = [Mark::Field, Mark::Overwritten]
             .iter()
             .any(|mark| calendars.conflicts().has(target.uid(), &mark(path.clone())));
-        unseen.extend((is_open && !lasts(path)).then(|| (path.clone(), None)));
-        let (own, rival) = (Some(own.clone()), rival.clone().filter(|_| !is_open));
-        notes.insert(path.clone(), FieldNote { time: None, own, rival });
+        if is_open && !lasts(path) {
+            unseen.insert(path.clone(), None);
+        }
+        let rival = if is_open { None } else { rival.clone() };
+        notes.insert(path.clone(), FieldNote { time: None, own: Some(own.clone()), rival });
     }
+
     unseen.retain(|path, _| edits.contains_key(path) && !seen::is_derived(path, &edits));
-    // A removed amendment's values are hidden, so an edit of it conflicts with the removal itself.
     let stored = calendars.local_fields(log.graph(), target.uid());
-    for day in marks::marked(&stored, marks::REMOVED) {
+    collide_with_removals(&stored, target, &edits, &mut unseen);
+    edits.extend(unseen.keys().map(|path| (overwrite::mark(path), None)));
+    Ok((edits, notes))
+}
+
+/// A removed amendment's values are hidden, so an edit of it conflicts with the removal itself.
+fn collide_with_removals(
+    stored: &Flat,
+    target: &Target<'_>,
+    edits: &FieldEdits,
+    unseen: &mut FieldEdits,
+) {
+    for day in marks::marked(stored, marks::REMOVED) {
         let prefix = amendments::path_in(day, "");
         let is_within = |path: &String| path.starts_with(&prefix);
         let is_hidden = marks::under(target.fields(), &prefix).next().is_none();
@@ -72,8 +95,8 @@ pub(super) fn edits(
             true => unseen.extract_if(.., |path, _| is_within(path)).count() > 0,
             false => edits.iter().any(|(path, leaf)| is_within(path) && leaf.is_some()),
         };
-        unseen.extend(collides.then(|| (amendments::path_in(day, marks::REMOVED), None)));
+        if collides {
+            unseen.insert(amendments::path_in(day, marks::REMOVED), None);
+        }
     }
-    edits.extend(unseen.keys().map(|path| (overwrite::mark(path), None)));
-    Ok((edits, notes))
 }

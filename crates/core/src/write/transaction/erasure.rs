@@ -15,6 +15,14 @@ use crate::state::calendars::private::Overlay;
 /// The size of each entry when an event is written again after an erasure.
 const REWRITE_BYTES: usize = BODY_BYTES_MAX / 2;
 
+/// The fields that one entry of a rewrite has so far.
+#[derive(Default)]
+struct RewriteEntry {
+    edits: FieldEdits,
+    notes: FieldNotes,
+    bytes: usize,
+}
+
 impl Transaction<'_> {
     /// Writes fields that were already shared again, after an erasure of the event's history. With `review`, they await approval.
     /// A field with a value in `rivals` is a conflict.
@@ -26,50 +34,52 @@ impl Transaction<'_> {
         review: Option<&str>,
     ) -> Result<(), CommandError> {
         let mark = review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into()))));
-        let restored =
-            |fields| Annotation { cause: Cause::Restored, fields, ..Annotation::default() };
-        let (mut edits, mut notes, mut bytes) = (FieldEdits::new(), FieldNotes::new(), 0);
+        let mut entry = RewriteEntry::default();
         for (path, leaf) in fields {
-            let size_of =
-                |leaf| path.len() + postcard::to_stdvec(&leaf).map_or(0, |encoded| encoded.len());
             // The value must be written, even if no entry can hold its rival too.
-            let own = size_of(leaf.as_ref());
-            let fits = |rival: &_| {
-                own + size_of(Some(*rival)) + REWRITE_BYTES <= self.log.capacity().bytes
-            };
-            let rival = rivals.get(&path).filter(fits);
-            let size = own + rival.map_or(0, |rival| size_of(Some(rival)));
-            if bytes + size > REWRITE_BYTES && bytes > 0 {
-                let annotation = restored(std::mem::take(&mut notes));
-                self.append_edit(uid, std::mem::take(&mut edits), annotation, None)?;
-                bytes = 0;
+            let own_size = field_size(&path, leaf.as_ref());
+            let rival = rivals.get(&path).filter(|rival| {
+                own_size + field_size(&path, Some(rival)) + REWRITE_BYTES
+                    <= self.log.capacity().bytes
+            });
+            let size = own_size + rival.map_or(0, |rival| field_size(&path, Some(rival)));
+
+            if entry.bytes > 0 && entry.bytes + size > REWRITE_BYTES {
+                self.append_rewritten(uid, std::mem::take(&mut entry))?;
             }
-            bytes += size;
+
+            entry.bytes += size;
             if rival.is_some() {
-                notes.insert(
-                    path.clone(),
-                    FieldNote { rival: rival.cloned(), ..FieldNote::default() },
-                );
+                let note = FieldNote { rival: rival.cloned(), ..FieldNote::default() };
+                entry.notes.insert(path.clone(), note);
             }
-            edits.extend(mark.clone().into_iter().chain([(path, leaf)]));
+            entry.edits.extend(mark.clone());
+            entry.edits.insert(path, leaf);
         }
-        if !edits.is_empty() {
-            self.append_edit(uid, edits, restored(notes), None)?;
+
+        if !entry.edits.is_empty() {
+            self.append_rewritten(uid, entry)?;
         }
         Ok(())
+    }
+
+    fn append_rewritten(&mut self, uid: &str, entry: RewriteEntry) -> Result<(), CommandError> {
+        let annotation =
+            Annotation { cause: Cause::Restored, fields: entry.notes, ..Annotation::default() };
+        self.append_edit(uid, entry.edits, annotation, None).map(drop)
     }
 
     /// Destroys the private details that `reduced` no longer has. Writes nothing to the log.
     pub(crate) fn reduce_private(&mut self, uid: &str, reduced: &Flat) -> Result<(), CommandError> {
         let Some(overlay) = self.calendars.private().get(uid) else { return Ok(()) };
         let mut fields = overlay.fields().clone();
-        for (path, leaf) in
-            event::replace(&self.calendars.local_fields(self.log.graph(), uid), reduced)
-        {
+        let current = self.calendars.local_fields(self.log.graph(), uid);
+        for (path, leaf) in event::replace(&current, reduced) {
             // Even the path of a removed field can contain an address.
             fields.remove(&path);
             fields.extend(leaf.map(|leaf| (path, Some(leaf))));
         }
+
         let reduced =
             Overlay::new(overlay.is_secret(), fields, overlay.created(), overlay.updated())?;
         self.set_overlay(uid, &reduced);
@@ -113,4 +123,8 @@ impl Transaction<'_> {
     pub(crate) fn purge_personal(&mut self, uid: &str) {
         self.calendars.people_mut().purge_personal(uid);
     }
+}
+
+fn field_size(path: &str, value: Option<&Leaf>) -> usize {
+    path.len() + postcard::to_stdvec(&value).map_or(0, |encoded| encoded.len())
 }

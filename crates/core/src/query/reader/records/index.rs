@@ -10,8 +10,8 @@ use fasti_events::people::{identifiers, participants};
 use fasti_replication::log::{self, Entries};
 use serde_json::Value;
 
+use super::describe;
 use super::quotes::Quoted;
-use super::said;
 use super::word_filter::{WordFilter, Words};
 use crate::query::reader::Reader;
 
@@ -65,6 +65,7 @@ impl RecordsIndex {
             entries: log::count(reader.disk)?,
             replaced_bodies: log::replaced_bodies(reader.disk)?,
         };
+
         // An erased body takes its names along, and a late one brings names into an old group.
         let has_only_grown = |before: &Position| {
             (before.numbering, before.replaced_bodies) == (now.numbering, now.replaced_bodies)
@@ -75,6 +76,7 @@ impl RecordsIndex {
         if before.is_none() {
             *self = Self::default();
         }
+
         if before.is_none_or(|before| before.entries < now.entries) {
             self.extend_to(reader, now.entries)?;
         }
@@ -126,23 +128,31 @@ impl RecordsIndex {
     fn extend_to(&mut self, reader: Reader<'_>, count: u32) -> Result<(), DiskError> {
         self.groups.pop_if(|last| last.entries.len() < GROUP as usize);
         let first = self.groups.last().map_or(0, |last| last.entries.end);
+
         let mut log = Entries::new(reader.disk);
         for start in (first..count).step_by(GROUP as usize) {
             let entries = start..count.min(start.saturating_add(GROUP));
-            let (mut words, mut earliest, mut latest) = (Words::default(), i64::MAX, i64::MIN);
+            let mut words = Words::default();
+            let mut earliest = i64::MAX;
+            let mut latest = i64::MIN;
             let mut quoted = Quoted::default();
             for at in entries.clone() {
                 let row = log.row(at)?;
-                let (office, link) = (row.entry.log.author, row.entry.link);
+                let office = row.entry.log.author;
+                let link = row.entry.link;
                 let Ok(body) = &link.body else { continue };
-                let (user, mut content) = (normalize(&body.person), said(row.hash, &link));
+                let user = normalize(&body.person);
+                let mut content = describe(row.hash, &link);
                 quoted.omit_repeats(&mut content);
-                (earliest, latest) = (earliest.min(link.time), latest.max(link.time));
+
+                earliest = earliest.min(link.time);
+                latest = latest.max(link.time);
                 self.authors.insert((office, body.person.to_string()));
                 words.add_text(&user);
                 words.add_value(&content);
                 self.people_in_log.insert(vec![user]);
                 self.people_in_log.extend(people_in(&content));
+
                 if content["kind"] == "person"
                     && let [Some(id), Some(name)] =
                         ["resource", "name"].map(|key| content[key].as_str())

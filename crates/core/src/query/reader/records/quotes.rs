@@ -18,11 +18,14 @@ pub(super) struct Quoted(BTreeSet<u64>);
 impl Quoted {
     /// Replaces the amendments that were quoted earlier with a list of their days.
     pub(super) fn omit_repeats(&mut self, record: &mut Value) {
-        let (event, mut repeated) = (hash(&record["event"]), Vec::new());
+        let event = hash(&record["event"]);
+        let mut repeated = Vec::new();
         let Some(amendments) = amendments(record) else { return };
         amendments.retain(|day, terms| {
             let is_new = self.0.insert(hash(&(event, day, &*terms)));
-            repeated.extend((!is_new).then(|| day.clone()));
+            if !is_new {
+                repeated.push(day.clone());
+            }
             is_new
         });
         if !repeated.is_empty() {
@@ -45,7 +48,8 @@ impl<'a> Mentions<'a> {
     /// Leaves the record unchanged.
     pub(super) fn is_in(&mut self, record: &mut Value) -> bool {
         // The participants decide which names in a text are the person's.
-        let (search, context) = (Search::new(self.person, record), hash(&participants(record)));
+        let context = hash(&participants(record));
+        let search = Search::new(self.person, record);
         let quoted = amendments(record).map(std::mem::take).unwrap_or_default();
         let in_amendment = |terms: &Value| {
             *self.known.entry(hash(&(context, terms))).or_insert_with(|| search.mentions(terms))

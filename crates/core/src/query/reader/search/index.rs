@@ -46,9 +46,12 @@ pub(super) struct Candidate<'a> {
 impl SearchIndex {
     /// Brings the index to the state that a reader sees. After an error, the next call starts over.
     pub(super) fn update(&mut self, reader: Reader<'_>) -> Result<(), DiskError> {
-        let (numbering, last) = (reader.numbering()?, reader.last_number()?);
-        let is_close = |(of, seen): &(u64, u64)| {
-            *of == numbering && *seen <= last && last - seen <= self.entries.len() as u64
+        let numbering = reader.numbering()?;
+        let last = reader.last_number()?;
+
+        // With more changes than entries, rebuilding is faster than following them.
+        let is_close = |(its_numbering, seen): &(u64, u64)| {
+            *its_numbering == numbering && *seen <= last && last - seen <= self.entries.len() as u64
         };
         match self.position.take().filter(is_close) {
             Some((_, seen)) if seen == last => {}
@@ -72,6 +75,7 @@ impl SearchIndex {
             self.entries.split_at(self.entries.partition_point(|entry| entry.start < now));
         let recurring = earlier.iter().filter(|entry| entry.is_recurring);
         let past = earlier.iter().rev().filter(|entry| !entry.is_recurring);
+
         recurring.chain(later).chain(past).filter_map(move |entry| {
             let Entry { uid, signature, .. } = entry;
             (entry.version.is_none_or(|own| own == version) && signature.may_have(&wanted))
@@ -81,7 +85,8 @@ impl SearchIndex {
 
     fn rebuild(&mut self, reader: Reader<'_>) -> Result<(), DiskError> {
         self.entries.clear();
-        let (prefix, mut with_two_versions) = (effective_key(""), BTreeSet::new());
+        let prefix = effective_key("");
+        let mut with_two_versions = BTreeSet::new();
         reader.disk.range(Table::Meta, &prefix, &mut |key, row| {
             let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
             if let Some(text) = EffectiveRow::text_in(row) {
@@ -90,6 +95,7 @@ impl SearchIndex {
             }
             true
         })?;
+
         reader.disk.range(Table::Views, &[], &mut |uid, row| {
             let version = with_two_versions.contains(uid).then_some(Version::Working);
             self.add_row(&String::from_utf8_lossy(uid), version, row);
@@ -109,6 +115,7 @@ impl SearchIndex {
         if changed.is_empty() {
             return Ok(());
         }
+
         self.entries.retain(|entry| !changed.contains(&*entry.uid));
         for uid in changed {
             let Some(row) = reader.disk.get(Table::Views, uid.as_bytes())? else { continue };

@@ -4,7 +4,8 @@ use fasti_base::names::compose;
 
 /// Maps ASCII letters to lowercase, keeps digits, and maps other bytes to zero.
 const FOLDED: [u8; 256] = {
-    let (mut table, mut byte) = ([0; 256], 0_u8);
+    let mut table = [0; 256];
+    let mut byte = 0_u8;
     while byte < 128 {
         if byte.is_ascii_alphanumeric() {
             table[byte as usize] = byte.to_ascii_lowercase();
@@ -32,12 +33,13 @@ impl<'a> Prefilter<'a> {
         while let Some((text, escaped)) = rest.split_once('\\') {
             self.push(text);
             // Only `\u` can stand for a letter or a digit.
-            match escaped.get(1..).filter(|_| !escaped.starts_with('u')) {
-                Some(after) => rest = after,
-                None => return true,
+            match escaped.get(1..) {
+                Some(after) if !escaped.starts_with('u') => rest = after,
+                _ => return true,
             }
         }
         self.push(rest);
+
         let Ok(folded) = str::from_utf8(&self.buffer) else { return true };
         self.words.iter().all(|word| folded.contains(word))
     }
@@ -51,6 +53,7 @@ impl<'a> Prefilter<'a> {
             }
             return;
         }
+
         let mut end = self.buffer.len();
         self.buffer.resize(end + text.len(), 0);
         // Without a branch, because letters and punctuation alternate unpredictably.

@@ -28,6 +28,7 @@ impl Signature {
         }
         all.sort_unstable();
         all.dedup();
+
         let length = (all.len() * BITS_PER_TRIGRAM / 8).clamp(BYTES_MIN, BYTES_MAX);
         let mut signature = Self { bits: vec![0; length].into(), salt };
         for trigram in all {

@@ -18,11 +18,17 @@ pub(crate) fn erase(
     keep: bool,
 ) -> Result<EntryHash, CommandError> {
     permissions::check_erasure(tx.log(), tx.calendars(), uids)?;
-    let rewrite = |uid| (uid, Rewrite::before_erasure(tx.log(), tx.calendars(), uid));
-    let kept: Vec<_> = uids.iter().filter(|_| keep).map(String::as_str).map(rewrite).collect();
+    let mut kept = Vec::new();
+    if keep {
+        for uid in uids {
+            kept.push((uid, Rewrite::before_erasure(tx.log(), tx.calendars(), uid)));
+        }
+    }
+
     let entry = append_erasure(tx, uids)?;
     let scope = if keep { "the history of events" } else { "events" };
     tx.audit(&format!("erased {scope} in entry {entry:?}"), uids);
+
     for (uid, rewrite) in kept {
         rewrite.write(tx, uid)?;
     }

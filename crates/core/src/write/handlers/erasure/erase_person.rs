@@ -16,6 +16,8 @@ use fasti_events::meeting::Meeting;
 use fasti_events::people::{RESOURCE_UIDS, Search};
 use fasti_events::place::is_calendar;
 use fasti_policy::marks;
+use fasti_replication::log::graph::Index;
+use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
 use fasti_replication::statement::Statement;
 use fasti_replication::statement::annotation::Annotation;
@@ -37,6 +39,36 @@ use crate::state::retention::{Kept, Rules};
 use crate::state::rules::{history, holds, meetings, permissions, policies, privacy, record};
 use crate::write::transaction::Transaction;
 
+/// The plan of an erasure, which is built one event at a time before anything is written.
+struct Planner<'a> {
+    request: &'a ErasePerson,
+    names: &'a Names,
+    account: Option<&'a Account>,
+    /// The user of that account.
+    user: Option<User>,
+    rules: Rules,
+    listed: ListedPlan,
+    result: UserErasurePlan,
+    writes: Writes,
+}
+
+/// The writes that carry out a plan.
+#[derive(Default)]
+struct Writes {
+    /// The secret appointments to destroy.
+    secret: Vec<String>,
+    /// The private events that keep only these fields.
+    reduced: Vec<(String, Flat)>,
+    /// The events whose entries are erased.
+    erased: BTreeSet<String>,
+    /// Those of them that are written again without the person.
+    rewrites: BTreeMap<String, Rewrite>,
+    /// The [`label`] of each destroyed appointment.
+    appointment_labels: BTreeSet<String>,
+    /// The [`label`] of each event that loses the person.
+    edited_labels: BTreeSet<String>,
+}
+
 /// With an account, this also covers its entries, and erases its private appointments entirely.
 pub(crate) fn erase(
     tx: &mut Transaction<'_>,
@@ -49,120 +81,188 @@ pub(crate) fn erase(
         return Err(invalid("events", format!("expected at most {PERSON_EVENTS_AT_ONCE} events")));
     }
     tx.refresh_bookings();
-    let (log, calendars, graph) = (tx.log(), tx.calendars(), tx.log().graph());
-    let (rules, mut result) = (holds::rules(log, calendars), UserErasurePlan::default());
-    let UserErasurePlan { destroyed, edited, warnings, private: examined, .. } = &mut result;
-    let mut plan = ListedPlan::default();
-    let (mut shared, mut private, mut labels) = (BTreeMap::new(), Vec::new(), BTreeSet::new());
-    let user = account.map(|account| user_of(tx, account));
-    let (mut erased, mut secret, mut appointments) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
+
+    let mut planner = Planner {
+        request,
+        names: &names,
+        account,
+        user: account.map(|account| user_of(tx, account)),
+        rules: holds::rules(tx.log(), tx.calendars()),
+        listed: ListedPlan::default(),
+        result: UserErasurePlan::default(),
+        writes: Writes::default(),
+    };
     for uid in &request.uids {
+        planner.add(tx, uid);
+    }
+
+    let Planner { mut listed, result, writes, .. } = planner;
+    listed.summary.approvals.retain(|uid| writes.rewrites.contains_key(uid));
+    if !request.dry_run {
+        writes.carry_out(tx)?;
+    }
+    Ok(UserErasurePlan { plan: listed.summary, events: listed.events, ..result })
+}
+
+impl Planner<'_> {
+    fn add(&mut self, tx: &Transaction<'_>, uid: &str) {
+        // A resource's name is only reported.
         if let Some(title) = resource_name(tx, uid) {
-            if Search::new(&names, &Value::Null).is_in(&title) {
-                let (reason, kept) =
-                    (Some(KeepReason::Text), planned(tx, uid, ErasureAction::Keep));
-                plan.add(PlannedEvent { title, reason, ..kept });
+            if Search::new(self.names, &Value::Null).is_in(&title) {
+                let kept = planned(tx, uid, ErasureAction::Keep);
+                self.listed.add(PlannedEvent { title, reason: Some(KeepReason::Text), ..kept });
             }
-            continue;
+            return;
         }
-        let (whole, merged) =
-            (calendars.local_fields(graph, uid), calendars.shared_fields(graph, uid));
-        let search = Search::new(&names, &json(&whole));
-        if calendars.people().of(uid).is_restricted() {
-            examined.insert(uid.clone(), label(tx, uid, &search));
+
+        let whole = tx.calendars().local_fields(tx.log().graph(), uid);
+        let search = Search::new(self.names, &json(&whole));
+        if tx.calendars().people().of(uid).is_restricted() {
+            self.result.private.insert(uid.to_owned(), label(tx, uid, &search));
         }
-        if user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
-            if holds::check_erasure(log, calendars, &rules, uid).is_err() {
-                add_kept(&mut plan, tx, uid, hold_reason(tx, &rules, uid));
+
+        let outcome =
+            if self.user.as_ref().is_some_and(|user| is_private_appointment(tx, uid, user)) {
+                self.destroy_appointment(tx, uid, &search)
             } else {
-                let event = planned(tx, uid, ErasureAction::Erase);
-                destroyed.add(&event);
-                add_erased(&mut plan, tx, event);
-                appointments.insert(label(tx, uid, &search));
-                secret.extend(calendars.private().is_secret(uid).then_some(uid));
-                erased.extend((!merged.is_empty()).then(|| uid.clone()));
-            }
-            continue;
+                self.remove_person(tx, uid, &whole, &search)
+            };
+        if let Err(reason) = outcome {
+            add_kept(&mut self.listed, tx, uid, reason);
         }
-        let in_log = is_in_log(tx, uid, &names, account, &search);
+    }
+
+    fn destroy_appointment(
+        &mut self,
+        tx: &Transaction<'_>,
+        uid: &str,
+        search: &Search<'_>,
+    ) -> Result<(), KeepReason> {
+        self.check_holds(tx, uid)?;
+
+        let event = planned(tx, uid, ErasureAction::Erase);
+        self.result.destroyed.add(&event);
+        add_erased(&mut self.listed, tx, event);
+
+        self.writes.appointment_labels.insert(label(tx, uid, search));
+        if tx.calendars().private().is_secret(uid) {
+            self.writes.secret.push(uid.to_owned());
+        }
+        if !tx.calendars().shared_fields(tx.log().graph(), uid).is_empty() {
+            self.writes.erased.insert(uid.to_owned());
+        }
+        Ok(())
+    }
+
+    /// Plans to take the person out of an event's history and private details. `whole` is the event with those details.
+    fn remove_person(
+        &mut self,
+        tx: &Transaction<'_>,
+        uid: &str,
+        whole: &Flat,
+        search: &Search<'_>,
+    ) -> Result<(), KeepReason> {
+        let log = tx.log();
+        let calendars = tx.calendars();
+        let in_log = is_in_log(tx, uid, self.names, self.account, search);
         let is_readable =
-            tx.event(uid).is_ok() && calendars.documents().problem(graph, uid).is_none();
+            tx.event(uid).is_ok() && calendars.documents().problem(log.graph(), uid).is_none();
+
         let mut rewrite = Rewrite::before_erasure(log, calendars, uid);
         let versions: Result<Vec<Flat>, _> =
             rewrite.versions.iter().map(|fields| search.remove(fields)).collect();
-        let (true, Ok(new_whole), Ok(versions)) = (is_readable, search.remove(&whole), versions)
-        else {
-            if in_log {
-                add_kept(&mut plan, tx, uid, KeepReason::Unavailable);
-            }
-            continue;
+        let (new_whole, versions) = match (search.remove(whole), versions) {
+            (Ok(new_whole), Ok(versions)) if is_readable => (new_whole, versions),
+            _ if in_log => return Err(KeepReason::Unavailable),
+            _ => return Ok(()),
         };
+
         // Erasing the history is pointless if the same mention would be written again.
         let is_still_named = versions.iter().any(|fields| search.mentions(&json(fields)));
-        let rewrites = in_log && (versions != rewrite.versions || !is_still_named);
-        let edits_private = calendars.private().contains(uid) && new_whole != whole;
-        // A removed amendment is history: nobody can edit it, and the rewrite drops it.
+        let is_pointless = is_still_named && versions == rewrite.versions;
+        let rewrites = in_log && !is_pointless;
+        let edits_private = calendars.private().contains(uid) && new_whole != *whole;
+        let changes_event = rewrites || edits_private;
+        // A removed amendment is history: no user can edit it, and the rewrite drops it.
         let remaining = json(&marks::visible(new_whole.clone()));
-        let obstacle = if !rewrites && !edits_private {
-            user.as_ref()
-                .is_some_and(|user| is_held_for(tx, &rules, uid, user))
-                .then_some(KeepReason::Held)
-        } else if holds::check_erasure(log, calendars, &rules, uid).is_err() {
-            Some(hold_reason(tx, &rules, uid))
-        } else if rewrites && record::superseded_by(log, calendars, uid).is_some() {
-            Some(KeepReason::Supersedes)
-        } else if rewrites
-            && policies::has_signatures(log, calendars, uid)
-            && !request.void_approvals.contains(uid)
-        {
-            Some(KeepReason::Approved)
-        } else if search.would_lose(&remaining) {
-            Some(KeepReason::Text)
-        } else {
-            None
-        };
-        if let Some(reason) = obstacle {
-            add_kept(&mut plan, tx, uid, reason);
-            continue;
+
+        if changes_event {
+            self.check_holds(tx, uid)?;
+            if rewrites {
+                self.check_approvals(tx, uid)?;
+            }
+            if search.would_lose(&remaining) {
+                return Err(KeepReason::Text);
+            }
+        } else if self.user.as_ref().is_some_and(|user| is_held_for(tx, &self.rules, uid, user)) {
+            return Err(KeepReason::Held);
         }
+
+        // An event can be listed twice: it loses an attendee, but its title still names them.
         if search.is_in(uid) || is_still_named || search.mentions(&remaining) {
-            add_kept(&mut plan, tx, uid, KeepReason::Text);
+            add_kept(&mut self.listed, tx, uid, KeepReason::Text);
         }
-        if rewrites || edits_private {
+        if changes_event {
             let event = planned(tx, uid, ErasureAction::ErasePerson);
-            edited.add(&event);
-            add_erased(&mut plan, tx, event);
-            labels.insert(label(tx, uid, &search));
+            self.result.edited.add(&event);
+            add_erased(&mut self.listed, tx, event);
+            self.writes.edited_labels.insert(label(tx, uid, search));
         }
+
         if edits_private {
-            private.push((uid, new_whole));
+            self.writes.reduced.push((uid.to_owned(), new_whole));
         }
         if rewrites {
             rewrite.versions = versions;
-            warnings.append(&mut rewrite.warnings);
-            shared.insert(uid.clone(), rewrite);
+            self.result.warnings.append(&mut rewrite.warnings);
+            self.writes.erased.insert(uid.to_owned());
+            self.writes.rewrites.insert(uid.to_owned(), rewrite);
         }
+        Ok(())
     }
-    plan.summary.approvals.retain(|uid| shared.contains_key(uid));
-    (result.plan, result.events) = (plan.summary, plan.events);
-    if request.dry_run {
-        return Ok(result);
+
+    fn check_holds(&self, tx: &Transaction<'_>, uid: &str) -> Result<(), KeepReason> {
+        holds::check_erasure(tx.log(), tx.calendars(), &self.rules, uid)
+            .map_err(|_| hold_reason(tx, &self.rules, uid))
     }
-    holds::check_caught_up(tx.is_catching_up() && !(private.is_empty() && secret.is_empty()))?;
-    secret.into_iter().for_each(|uid| tx.expire_private(uid));
-    for (uid, fields) in private {
-        tx.reduce_private(uid, &fields)?;
+
+    /// A successor keeps its history, or its predecessor would take effect again. Another policy with signatures
+    /// loses it only if the request says so.
+    fn check_approvals(&self, tx: &Transaction<'_>, uid: &str) -> Result<(), KeepReason> {
+        if record::superseded_by(tx.log(), tx.calendars(), uid).is_some() {
+            return Err(KeepReason::Supersedes);
+        }
+        if policies::has_signatures(tx.log(), tx.calendars(), uid)
+            && !self.request.void_approvals.contains(uid)
+        {
+            return Err(KeepReason::Approved);
+        }
+        Ok(())
     }
-    erased.extend(shared.keys().cloned());
-    if !erased.is_empty() {
-        append_erasure(tx, &erased)?;
+}
+
+impl Writes {
+    fn carry_out(self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
+        let destroys_private_data = !self.reduced.is_empty() || !self.secret.is_empty();
+        holds::check_caught_up(tx.is_catching_up() && destroys_private_data)?;
+
+        for uid in &self.secret {
+            tx.expire_private(uid);
+        }
+        for (uid, fields) in &self.reduced {
+            tx.reduce_private(uid, fields)?;
+        }
+        if !self.erased.is_empty() {
+            append_erasure(tx, &self.erased)?;
+        }
+        tx.audit("destroyed a person's private appointments", &self.appointment_labels);
+        tx.audit("erased a person from events", &self.edited_labels);
+
+        for (uid, rewrite) in self.rewrites {
+            rewrite.write(tx, &uid)?;
+        }
+        Ok(())
     }
-    tx.audit("destroyed a person's private appointments", &appointments);
-    tx.audit("erased a person from events", &labels);
-    for (uid, rewrite) in shared {
-        rewrite.write(tx, &uid)?;
-    }
-    Ok(result)
 }
 
 /// Asks every office to remove the person from its private events.
@@ -196,6 +296,7 @@ fn unlink_user(tx: &mut Transaction<'_>, user: &User) -> Result<(), CommandError
     let accounts = tx.calendars().people().accounts();
     let heirs = accounts.iter().filter(|other| !other.predecessors.is_empty());
     let heirs: Vec<User> = heirs.map(|heir| address::user(heir, &office)).collect();
+
     let mut next = Some(String::new());
     while let Some(after) = next {
         let mut uids = tx.calendars().private().uids_after(&after, PERSON_EVENTS_AT_ONCE);
@@ -232,7 +333,9 @@ fn prepare(tx: &Transaction<'_>, names: &BTreeSet<String>) -> Result<(Names, Act
             format!("expected 1 to {NAMES_MAX} names or addresses of 1 to {TOKENS_MAX} words"),
         ));
     }
-    let (names, actor) = (Names::new(names), tx.actor());
+
+    let names = Names::new(names);
+    let actor = tx.actor();
     let is_self = actor.name().is_some_and(|name| names.contains(name))
         || meetings::user(tx.log(), actor).is_some_and(|user| names.contains(user.address()));
     Ok((names, if is_self { actor.anonymous() } else { actor.clone() }))
@@ -274,39 +377,52 @@ fn is_in_log(
     account: Option<&Account>,
     current: &Search<'_>,
 ) -> bool {
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
+    let calendars = tx.calendars();
     let subject = calendars.documents().about(uid);
     let entries = history::entries(calendars, uid).into_iter();
     entries.filter(|at| !is_erased(log.graph(), calendars, &subject, &[*at])).any(|at| {
-        let mut content = Value::Object(match log.statement(at) {
-            Some(Statement::Edit(edit)) => event::unflatten(
-                edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?))),
-            ),
-            Some(Statement::Approval(Approval::Propose(proposal))) => object(&proposal.content),
-            Some(Statement::Approval(Approval::Approve(approval))) => object(&approval.content),
-            Some(Statement::Approval(Approval::Reject(rejection))) => {
-                let mut content = object(&rejection.content);
-                content.insert("fasti:reason".into(), rejection.reason.into());
-                content
-            }
-            Some(
-                Statement::SignOff(sign_off)
-                | Statement::SignOffRequests(sign_off, _)
-                | Statement::RetractSignOff(sign_off),
-            ) => [("description".to_owned(), sign_off.note.into())].into_iter().collect(),
-            _ => Default::default(),
-        });
-        content["fasti:annotation"] = Annotation::read(log.graph(), at).content().into();
-        log.person_of(at).is_some_and(|author| {
-            let is_user = if log.origin_of(at) == log.origin() {
-                account.is_some_and(|account| account.has_author(&author))
-            } else {
-                let office = log.address_name_of(&log.graph().author(at));
-                is_user_name(&author) && names.contains(&address::of_person(&author, &office))
-            };
-            is_user || names.contains(&author)
-        }) || current.mentions(&content) && Search::new(names, &content).mentions(&content)
+        if is_author(log, at, names, account) {
+            return true;
+        }
+        let content = searchable_content(log, at);
+        current.mentions(&content) && Search::new(names, &content).mentions(&content)
     })
+}
+
+fn is_author(log: &Replica, at: Index, names: &Names, account: Option<&Account>) -> bool {
+    let Some(author) = log.person_of(at) else { return false };
+    let is_user = if log.origin_of(at) == log.origin() {
+        account.is_some_and(|account| account.has_author(&author))
+    } else {
+        let office = log.address_name_of(&log.graph().author(at));
+        is_user_name(&author) && names.contains(&address::of_person(&author, &office))
+    };
+    is_user || names.contains(&author)
+}
+
+/// Everything in an entry that can mention a person, in the form of an event.
+fn searchable_content(log: &Replica, at: Index) -> Value {
+    let mut content = Value::Object(match log.statement(at) {
+        Some(Statement::Edit(edit)) => event::unflatten(
+            edit.fields.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?))),
+        ),
+        Some(Statement::Approval(Approval::Propose(proposal))) => object(&proposal.content),
+        Some(Statement::Approval(Approval::Approve(approval))) => object(&approval.content),
+        Some(Statement::Approval(Approval::Reject(rejection))) => {
+            let mut content = object(&rejection.content);
+            content.insert("fasti:reason".into(), rejection.reason.into());
+            content
+        }
+        Some(
+            Statement::SignOff(sign_off)
+            | Statement::SignOffRequests(sign_off, _)
+            | Statement::RetractSignOff(sign_off),
+        ) => [("description".to_owned(), sign_off.note.into())].into_iter().collect(),
+        _ => Default::default(),
+    });
+    content["fasti:annotation"] = Annotation::read(log.graph(), at).content().into();
+    content
 }
 
 /// Identifies an event in the audit log: by its UID, or by its hash if the UID names the person.

@@ -26,10 +26,15 @@ pub(crate) fn retention(
     only: Option<&String>,
     after: &str,
 ) -> Result<(RetentionPreview, Page<PlannedEvent>), CommandError> {
-    let (log, calendars, clock) = (tx.log(), tx.calendars(), tx.time().div_euclid(1000));
-    let (name, changes_hold) = (edit.what.clone(), edit.hold.is_some());
+    let log = tx.log();
+    let calendars = tx.calendars();
+    let clock = tx.time().div_euclid(1000);
+    let name = edit.what.clone();
+    let changes_hold = edit.hold.is_some();
     let Resolution { statements, matched, released, warnings } =
         retention::resolve(tx, edit, only)?;
+
+    // The rules as they would be after the edit.
     let apply = |mut rules: Rules| {
         statements.iter().for_each(|statement| rules.apply(statement.clone()));
         rules
@@ -37,15 +42,21 @@ pub(crate) fn retention(
     let stored = apply(calendars.retention().stored_rules(log.graph()));
     // The second pass ends the aliases of released IDs.
     let rules = apply(hold_aliases::apply(log, calendars, stored));
+
     // The holds that the edit places or releases.
     let mut changed = holds::rules(log, calendars);
     for statement in statements.iter().filter(|statement| statement.hold.is_some()) {
         changed.apply(statement.clone());
     }
-    changed.holds.retain(|what, _| changes_hold && (*what == name || matched.contains(what)));
+    if changes_hold {
+        changed.holds.retain(|id, _| *id == name || matched.contains(id));
+    } else {
+        changed.holds.clear();
+    }
+
     let mut uids = calendars.projection().events_after(after, PAGE);
-    let ids = matched.iter().map(|(Kept::Calendar(id) | Kept::Event(id))| id.clone());
-    let (mut plan, mut held) = (ListedPlan::default(), 0);
+    let mut plan = ListedPlan::default();
+    let mut held = 0;
     for uid in &uids {
         if !holds::on_event(log, calendars, &changed, uid).is_empty() && !parts::is_part(uid) {
             held += 1;
@@ -61,6 +72,8 @@ pub(crate) fn retention(
             Expiry::Requested => add_kept(&mut plan, tx, uid, KeepReason::Private),
         }
     }
+
+    let ids = matched.iter().map(|(Kept::Calendar(id) | Kept::Event(id))| id.clone());
     Ok((
         RetentionPreview { plan: plan.summary, matched: ids.collect(), held, released, warnings },
         Page { items: plan.events, next: uids.pop_last() },
@@ -93,15 +106,12 @@ pub(super) fn add_kept(plan: &mut ListedPlan, tx: &Transaction<'_>, uid: &str, r
 
 /// Every operator gets the date and the calendar, which decide retention. The title may be private to another user.
 pub(super) fn planned(tx: &Transaction<'_>, uid: &str, action: ErasureAction) -> PlannedEvent {
-    let (log, calendars) = (tx.log(), tx.calendars());
-    let event = calendars.event(log, uid).map(|copy| copy.event).filter(|_| !is_calendar(uid));
+    let title = views::title(tx.log(), tx.calendars(), tx.actor(), uid);
+    let event = if is_calendar(uid) { None } else { tx.working_copy(uid) };
     let span = event.as_ref().and_then(|event| event.schedule().local_span());
     PlannedEvent {
         uid: uid.to_owned(),
-        title: views::title(log, calendars, tx.actor(), uid)
-            .chars()
-            .take(TITLE_CHARS_MAX)
-            .collect(),
+        title: title.chars().take(TITLE_CHARS_MAX).collect(),
         date: span.map(|(start, _)| start.date().to_string()),
         calendar: event.map(|event| event.calendar().to_owned()),
         action,

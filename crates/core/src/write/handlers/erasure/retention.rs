@@ -1,4 +1,7 @@
 //! The command that sets retention periods and legal holds.
+//!
+//! A rule is stored under a calendar's or an event's ID, and its `hold` joins the reasons of all its holds. A hold can also
+//! be stored under another name, such as a calendar's title. That is an [`Alias`], which an admin's node copies to the ID.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,6 +16,9 @@ use crate::state::rules::hold_aliases::{self, Alias};
 use crate::state::rules::names::{CalendarNames, HoldNames, calendars, is_calendar_id};
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
+
+/// The joined reasons of the holds on each name. `None` if no hold is left.
+type Holds = BTreeMap<Kept, Option<String>>;
 
 /// The meaning of a [`KeepEdit`].
 pub(super) struct Resolution {
@@ -55,24 +61,27 @@ pub(super) fn resolve(
     check_admin(tx.log(), "set retention periods")?;
     tx.actor().require(UserRole::Operator, "set retention periods")?;
     let KeepEdit { what: name, months, hold } = edit;
-    if !(Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() })
-        .is_sound()
-    {
+    let requested =
+        Keep { what: name.clone(), months: months.flatten(), hold: hold.clone().flatten() };
+    if !requested.is_sound() {
         let problem = format!(
             "expected a calendar's id, or an event's uid without months; 1 to {MONTHS_MAX} months; and a reason of 1 to \
              {HOLD_BYTES_MAX} bytes"
         );
         return Err(invalid("", problem));
     }
+
     // A mistyped name must not list other users' private calendars.
     let visible = calendars(tx.log(), tx.calendars(), tx.actor());
     let (name, notice) = calendar_of_edit(tx, &visible, name, months.is_some());
     let names = HoldNames::new(tx.log(), tx.calendars());
-    let (mut matched, before) = (names.resolve(&name), stored(tx, &name));
+    let before = stored(tx, &name);
+    let mut matched = names.resolve(&name);
     matched.retain(|id| hold.is_some() || *id == name);
     let is_id = matched.contains(&name);
 
-    let (aliases, mut holds) = (aliases(tx), BTreeMap::new());
+    let aliases = aliases(tx);
+    let mut holds = Holds::new();
     if hold.is_some() {
         let own = (matched.is_empty() || before.hold.is_some()).then_some(&name);
         holds.extend(matched.iter().chain(own).map(|id| (id.clone(), in_force(tx, &aliases, id))));
@@ -91,11 +100,9 @@ pub(super) fn resolve(
             release_aliases(tx, &names, &aliases, &name, &mut holds);
         }
     }
+
     let remaining = reasons(holds.values().flatten());
-    let ended = earlier
-        .iter()
-        .filter_map(|(id, text)| without(text.as_ref(), holds.get(id).and_then(Option::as_ref)));
-    let released = reasons(&ended.collect::<Vec<_>>());
+    let released = released_reasons(&earlier, &holds);
     let several = match &hold {
         Some(None) if released.len() > 1 => {
             Some(format!("this releases {} legal holds: {released:?}", released.len()))
@@ -105,6 +112,7 @@ pub(super) fn resolve(
         )),
         _ => None,
     };
+
     // The name's statement comes first, so that the others count as its copies.
     let own_hold = holds.remove(&name);
     let own = (own_hold.is_some() || months.is_some() || hold.is_none()).then(|| Keep {
@@ -114,14 +122,7 @@ pub(super) fn resolve(
     });
     let others = holds.into_iter().map(|(id, hold)| Keep { hold, ..stored(tx, &id) });
     let statements: Vec<Keep> = own.into_iter().chain(others).collect();
-    let mut texts = statements.iter().filter_map(|keep| keep.hold.as_ref());
-    if let Some(text) = texts.find(|text| text.len() > HOLD_BYTES_MAX) {
-        let problem = format!(
-            "the reasons of all holds must fit in {HOLD_BYTES_MAX} bytes, but {text:?} has {}; use a shorter reason or release a hold",
-            text.len()
-        );
-        return Err(invalid("hold", problem));
-    }
+    check_lengths(&statements)?;
 
     // Removing a misnamed rule needs no warning.
     let misses_hold =
@@ -149,6 +150,24 @@ pub(super) fn resolve(
     })
 }
 
+fn released_reasons(before: &Holds, after: &Holds) -> Vec<String> {
+    let ended = before.iter().filter_map(|(id, text)| {
+        let remaining = after.get(id).and_then(Option::as_ref);
+        without(text.as_ref(), remaining)
+    });
+    reasons(&Vec::from_iter(ended))
+}
+
+fn check_lengths(statements: &[Keep]) -> Result<(), CommandError> {
+    let mut texts = statements.iter().filter_map(|keep| keep.hold.as_ref());
+    let Some(text) = texts.find(|text| text.len() > HOLD_BYTES_MAX) else { return Ok(()) };
+    let problem = format!(
+        "the reasons of all holds must fit in {HOLD_BYTES_MAX} bytes, but {text:?} has {}; use a shorter reason or release a hold",
+        text.len()
+    );
+    Err(invalid("hold", problem))
+}
+
 /// Replaces the title in an edit that sets a period with its ID. Also returns the warning about the name.
 fn calendar_of_edit(
     tx: &Transaction<'_>,
@@ -161,6 +180,7 @@ fn calendar_of_edit(
         let warning = visible.namesake_warning(typed);
         return (name, warning);
     };
+
     // A stored rule may be about another office's private calendar, so its name counts as an ID.
     let Keep { months, hold, .. } = stored(tx, &name);
     if months.is_some() || hold.is_some() || is_calendar_id(tx.calendars(), typed) {
@@ -208,17 +228,20 @@ fn release_one(
     names: &HoldNames<'_>,
     aliases: &[Alias],
     reason: &String,
-    holds: &mut BTreeMap<Kept, Option<String>>,
+    holds: &mut Holds,
 ) -> Result<(), CommandError> {
-    let (current, ending) = (reasons(holds.values().flatten()), reasons([reason]));
+    let current = reasons(holds.values().flatten());
+    let ending = reasons([reason]);
     if !ending.iter().all(|part| current.contains(part)) {
         let problem =
             format!("no legal hold has the reason {reason:?}; the reasons are {current:?}");
         return Err(invalid("release", problem));
     }
+
     for text in holds.values_mut() {
         *text = without(text.as_ref(), Some(reason));
     }
+
     for alias in aliases {
         let keeps_reason = |other: &Alias| {
             other.name == alias.name
@@ -241,13 +264,14 @@ fn release_aliases(
     names: &HoldNames<'_>,
     aliases: &[Alias],
     name: &Kept,
-    holds: &mut BTreeMap<Kept, Option<String>>,
+    holds: &mut Holds,
 ) {
     for alias in aliases.iter().filter(|alias| alias.name == *name) {
         // The ID may also be held for another reason.
         let others = without(stored(tx, &alias.id).hold.as_ref(), Some(&alias.hold.reason));
         holds.entry(alias.id.clone()).and_modify(|hold| *hold = others);
     }
+
     for alias in aliases {
         let mut siblings = aliases.iter().filter(|other| other.name == alias.name);
         if siblings.all(|other| holds.get(&other.id) == Some(&None))
@@ -278,7 +302,8 @@ fn in_force(tx: &Transaction<'_>, aliases: &[Alias], id: &Kept) -> Option<String
 }
 
 fn without(text: Option<&String>, removed: Option<&String>) -> Option<String> {
-    let (mut left, removed) = (reasons(text), reasons(removed));
+    let removed = reasons(removed);
+    let mut left = reasons(text);
     left.retain(|reason| !removed.contains(reason));
     join(&left)
 }

@@ -80,16 +80,20 @@ impl Sweep {
     ) {
         self.caught_up_since = is_caught_up.then(|| self.caught_up_since.unwrap_or(instant));
         let is_ready = self.caught_up_since.is_some_and(|since| since.after(QUIET_TIME) <= instant);
+
         let (rules_changed, is_requested) = tx.take_retention_news();
         if rules_changed {
-            (self.scan, self.next_scan) = (None, Some(instant));
+            self.scan = None;
+            self.next_scan = Some(instant);
         }
-        if is_requested || self.postponed && is_ready {
+        let can_resume = self.postponed && is_ready;
+        if is_requested || can_resume {
             self.next_scan = Some(instant);
         }
         if self.scan.is_none() && self.next_scan.is_some_and(|due| due <= instant) {
-            self.begin(tx, instant);
+            self.begin_scan(tx, instant);
         }
+
         // A node that is behind could repeat a hold that another admin has released.
         if is_ready && std::mem::take(&mut self.has_holds_to_copy) {
             let aliases = retention::uncopied(tx);
@@ -99,17 +103,25 @@ impl Sweep {
                 tx.alarm(format!("a legal hold could not be copied to its ID: {error}"));
             }
         }
+
         self.scan_batch(tx, clock.div_euclid(1000), is_ready);
         if is_ready {
             reinstate(tx);
             self.person = self.person.take().and_then(|scan| scan.advance(tx));
         }
         self.person = self.person.take().or_else(|| PrivateScan::open(tx).next());
+
+        self.schedule(tx, instant, is_ready);
+    }
+
+    /// Sets the time of the next batch, and warns if work has long been blocked.
+    fn schedule(&mut self, tx: &mut Transaction<'_>, instant: Instant, is_ready: bool) {
         let has_work = self.postponed
             || self.has_holds_to_copy
             || self.person.is_some()
             || tx.calendars().cleanup().has_events_to_reinstate();
-        self.wake = if self.scan.is_some() || has_work && is_ready {
+        let can_work = has_work && is_ready;
+        self.wake = if self.scan.is_some() || can_work {
             Some(Instant::default())
         } else if has_work {
             Some(instant.after(QUIET_TIME))
@@ -117,6 +129,7 @@ impl Sweep {
             self.caught_up_since = None;
             self.next_scan
         };
+
         self.warn_at =
             (has_work && !is_ready).then(|| self.warn_at.unwrap_or(instant.after(WARN_AFTER)));
         if self.warn_at.is_some_and(|due| due <= instant) {
@@ -127,9 +140,9 @@ impl Sweep {
 
     /// The periods and holds, with the events that are overdue or expire within a month.
     pub(crate) fn kept(&self, log: &Replica, calendars: &CalendarState) -> Vec<KeptView> {
-        let view = |what: &Kept| {
-            let Rule { months, holds } = calendars.retention().rule(log.graph(), what);
-            let (calendar, event) = match what {
+        let view = |subject: &Kept| {
+            let Rule { months, holds } = calendars.retention().rule(log.graph(), subject);
+            let (calendar, event) = match subject {
                 Kept::Calendar(id) => (Some(id.clone()), None),
                 Kept::Event(uid) => (None, Some(uid.clone())),
             };
@@ -144,35 +157,34 @@ impl Sweep {
         all.filter(|view| view.months.is_some() || !view.holds.is_empty()).collect()
     }
 
-    fn begin(&mut self, tx: &Transaction<'_>, now: Instant) {
+    fn begin_scan(&mut self, tx: &Transaction<'_>, now: Instant) {
         let rules = tx.calendars().retention().stored_rules(tx.log().graph());
         self.postponed = false;
         self.has_holds_to_copy = !retention::uncopied(tx).is_empty();
         if rules.months.is_empty() {
-            (self.next_scan, self.upcoming) = (None, BTreeMap::new());
+            self.next_scan = None;
+            self.upcoming.clear();
         } else {
             self.next_scan = Some(now.after(SCAN_INTERVAL));
             self.scan = Some(Scan::default());
         }
     }
 
+    /// Examines the next events of the scan. `clock` is in Unix seconds.
     fn scan_batch(&mut self, tx: &mut Transaction<'_>, clock: i64, is_ready: bool) {
         let Some(mut scan) = self.scan.take() else { return };
         let mut uids = tx.calendars().projection().events_after(&scan.after, BATCH);
         // A hold can come to match a calendar during the scan.
         let rules = holds::rules(tx.log(), tx.calendars());
+
         let mut expired = Expired::default();
         for uid in &uids {
             match assess(tx.log(), tx.calendars(), &rules, uid, clock) {
                 Expiry::At { second, calendar } => {
-                    let upcoming = scan
-                        .upcoming
-                        .entry(calendar)
-                        .or_insert(Upcoming { count: 0, first: second });
-                    *upcoming = Upcoming {
-                        count: upcoming.count + 1,
-                        first: upcoming.first.min(second).max(clock),
-                    };
+                    let none_yet = Upcoming { count: 0, first: second };
+                    let upcoming = scan.upcoming.entry(calendar).or_insert(none_yet);
+                    upcoming.count += 1;
+                    upcoming.first = upcoming.first.min(second).max(clock);
                     if second <= clock {
                         expired.add(tx, uid, clock);
                     }
@@ -183,6 +195,7 @@ impl Sweep {
                 Expiry::Requested | Expiry::Distant | Expiry::Kept(_) => {}
             }
         }
+
         if !expired.to_request.is_empty()
             && let Err(error) = tx.log().levels().require(tx.log().graph(), PRIVATE_EXPIRY)
         {
@@ -196,6 +209,7 @@ impl Sweep {
         } else if let Err(error) = expired.carry_out(tx) {
             tx.alarm(format!("expired events could not be erased: {error}"));
         }
+
         match (uids.len(), uids.pop_last()) {
             (BATCH, Some(after)) => self.scan = Some(Scan { after, ..scan }),
             _ => self.upcoming = scan.upcoming,
@@ -204,27 +218,29 @@ impl Sweep {
 }
 
 impl Expired {
+    /// Decides this office's part in erasing an expired event. An *owner* is an office that has private details of it. Each
+    /// owner requests the erasure, unless it is an admin and all the others already have.
     fn add(&mut self, tx: &Transaction<'_>, uid: &str, clock: i64) {
         let is_secret = tx.calendars().private().is_secret(uid);
         if is_secret {
             self.confidential.insert(uid.to_owned());
         }
-        let (mut owners, office) =
-            (privacy::owners(tx.log(), tx.calendars(), uid), tx.log().origin());
-        if !owners.remove(&office) {
-            if !is_secret && is_first_admin(tx.log()) {
+
+        let log = tx.log();
+        let mut other_owners = privacy::owners(log, tx.calendars(), uid);
+        let is_owner = other_owners.remove(&log.origin());
+        let was_requested_by = |office| has_requested(log, tx.calendars(), uid, office, clock);
+
+        if !is_owner {
+            if !is_secret && is_first_admin(log) {
                 self.to_erase.insert(uid.to_owned());
             }
         } else if !is_secret
-            && tx.log().has_role(Role::Admin)
-            && owners
-                .iter()
-                .all(|owner| has_requested(tx.log(), tx.calendars(), uid, *owner, clock))
+            && log.has_role(Role::Admin)
+            && other_owners.into_iter().all(was_requested_by)
         {
             self.to_erase.insert(uid.to_owned());
-        } else if tx.log().may_write()
-            && !has_requested(tx.log(), tx.calendars(), uid, office, clock)
-        {
+        } else if log.may_write() && !was_requested_by(log.origin()) {
             self.to_request.insert(uid.to_owned());
         }
     }
@@ -263,11 +279,12 @@ fn reinstate(tx: &mut Transaction<'_>) {
     let mut reinstated = BTreeSet::new();
     for _ in 0..BATCH {
         let Some(uid) = tx.next_to_reinstate() else { break };
-        let is_responsible = is_first_admin(tx.log())
-            || tx.log().may_write() && tx.calendars().private().contains(&uid);
+        let is_owner = tx.log().may_write() && tx.calendars().private().contains(&uid);
+        let is_responsible = is_first_admin(tx.log()) || is_owner;
         if !is_responsible || !tx.calendars().shared_fields(tx.log().graph(), &uid).is_empty() {
             continue;
         }
+
         let rewrite = Rewrite::after_erasure(tx.log(), tx.calendars(), &uid);
         rewrite.warnings.iter().for_each(|warning| tx.alarm(warning.clone()));
         match rewrite.write(tx, &uid) {
@@ -280,6 +297,7 @@ fn reinstate(tx: &mut Transaction<'_>) {
     tx.audit("reinstated erased events that are under a legal hold", &reinstated);
 }
 
+/// Whether this is the admin with the lowest key, which does the work that only one office should do.
 fn is_first_admin(log: &Replica) -> bool {
     let mut members = log.roster().members().iter();
     members

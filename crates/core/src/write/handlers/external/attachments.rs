@@ -36,12 +36,14 @@ pub(super) fn retry_copy_without<'a, T>(
     if !versions.any(attachments::has_inline) {
         return import(tx, edit);
     }
+
     // Both versions get the earlier notes, so that removing a file removes its note.
-    let (mut edit, stored) = (edit.clone(), tx.event(&edit.uid).ok());
-    let stored = stored.map(|copy| copy.event.into_object()).unwrap_or_default();
+    let mut edit = edit.clone();
+    let stored = tx.event(&edit.uid).map(|copy| copy.event.into_object()).unwrap_or_default();
     for copy in edit.event.iter_mut().chain(edit.before.iter_mut().map(|(before, _)| before)) {
         attachments::adopt_notes(copy, &stored);
     }
+
     let too_large = match import(tx, &edit) {
         Err(error @ CommandError::TooLarge { .. }) => error,
         result => return result,

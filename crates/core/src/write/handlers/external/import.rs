@@ -1,4 +1,7 @@
 //! The command that applies an external system's copy of an event.
+//!
+//! [`home`] finds where the event has its original, and [`table`] says which kinds of changes this calendar may make to it.
+//! The others are dropped, and Fasti writes the copy again.
 
 mod changes;
 mod echoes;
@@ -81,14 +84,18 @@ pub(crate) fn import(
     }
     mark_earlier_import(tx, edit)?;
     home::check_arrived(tx, edit, cx.observed)?;
-    let ((home, may_be_original), mut edit) = (home::of(tx, edit, cx.observed), edit.clone());
+
+    let (home, may_be_original) = home::of(tx, edit, cx.observed);
+    let mut edit = edit.clone();
     if verdict(home, cx.role, Kind::Personal) == Verdict::KeepLocal {
         changes::keep_local(tx, &mut edit);
     }
     if matches!(home, Home::Policy | Home::ApprovedPolicy) {
         changes::keep_label(&mut edit);
     }
-    let (edit, uid) = (&edit, &edit.uid);
+    let edit = &edit;
+    let uid = &edit.uid;
+
     if is_held(tx, edit, home, cx) {
         return Ok(Imported { heads: Vec::new(), outcome: CopyOutcome::Held });
     }
@@ -101,31 +108,42 @@ pub(crate) fn import(
     if let Some(outcome) = change_meeting(tx, edit, home, cx)? {
         return Ok(Imported { heads: Vec::new(), outcome });
     }
+
     let claim = edit.event.as_ref().and_then(|copy| meeting_edits::Claim::of(tx, uid, copy));
     let detached = claim.as_ref().map(|claim| claim.detached(tx, edit));
     let Permitted { edit: permitted, dropped } =
         changes::permitted(tx, detached.as_ref().unwrap_or(edit), home, cx.role)?;
-    let heads = match permitted.filter(|_| !parts::is_part(uid)) {
-        Some(permitted) => write(tx, &permitted, home, cx)?,
-        None => history::heads(tx.log(), tx.calendars(), uid),
+    let heads = match permitted {
+        Some(permitted) if !parts::is_part(uid) => write(tx, &permitted, home, cx)?,
+        _ => history::heads(tx.log(), tx.calendars(), uid),
     };
-    match dropped {
-        Some(_) if home == Home::OtherOffice => app_splits::note_shortening(tx, edit, Half::Undone),
-        Some(_) if !may_be_original => app_splits::note_shortening(tx, edit, Half::Refused),
-        _ => {}
-    }
-    let before = edit.before.as_ref().map(|(before, _)| before);
-    match dropped {
-        Some(_) if may_be_original => return Ok(Imported { heads, outcome: CopyOutcome::Ignored }),
-        Some(reason) => restore(tx, uid, reason, cx.role),
-        None if loses_added_room(tx, edit, cx) => restore(tx, uid, ADDED_ROOM, Role::Calendar),
-        // A deleted copy may have been restored, with the same note, by another office that shares the calendar.
-        None if before != edit.event.as_ref() && !before.is_some_and(Status::has_cancellation) => {
-            tx.set_note(uid, None);
+
+    if let Some(reason) = dropped {
+        if home == Home::OtherOffice {
+            app_splits::note_shortening(tx, edit, Half::Undone);
+        } else if !may_be_original {
+            app_splits::note_shortening(tx, edit, Half::Refused);
         }
-        None => {}
+        // Restoring the item could overwrite an original that another office imports.
+        if may_be_original {
+            return Ok(Imported { heads, outcome: CopyOutcome::Ignored });
+        }
+        restore(tx, uid, reason, cx.role);
+        return Ok(heads.into());
     }
-    if let Some(claim) = claim.filter(|_| dropped.is_none() && cx.role == Role::Calendar) {
+
+    let before = edit.before.as_ref().map(|(before, _)| before);
+    // A deleted copy may have been restored, with the same note, by another office that shares the calendar.
+    let is_users_edit =
+        before != edit.event.as_ref() && !before.is_some_and(Status::has_cancellation);
+    if loses_added_room(tx, edit, cx) {
+        restore(tx, uid, ADDED_ROOM, Role::Calendar);
+    } else if is_users_edit {
+        tx.set_note(uid, None);
+    }
+    if cx.role == Role::Calendar
+        && let Some(claim) = claim
+    {
         claim.leave_note(tx, uid, edit.before.is_none());
         tx.resend(uid);
     }
@@ -146,6 +164,7 @@ fn loses_added_room(tx: &Transaction<'_>, edit: &ImportEdit, cx: Context<'_>) ->
         })
 }
 
+/// Whether the edit is a deletion that must wait for an operator.
 fn is_held(tx: &Transaction<'_>, edit: &ImportEdit, home: Home, cx: Context<'_>) -> bool {
     verdict(home, cx.role, Kind::Deletion) == Verdict::Hold
         && !cx.observed.is_confirmed
@@ -161,9 +180,12 @@ fn change_meeting(
     home: Home,
     cx: Context<'_>,
 ) -> Result<Option<CopyOutcome>, CommandError> {
-    let (uid, may_edit) =
-        (&edit.uid, verdict(Home::PolicyMeeting, cx.role, Kind::Time).is_written());
-    let Some(after) = edit.event.as_ref().filter(|_| may_edit) else { return Ok(None) };
+    if !verdict(Home::PolicyMeeting, cx.role, Kind::Time).is_written() {
+        return Ok(None);
+    }
+    let Some(after) = &edit.event else { return Ok(None) };
+    let uid = &edit.uid;
+
     let result = match (home, &edit.before) {
         (Home::PolicyMeeting, Some((before, _))) if before != after && tx.event(uid).is_ok() => {
             meeting_edits::edit(tx, uid, before, after, true).map(Some)
@@ -183,6 +205,7 @@ fn change_meeting(
         }
         other => return other.map(|_| None),
     };
+
     outcome.leave_note(tx);
     if let Some(uid) = outcome.outdated_copy() {
         tx.resend(uid);
@@ -196,20 +219,25 @@ fn change_meeting(
 /// Has the copy written again. Rooms' and attendees' calendars get no note.
 pub(crate) fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: Role) {
     tx.resend(uid);
-    let shown = effective::scheduled(tx.log(), tx.calendars(), uid);
-    let note = shown.filter(|_| role == Role::Calendar).map(|event| {
+    if role != Role::Calendar {
+        return tx.set_note(uid, None);
+    }
+
+    let note = effective::scheduled(tx.log(), tx.calendars(), uid).map(|event| {
         EditNote::new(uid, event.object(), format!("was undone: {reason}"), tx.time())
     });
     tx.set_note(uid, note.as_ref());
 }
 
+/// Applies the permitted part of an edit, and records what it shows about the event's origin.
 fn write(
     tx: &mut Transaction<'_>,
     edit: &ImportEdit,
     home: Home,
     cx: Context<'_>,
 ) -> Result<Vec<EntryHash>, CommandError> {
-    let (uid, current) = (&edit.uid, tx.event(&edit.uid).ok().map(|copy| copy.event));
+    let uid = &edit.uid;
+    let current = tx.working_copy(uid);
     let is_foreign =
         |event: &Event| event.policy().is_none() && is_invited_elsewhere(event.object());
     let reveals_organizer = edit.owner == CopyOwner::Organizer
@@ -218,17 +246,20 @@ fn write(
             .as_ref()
             .is_some_and(|event| is_foreign(event) && !is_external_meeting(event.object()))
         && !home::is_inviter(tx, uid);
+
     // Only the meeting's home is a source of it. Counting another item would stop Fasti's writes to the home.
     let mut observed = cx.observed.clone();
     observed.has_organizer &=
         matches!(home, Home::Here | Home::Uncertain) && current.as_ref().is_none_or(is_foreign);
     let cx = Context { observed: &observed, ..cx };
     let heads = attachments::retry_copy_without(tx, edit, |tx, edit| apply_copy(tx, edit, cx))?;
+
     // The calendar that imported the meeting first stops counting as its organizer.
     if reveals_organizer {
         let mark = Object::from_iter([(ORGANIZER_CONNECTED.into(), json!(true))]);
         events::write(tx, uid, Change::Patch(mark), &Condition::Always)?;
     }
+
     let is_original = observed.calendar.is_some() && observed.provenance != Some(Provenance::Copy);
     if is_original && current.is_none() && tx.event(uid).is_ok() {
         tx.record_home(uid, RecordedHome::Calendar(edit.subscription));
@@ -248,10 +279,12 @@ pub(crate) fn is_edited_invitation(
     edit: &ImportEdit,
     observed: &Observation,
 ) -> bool {
-    let versions = edit.before.as_ref().zip(edit.event.as_ref());
-    let Some(((before, _), after)) = versions.filter(|_| edit.owner.invitee().is_some()) else {
+    if edit.owner.invitee().is_none() {
         return false;
-    };
+    }
+    let Some((before, _)) = &edit.before else { return false };
+    let Some(after) = &edit.event else { return false };
+
     let is_reworded =
         ["title", "description"].iter().any(|name| before.get(*name) != after.get(*name));
     tx.event(&edit.uid).is_ok_and(|copy| match copy.event.object() {
@@ -298,8 +331,10 @@ fn apply_copy(
     edit: &ImportEdit,
     Context { observed, branch_log, role }: Context<'_>,
 ) -> Result<Vec<EntryHash>, CommandError> {
-    let (uid, change) = (&edit.uid, Change::Import { edit, observed, branch_log });
+    let uid = &edit.uid;
+    let change = Change::Import { edit, observed, branch_log };
     let interpretation = tx.interpret(uid, change, &Condition::Always)?;
+
     // The calendar repeated a pending change, and must show the approved version again.
     if policies::has_approvals(tx.calendars(), uid)
         && role != Role::Invitee
@@ -308,6 +343,7 @@ fn apply_copy(
     {
         tx.resend(uid);
     }
+
     match interpretation {
         Interpretation::Outdated(heads) => return Ok(heads),
         Interpretation::Unchanged(_) => {}
@@ -341,7 +377,8 @@ pub(crate) fn ignore(
     role: Role,
 ) -> Result<Imported, CommandError> {
     let heads = history::heads(tx.log(), tx.calendars(), &edit.uid);
-    if let Some(room) = room.filter(|_| edit.event.as_ref().is_none_or(Status::has_cancellation)) {
+    let is_removed = edit.event.as_ref().is_none_or(Status::has_cancellation);
+    if is_removed && let Some(room) = room {
         tx.refresh_bookings();
         claims::release(tx, &edit.uid, &[room])?;
     } else if let Verdict::Restore(reason) = verdict(Home::Private, role, Kind::Details)
@@ -358,12 +395,14 @@ fn mark_earlier_import(tx: &mut Transaction<'_>, edit: &ImportEdit) -> Result<()
     if edit.owner.invitee().is_none() || !home::began_here(tx, uid) {
         return Ok(());
     }
+
     let edits = history::edits(tx.log(), tx.calendars(), uid);
     let writes = |at: &Index, field: &str| {
         edit_of(tx.log().graph(), *at)
             .is_some_and(|edit| edit.fields.iter().any(|(path, _)| path == field))
     };
     let Ok(copy) = tx.event(uid) else { return Ok(()) };
+
     // An organizer that was added later is a user of Fasti, or has a connected copy.
     let gained_organizer = copy.event.object().contains_key("replyTo")
         && !edits.first().is_some_and(|at| writes(at, "replyTo/imip"));
@@ -402,31 +441,32 @@ pub(crate) fn import_from_room(
     if let Some(address) = edit.owner.invitee() {
         return import_invitation(tx, edit, cx, room, address);
     }
+
     // The copy that Fasti keeps in a room's calendar cannot change an organizer's meeting either.
     let is_guest = edit.owner == CopyOwner::Shared
         && tx.event(uid).is_ok_and(|copy| has_organizer(copy.event.object()))
         && !home::began_here(tx, uid);
-    let may_cancel =
-        verdict(home::of(tx, edit, cx.observed).0, cx.role, Kind::Cancellation).is_written();
-    let (log, all_bookings) = (tx.log(), tx.calendars().bookings());
+    let (home, _) = home::of(tx, edit, cx.observed);
+    let may_cancel = verdict(home, cx.role, Kind::Cancellation).is_written();
+    let log = tx.log();
+    let all_bookings = tx.calendars().bookings();
     let was_booked = all_bookings.of_event(uid).any(|resource| resource == room);
     let creator = tx.event(uid).ok().and_then(|copy| copy.creator);
     let is_ours = creator.is_some_and(|key| log.roster().keys(&log.origin()).contains(&key));
+
     let is_canceled = |event: &Object| Status::of(event) == Status::Canceled;
     if edit.event.as_ref().is_none_or(is_canceled) {
         // A room's calendar cannot cancel another office's event, or one that has another room.
         let rooms: Vec<_> =
             all_bookings.of_event(uid).filter(|id| all_bookings.is_booked(id, uid)).collect();
-        if is_ours
-            && !is_guest
-            && may_cancel
-            && (rooms == [room] || rooms.is_empty() && !was_booked)
-        {
+        let is_only_room = if rooms.is_empty() { !was_booked } else { rooms == [room] };
+        if is_ours && !is_guest && may_cancel && is_only_room {
             return import(tx, edit, cx);
         }
         claims::release(tx, uid, &[room])?;
         return Ok(edit.before.as_ref().map(|(_, heads)| heads.clone()).unwrap_or_default().into());
     }
+
     if is_guest || !may_cancel {
         release_declined(tx, edit, room)?;
     }
@@ -435,14 +475,17 @@ pub(crate) fn import_from_room(
     } else {
         import(tx, edit, cx)?
     };
+
     // The event moved here from another room's calendar, whose deletion was imported first.
     if is_ours && !was_booked && edit.before.is_none() && tx.event(uid)?.event.is_canceled() {
         let confirm = Object::from_iter([("status".to_owned(), json!("confirmed"))]);
         events::write(tx, uid, Change::Patch(confirm), &Condition::Always)?;
     }
+
     // A released booking may still be in the room's calendar, which is not a new request.
     let is_added = edit.before.as_ref().is_none_or(|(before, _)| is_canceled(before));
-    if (is_added || !was_booked) && !tx.calendars().bookings().is_booked(&room, uid) {
+    let is_request = is_added || !was_booked;
+    if is_request && !tx.calendars().bookings().is_booked(&room, uid) {
         claims::request(tx, room, uid)?;
     }
     Ok(imported)
@@ -463,6 +506,8 @@ fn release_declined(
     let declines = |id: &str| {
         responses.as_ref().is_some_and(|[old, new]| new.declines(id) && !old.declines(id))
     };
+
+    // No occurrence has the empty ID, so this is the response to the series.
     if declines("") {
         return claims::release(tx, uid, &[room]);
     }
@@ -478,7 +523,8 @@ fn release_occurrences(
     uid: &str,
     is_declined: impl Fn(&str) -> bool,
 ) -> Result<(), CommandError> {
-    let (register, now) = (bookings::register(tx.calendars(), &room)?, tx.time().div_euclid(1000));
+    let register = bookings::register(tx.calendars(), &room)?;
+    let now = tx.time().div_euclid(1000);
     let declined = register.live(uid, |_| true).filter(|key| {
         let slot = register.slot(*key);
         slot.end > now && is_declined(&slot.occurrence)
@@ -495,7 +541,9 @@ fn import_invitation(
     room: ResourceId,
     address: &str,
 ) -> Result<Imported, CommandError> {
-    let (uid, imported) = (&edit.uid, import(tx, edit, cx)?);
+    let uid = &edit.uid;
+    let imported = import(tx, edit, cx)?;
+
     let before = edit.before.as_ref().map(|(before, _)| before);
     let responses = Responses::of(edit.event.as_ref(), address);
     tx.refresh_bookings();
@@ -503,22 +551,25 @@ fn import_invitation(
         claims::release(tx, uid, &[room])?;
         return Ok(imported);
     }
+
     // Another change to the copy is no new request for a booking that the owner released.
     let is_request = !tx.calendars().bookings().of_event(uid).any(|resource| resource == room)
         || Responses::of(before, address) != responses
         || before
             .zip(edit.event.as_ref())
             .is_some_and(|(before, after)| ical::changed(before, after).into_iter().any(says_when));
+    if !is_request {
+        return Ok(imported);
+    }
+
     // All offices see a booking, so a secret meeting becomes a private one.
-    if is_request && tx.event(uid).is_ok_and(|copy| copy.event.privacy() == Privacy::Secret) {
+    if tx.event(uid).is_ok_and(|copy| copy.event.privacy() == Privacy::Secret) {
         let private =
             Object::from_iter([(Privacy::FIELD.into(), json!(Privacy::Private.as_str()))]);
         events::write(tx, uid, Change::Patch(private), &Condition::Always)?;
     }
-    if is_request {
-        // Only a released occurrence stays free when the booking later follows the series.
-        claims::request(tx, room, uid)?;
-        release_occurrences(tx, room, uid, |id| responses.declines(id))?;
-    }
+    // Only a released occurrence stays free when the booking later follows the series.
+    claims::request(tx, room, uid)?;
+    release_occurrences(tx, room, uid, |id| responses.declines(id))?;
     Ok(imported)
 }

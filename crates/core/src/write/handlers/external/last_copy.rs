@@ -24,20 +24,27 @@ fn has_overlooked_copy(tx: &Transaction<'_>, uid: &str) -> bool {
     if !event.is_ok_and(|event| event.is_canceled() && is_external_meeting(event.object())) {
         return false;
     }
-    let (log, calendars) = (tx.log(), tx.calendars());
+
+    let log = tx.log();
+    let calendars = tx.calendars();
     let writer = |field: &str| history::last_writer(log, calendars, uid, |path| path == field);
     let Some(cancellation) = writer("status") else { return false };
     let canceled =
         history::fields_at(log, calendars, uid, |at| log.graph().is_ancestor(at, &[cancellation]));
     let canceled = canceled.unwrap_or_default();
+
     let is_live = |path: &str, leaf: &Leaf| path.starts_with(COPIES) && *leaf == Leaf::Bool(true);
+    let had_lost_all_copies = canceled.keys().any(|path| path.starts_with(COPIES))
+        && !canceled.iter().any(|(path, leaf)| is_live(path, leaf));
+    if !had_lost_all_copies {
+        return false;
+    }
+
     // A copy that was imported after the cancellation has already been compared with it.
     let is_overlooked =
         |at| log.origin_of(at) == log.origin() && !log.graph().is_ancestor(cancellation, &[at]);
     let current = calendars.visible_fields(log.graph(), uid);
-    canceled.keys().any(|path| path.starts_with(COPIES))
-        && !canceled.iter().any(|(path, leaf)| is_live(path, leaf))
-        && current
-            .iter()
-            .any(|(path, leaf)| is_live(path, leaf) && writer(path).is_some_and(is_overlooked))
+    current
+        .iter()
+        .any(|(path, leaf)| is_live(path, leaf) && writer(path).is_some_and(is_overlooked))
 }

@@ -9,6 +9,7 @@ use fasti_events::event::{self, FieldEdits, Flat};
 use fasti_events::meeting::Meeting;
 use fasti_events::origin::is_external_meeting;
 use fasti_events::overrides::OVERRIDES;
+use fasti_events::parsed::Event;
 use fasti_events::participant::PARTICIPANTS;
 use fasti_events::people::Search;
 use fasti_events::place::{REMOVED, is_calendar};
@@ -21,33 +22,75 @@ use crate::write::handlers::events;
 use crate::write::interpret::{Change, Target};
 use crate::write::transaction::Transaction;
 
-pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedEvent> {
-    let (log, calendars, uid) = (tx.log(), tx.calendars(), &request.uid);
-    let user = address::user(&request.from, &log.address_name_of(&log.office()));
-    let (event, people) = (tx.event(uid).ok()?.event, calendars.people().of(uid));
-    let (meeting, is_private) = (Meeting::of(event.object()), calendars.private().contains(uid));
-    let end = event.series().ok().and_then(|series| series.last_second());
-    let is_live =
-        !is_calendar(uid) && !event.is_canceled() && end.is_none_or(|end| end >= tx.time() / 1000);
-    let is_others = meeting
-        .organizer()
-        .is_some_and(|address| meetings::is_colleague(calendars, &user, address));
-    // An event that another user organizes, as after a hand-over, no longer depends on its creator.
-    let is_own = is_live
-        && !(is_private || is_others || staff::is_policy(calendars, uid))
-        && staff::is_own(event.object(), &people, &user);
-    let is_implied = meeting.organizer().is_none()
-        && (is_own || meeting.attendees().next().is_some() && people.belongs_to(&user));
-    let organizes =
-        is_live && people.concerns(&user) && (meeting.is_organized_by(&user) || is_implied);
-    let owns = is_private
-        && people.is_owned_by(&user)
-        && !event.object().contains_key(REMOVED)
-        && (is_live || request.private == PrivateHandOver::Transfer);
-    if !(organizes || owns || is_own) || event.policy().is_some() {
-        return None;
+/// How an event depends on the departing user.
+struct Ties {
+    is_private: bool,
+    /// The user organizes it, or counts as its organizer because it names none. It has not ended.
+    organizes: bool,
+    /// The user owns its private details.
+    owns: bool,
+    /// Another user organizes it.
+    is_others: bool,
+}
+
+impl Ties {
+    /// `None` if the event needs no hand-over.
+    fn of(tx: &Transaction<'_>, request: &HandOver, user: &User, event: &Event) -> Option<Self> {
+        if event.policy().is_some() {
+            return None;
+        }
+        let calendars = tx.calendars();
+        let uid = &request.uid;
+        let people = calendars.people().of(uid);
+        let meeting = Meeting::of(event.object());
+
+        let is_private = calendars.private().contains(uid);
+        let end = event.series().ok().and_then(|series| series.last_second());
+        let is_live = !is_calendar(uid)
+            && !event.is_canceled()
+            && end.is_none_or(|end| end >= tx.time() / 1000);
+
+        // An event that another user organizes, as after a hand-over, no longer depends on its creator.
+        let is_others = meeting
+            .organizer()
+            .is_some_and(|address| meetings::is_colleague(calendars, user, address));
+        let is_own_public_event = is_live
+            && !is_private
+            && !is_others
+            && !staff::is_policy(calendars, uid)
+            && staff::is_own(event.object(), &people, user);
+
+        let is_own_meeting = meeting.attendees().next().is_some() && people.belongs_to(user);
+        let is_creator = is_own_public_event || is_own_meeting;
+        let is_implied = meeting.organizer().is_none() && is_creator;
+        let is_organizer = meeting.is_organized_by(user) || is_implied;
+        let organizes = is_live && people.concerns(user) && is_organizer;
+
+        // A transfer also covers past private events and private calendars.
+        let is_covered = is_live || request.private == PrivateHandOver::Transfer;
+        let owns = is_private
+            && is_covered
+            && people.is_owned_by(user)
+            && !event.object().contains_key(REMOVED);
+
+        (organizes || owns || is_own_public_event).then_some(Self {
+            is_private,
+            organizes,
+            owns,
+            is_others,
+        })
     }
-    let title = views::title(log, calendars, tx.actor(), uid);
+}
+
+/// `None` if the event is not the user's, or needs no hand-over.
+pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedEvent> {
+    let log = tx.log();
+    let uid = &request.uid;
+    let user = address::user(&request.from, &log.address_name_of(&log.office()));
+    let event = tx.working_copy(uid)?;
+    let Ties { is_private, organizes, owns, is_others } = Ties::of(tx, request, &user, &event)?;
+    let title = views::title(log, tx.calendars(), tx.actor(), uid);
+
     let refusal = |reason: &str| Err(CommandError::NotAllowed(reason.into()));
     // The history names the operator, who acts with the user's access.
     let actor = tx.actor().clone().with_account(request.from.clone());
@@ -72,6 +115,7 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
                 .map(|()| HandOverOutcome::Transferred)
         }
     };
+
     let reason = result.as_ref().err().map(ToString::to_string);
     Some(HandedEvent {
         uid: uid.clone(),
@@ -94,7 +138,10 @@ fn transfer(
         let edits = replace_organizer(target.fields(), organizer, &successor)?;
         write(tx, request, Change::Fields(edits))?;
     }
-    if let Some(author) = request.author.as_ref().filter(|_| owns && !request.dry_run) {
+    if owns
+        && !request.dry_run
+        && let Some(author) = &request.author
+    {
         tx.set_owner(&request.uid, author);
     }
     Ok(())
@@ -118,13 +165,14 @@ fn replace_organizer(
     organizer: &User,
     successor: &[String],
 ) -> Result<FieldEdits, CommandError> {
-    let (before, names) = (event::unflatten(fields), Names::new(&organizer.addresses));
-    let meeting = Meeting::of(&before);
+    let names = Names::new(&organizer.addresses);
+    let meeting = Meeting::of(&event::unflatten(fields));
     let address = meeting.address_among(successor);
     let uri = format!("mailto:{address}");
     let id = meeting
         .find(None, address)
         .map_or_else(|| participant_id(&uri), |known| known.id().to_owned());
+
     let promote = |participants: &mut Value| {
         let Some(all) = participants.as_object_mut() else { return };
         if let Value::Object(own) = all.entry(&id).or_insert(json!({ "@type": "Participant" })) {
@@ -134,11 +182,13 @@ fn replace_organizer(
             own.shift_remove("expectReply");
         }
     };
+
     // Without the event, the search knows only the addresses, and spares lines that mention the name.
     let mut after = event::unflatten(&Search::new(&names, &Value::Null).remove(fields)?);
     promote(after.entry(PARTICIPANTS).or_insert(json!({})));
     after.insert("replyTo".into(), json!({ "imip": uri }));
-    // RFC 5546, section 3.2.2.4.
+
+    // A new organizer raises the sequence number (RFC 5546, section 3.2.2.4).
     let raise =
         |sequence: &mut Value| *sequence = json!(sequence.as_u64().unwrap_or(0).saturating_add(1));
     raise(after.entry("sequence").or_insert(Value::Null));

@@ -17,10 +17,10 @@ use super::levels::check_supported;
 use crate::state::calendars::people;
 use crate::state::calendars::rows::{ChangeRow, LAST_NUMBER, NUMBERING, change_place};
 
-/// Founds a network at [`Level::BASE`]: gives its id, and the first rows for the founder's disk.
+/// Founds a network at [`Level::BASE`]. Returns its ID, and the first rows for the founder's disk.
 ///
 /// # Errors
-/// [`CommandError::Invalid`] if the name can't name an office.
+/// [`CommandError::Invalid`] for an invalid name.
 pub fn found(
     signer: &Signer,
     name: &str,
@@ -43,31 +43,37 @@ pub fn found_at_level(
 ) -> Result<(NetworkId, Vec<Write>), CommandError> {
     check_name(name)?;
     check_supported(level, Level::NEWEST)?;
+
     let found = Found { name: name.into(), nonce };
     let mut first = [0; 8];
     first.copy_from_slice(&nonce[..8]);
     let log =
         LogId { author: signer.office(), incarnation: Incarnation(u64::from_be_bytes(first)) };
     let activation = (level > Level::BASE).then_some(Statement::Activate(Activate { level }));
+
     let mut graph = Graph::default();
     let mut pages = Pages::new(Arc::new(Memory::default()));
-    let (mut prev, mut changes) = (first_prev(None), Vec::new());
+    let mut prev = first_prev(None);
+    let mut changes = Vec::new();
     for (seq, statement) in (1..).zip([Statement::Found(found)].into_iter().chain(activation)) {
         let (kind, statement) = statement.encode();
         let body = Ok(Body { salt: nonce, person: "".into(), statement });
-        let (parents, about, counter) = (Vec::new(), About::NOTHING, 0);
-        let link = Link { rules: RULES, parents, time: wall, kind, about, counter, body };
+        let about = About::NOTHING;
+        let link =
+            Link { rules: RULES, parents: Vec::new(), time: wall, kind, about, counter: 0, body };
         let entry = Entry { log, seq, prev, link };
+
         let hash = entry.hash();
         let signature = Some(signer.sign(&hash.0));
         let parents = graph.tips().collect();
         let at = graph.append(&Header::of(hash, &entry, Verdict::Accepted), parents);
         graph.say(at, &Said { signature, about, body: entry.link.body });
         pages.put(Table::Statements, &at.to_be_bytes(), Vec::new());
-        // Who follows all changes hears of all entries.
+        // The change feed lists every entry.
         changes.push(ChangeRow { entry: Some(at), uids: Some(Vec::new()) });
         prev = hash;
     }
+
     let network = NetworkId(graph.node(0).hash.0);
     pages.put_as(Table::Meta, INCARNATION.as_bytes(), &log.incarnation);
     pages.put_as(Table::Changes, &change_place(1).0, &changes);

@@ -16,6 +16,7 @@ pub(crate) fn activate(
 ) -> Result<(), CommandError> {
     check_admin(tx.log(), "activate a feature level")?;
     check_supported(level, tx.log().levels().supported())?;
+
     let active = tx.log().levels().active();
     if level < active {
         let problem = format!("the network is at level {active} and cannot return to {level}");
@@ -24,6 +25,7 @@ pub(crate) fn activate(
     if level == active {
         return Ok(());
     }
+
     let outdated = views::levels::below(tx.log(), gossip, level);
     if !force && !outdated.is_empty() {
         let offices = outdated.into_iter().map(|office| office.name).collect();

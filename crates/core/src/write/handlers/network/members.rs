@@ -29,7 +29,8 @@ pub(crate) fn invite(tx: &mut Transaction<'_>, invite: Invite) -> Result<Network
 }
 
 pub(crate) fn admit(tx: &mut Transaction<'_>, admit: Admit) -> Result<(), CommandError> {
-    let (roster, context) = (tx.log().roster(), tx.log().context());
+    let roster = tx.log().roster();
+    let context = tx.log().context();
     let is_retry = roster.is_used_by(&admit.ticket, &admit.office)
         && roster.member(&admit.office).is_some()
         && admit.is_proved(context.network, context.verifier);
@@ -39,6 +40,7 @@ pub(crate) fn admit(tx: &mut Transaction<'_>, admit: Admit) -> Result<(), Comman
     if roster.is_revoked(&admit.ticket) {
         return Err(CommandError::Ticket("it has been revoked"));
     }
+
     let tips: Vec<_> = context.graph.tips().collect();
     match roster.check_admit(&context, &admit, &tips, tx.time()) {
         Ok(()) => tx.append(admit).map(drop),
@@ -50,13 +52,15 @@ pub(crate) fn admit(tx: &mut Transaction<'_>, admit: Admit) -> Result<(), Comman
 
 /// Writes one amendment for each of the office's keys that differs from the request.
 pub(crate) fn edit(tx: &mut Transaction<'_>, edit: EditMember) -> Result<(), CommandError> {
-    let (log, roster) = (tx.log(), tx.log().roster());
+    let log = tx.log();
+    let roster = log.roster();
     check_admin(log, "change an office's role or name")?;
     log.levels().require(log.graph(), MEMBER_EDITS)?;
     edit.name.as_deref().map(check_name).transpose()?;
     if roster.member(&edit.office).is_none() {
         return Err(CommandError::UnknownMember(edit.office.to_string()));
     }
+
     let keys = roster.office_keys(&edit.office);
     let mut amendments = Vec::new();
     for (office, member) in keys.iter().filter_map(|key| Some((*key, roster.member(key)?))) {
@@ -71,6 +75,7 @@ pub(crate) fn edit(tx: &mut Transaction<'_>, edit: EditMember) -> Result<(), Com
         let name = edit.name.clone().filter(|name| *name != member.name);
         amendments.push(Amend { office, name, grant, revoke });
     }
+
     amendments.retain(|amend| !amend.is_empty());
     amendments.into_iter().try_for_each(|amend| tx.append(amend).map(drop))
 }
@@ -95,7 +100,9 @@ fn role_changes(
     if !will_write {
         return Ok((Vec::new(), if writes { WRITERS.to_vec() } else { Vec::new() }));
     }
-    let (mut grant, mut revoke) = (Vec::new(), Vec::new());
+
+    let mut grant = Vec::new();
+    let mut revoke = Vec::new();
     let admin = edit.role.map(|role| role == Role::Admin);
     for (role, wanted) in [(Role::Admin, admin), (Role::Approver, approver)] {
         match (current.contains(&role), wanted) {
@@ -111,8 +118,8 @@ fn role_changes(
 }
 
 pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), CommandError> {
-    let (log, roster) = (tx.log(), tx.log().roster());
-    let (own, is_admin) = (log.office(), log.has_role(Role::Admin));
+    let log = tx.log();
+    let roster = log.roster();
     if let Some(removed) = roster.removed().get(&office) {
         let how = views::was_removed(log, removed);
         return Err(CommandError::NotAllowed(format!("there is nothing to do: {how}")));
@@ -120,6 +127,9 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
     if roster.member(&office).is_none() {
         return Err(CommandError::UnknownMember(office.to_string()));
     }
+
+    let own = log.office();
+    let is_admin = log.has_role(Role::Admin);
     let is_own_key = |key: &OfficeId| *key == own || roster.succeeds(&own, key);
     if !is_admin && !is_own_key(&office) {
         return Err(only(Who::Admins, "remove other offices"));
@@ -131,6 +141,7 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
                 .into(),
         ));
     }
+
     let mut keys = BTreeSet::from([office]);
     // Removing an office removes all its keys. After a rotation, an office removes only its old key.
     if !roster.succeeds(&own, &office) {
@@ -144,7 +155,9 @@ pub(crate) fn remove(tx: &mut Transaction<'_>, office: OfficeId) -> Result<(), C
 }
 
 pub(crate) fn rotate_key(tx: &mut Transaction<'_>, succeed: Succeed) -> Result<(), CommandError> {
-    let (own, roster, context) = (tx.log().office(), tx.log().roster(), tx.log().context());
+    let own = tx.log().office();
+    let roster = tx.log().roster();
+    let context = tx.log().context();
     let tips: Vec<_> = context.graph.tips().collect();
     if roster.has_successor(context.graph, &own, &tips) {
         return Err(CommandError::Ticket(
@@ -159,6 +172,7 @@ pub(crate) fn rotate_key(tx: &mut Transaction<'_>, succeed: Succeed) -> Result<(
             "the new key is already in use, or its signature is invalid",
         ));
     }
+
     // An office can have two keys at a time, so the one before the current one goes first.
     for office in roster.old_keys(&own) {
         tx.append(Remove { office })?;
@@ -170,7 +184,8 @@ pub(crate) fn replace_key(
     tx: &mut Transaction<'_>,
     ReplaceKey { office, request }: ReplaceKey,
 ) -> Result<OfficeView, CommandError> {
-    let (log, roster) = (tx.log(), tx.log().roster());
+    let log = tx.log();
+    let roster = log.roster();
     check_admin(log, "replace an office's key")?;
     log.levels().require(log.graph(), KEY_REPLACEMENT)?;
     if !roster.is_admitted(&office) {
@@ -182,11 +197,14 @@ pub(crate) fn replace_key(
                 .into(),
         ));
     }
+
     let office = roster.current_key(&office);
     if !roster.is_same_office(&request.previous, &office) {
-        let (found, expected) = (log.label(&request.previous), log.label(&office));
+        let found = log.label(&request.previous);
+        let expected = log.label(&office);
         return Err(invalid("request", format!("it is for {found}, not for {expected}")));
     }
+
     let is_retry = office == request.key && roster.member(&office).is_some();
     if !is_retry {
         if roster.known(&request.key).is_some() || !request.is_proved(log.context().verifier) {

@@ -47,10 +47,14 @@ impl History for Earlier<'_, '_> {
     fn protected(&self) -> Option<&Object> {
         let Self { tx, request, .. } = *self;
         let find = || {
+            let asks_for_review =
+                request.data.get(REVIEW.name).is_some_and(|review| !review.is_null());
+            if asks_for_review {
+                return None;
+            }
             let record = tx.policy(&request.uid());
-            let applies = request.data.get(REVIEW.name).is_none_or(Value::is_null)
-                && (record.applies_edits_at_once() || publisher::adopts(tx, request));
-            record.protected().filter(|_| applies).cloned()
+            let applies_at_once = record.applies_edits_at_once() || publisher::adopts(tx, request);
+            if applies_at_once { record.protected().cloned() } else { None }
         };
         self.protected.get_or_init(find).as_ref()
     }
@@ -64,7 +68,10 @@ impl History for Earlier<'_, '_> {
         if let Some(stated) = self.stated.get(name).filter(|leaf| test(&leaf.to_json())) {
             return self.stored_form(name, stated);
         }
-        let (log, calendars, uid) = (self.tx.log(), self.tx.calendars(), self.request.uid());
+
+        let log = self.tx.log();
+        let calendars = self.tx.calendars();
+        let uid = self.request.uid();
         let is_field = |path: &String| locate(path).is_some_and(|(_, field)| field == name);
         let mut writers: Vec<Index> = Vec::new();
         for at in history::edits(log, calendars, &uid).into_iter().rev().take(EDITS_MAX) {
@@ -74,10 +81,12 @@ impl History for Earlier<'_, '_> {
                 continue;
             }
             writers.push(at);
+
             let mut values = fields.into_iter().filter_map(|(_, leaf)| Some(leaf?.to_json()));
             if let Some(value) = values.find(test) {
                 return Some(value);
             }
+
             // The system's record has what it sent, and not the result of the merge.
             let notes = Annotation::read(log.graph(), at).fields.into_iter();
             let mut sent =
@@ -86,6 +95,7 @@ impl History for Earlier<'_, '_> {
                 return self.stored_form(name, &own);
             }
         }
+
         // No entry has the merge of concurrent values. This node delivered it after the later one had arrived.
         let concurrent = writers.windows(2).filter(|pair| log.is_concurrent(pair[0], &[pair[1]]));
         concurrent.take(MERGES_MAX).find_map(|pair| {

@@ -3,9 +3,11 @@
 use fasti_base::ids::EntryHash;
 use fasti_events::event::{self, Flat, Leaf};
 use fasti_policy::{paths, selection};
+use fasti_replication::log::graph::{Graph, Index};
 use serde_json::Value;
 
 use crate::state::calendars::documents::edit_of;
+use crate::state::rules::record::PolicyRecord;
 use crate::write::transaction::Transaction;
 
 /// By stored path. `None` is a removed field.
@@ -20,39 +22,27 @@ impl OwnPending {
         is_own: &dyn Fn(&EntryHash) -> bool,
         selects: &dyn Fn(&str, Option<&Value>) -> bool,
     ) -> Self {
-        let (record, graph) = (tx.policy(uid), tx.log().graph());
-        let Some(adopted) = record.protected().filter(|_| record.view().changed) else {
-            return Self(Vec::new());
+        let record = tx.policy(uid);
+        let adopted = match record.protected() {
+            Some(adopted) if record.view().changed => event::flatten(adopted).unwrap_or_default(),
+            _ => return Self(Vec::new()),
         };
-        let (adopted, working) =
-            (event::flatten(adopted).unwrap_or_default(), working_copy(tx, uid));
-        let is_own_value = |path: &String| {
-            let (key, changes) = (selection::key_of(path), &record.pending().changes);
-            let Some(change) = changes.iter().find(|change| Some(&change.key) == key.as_ref())
-            else {
-                return false;
-            };
-            let mut edits = change
-                .edits
-                .iter()
-                .copied()
-                .filter(|at| {
-                    edit_of(graph, *at)
-                        .is_some_and(|edit| edit.fields.iter().any(|(other, _)| other == path))
-                })
-                .peekable();
-            edits.peek().is_some()
-                && edits.all(|at| tx.is_author_of(at) && is_own(&graph.node(at).hash))
-                && paths::of_stored(path).is_some_and(|name| {
-                    selects(&name, working.get(path).map(Leaf::to_json).as_ref())
-                })
-        };
-        Self(
-            event::replace(&adopted, &working)
-                .into_iter()
-                .filter(|(path, _)| is_own_value(path))
-                .collect(),
-        )
+        let working = working_copy(tx, uid);
+        let graph = tx.log().graph();
+
+        let mut own = Vec::new();
+        for (path, leaf) in event::replace(&adopted, &working) {
+            let edits = pending_edits(graph, &record, &path);
+            let is_only_writer = !edits.is_empty()
+                && edits.iter().all(|at| tx.is_author_of(*at) && is_own(&graph.node(*at).hash));
+            if is_only_writer
+                && let Some(name) = paths::of_stored(&path)
+                && selects(&name, working.get(&path).map(Leaf::to_json).as_ref())
+            {
+                own.push((path, leaf));
+            }
+        }
+        Self(own)
     }
 
     /// For [`fasti_policy::write_back::Base::seen`]. A record can change an amendment's field by its name alone.
@@ -71,11 +61,24 @@ impl OwnPending {
 
     /// Whether one of them has another value now.
     pub(super) fn is_changed(&self, tx: &Transaction<'_>, uid: &str) -> bool {
-        !self.0.is_empty() && {
-            let working = working_copy(tx, uid);
-            self.0.iter().any(|(path, leaf)| working.get(path) != leaf.as_ref())
+        if self.0.is_empty() {
+            return false;
         }
+        let working = working_copy(tx, uid);
+        self.0.iter().any(|(path, leaf)| working.get(path) != leaf.as_ref())
     }
+}
+
+/// The unreviewed edits that wrote a field.
+fn pending_edits(graph: &Graph, record: &PolicyRecord<'_>, path: &str) -> Vec<Index> {
+    let Some(key) = selection::key_of(path) else { return Vec::new() };
+    let Some(change) = record.pending().changes.iter().find(|change| change.key == key) else {
+        return Vec::new();
+    };
+    let wrote_field = |at: &Index| {
+        edit_of(graph, *at).is_some_and(|edit| edit.fields.iter().any(|(other, _)| other == path))
+    };
+    change.edits.iter().copied().filter(wrote_field).collect()
 }
 
 fn working_copy(tx: &Transaction<'_>, uid: &str) -> Flat {

@@ -10,6 +10,7 @@ use fasti_policy::outcomes::OutcomeKind::{Applied, Pending};
 use fasti_policy::sender_time::{self, Sender};
 use fasti_policy::write_back::record_of;
 use fasti_policy::{PolicyEvent, STATUS, amendments, paths};
+use jiff::civil::Date;
 use serde_json::Value;
 
 use super::sender;
@@ -29,20 +30,28 @@ pub(crate) fn publish(
     let Some(mut sender) = sender::load(tx, request, None).or_else(untimed) else {
         return events::publish(tx, request);
     };
-    let (uid, today, first_new) = (request.uid(), tx.calendars().today(), tx.log().graph().len());
+
+    let uid = request.uid();
+    let today = tx.calendars().today();
+    let first_new = tx.log().graph().len();
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let event = tx.event(&uid).map(|copy| copy.event.into_object()).unwrap_or_default();
-    let (mut kind, mut fields) = (request.kind, paths::flatten(request.fields())?);
-    let (from, begun) = (paths::from_day(&fields), amendments::begun(&event, today));
+    let mut kind = request.kind;
+    let mut fields = paths::flatten(request.fields())?;
+
+    let from = paths::from_day(&fields);
+    let begun = amendments::begun(&event, today);
     // Without a day, a stay begins today, and another field corrects the amendment that supplies it.
     let aliases = |path: &str| {
         let supplier = begun.iter().rfind(|(_, amendment)| amendments::sets(amendment, path));
         let day = if path == SUSPENDED.name { Some(today) } else { supplier.map(|(day, _)| *day) };
         vec![paths::target(path, from), paths::target(path, from.or(day))]
     };
-    // A matching ETag shows that the sender has seen every value.
+
+    // Drop the fields that have a newer value. A matching ETag shows that the sender has seen every value.
     let has_base = tx.is_level_4() && matches!(request.condition, Condition::Matches(_));
-    let (mut outcomes, mut repeats) = (Vec::new(), Vec::new());
+    let mut outcomes = Vec::new();
+    let mut repeats = Vec::new();
     if !event.is_empty() && !has_base {
         outcomes = sender_time::drop_superseded(&mut kind, &mut fields, &event, &sender, &aliases);
     }
@@ -62,6 +71,7 @@ pub(crate) fn publish(
             ));
         }
     }
+
     let stated = if has_base { AuthorTime::WithBase } else { AuthorTime::WithoutBase };
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, stated));
     let mut written = if outcomes.is_empty() {
@@ -73,26 +83,36 @@ pub(crate) fn publish(
         let rest = request.with_fields(kind, &fields)?;
         events::publish(tx, &PolicyEvent { warnings: request.warnings.clone(), ..rest })?
     };
+
     // A field that only repeats the adopted value does not wait with the others.
-    let record = tx.policy(&uid);
-    let terms = |event: &Object| {
-        let mut terms = unflatten(&record_of(&amendments::on(event, from.unwrap_or(today)), event));
-        terms.insert(STATUS.into(), Status::has_cancellation(event).into());
-        Value::Object(terms)
-    };
-    let versions =
-        record.protected().map(|adopted| [adopted, record.working().event.object()].map(terms));
+    let versions = adopted_and_working_terms(tx, &uid, from.unwrap_or(today));
     for path in sender_time::set_by(kind, &fields) {
         sender.record(&aliases(path));
         let pointer = format!("/{path}");
-        let differs = |[old, new]: &[Value; 2]| old.pointer(&pointer) != new.pointer(&pointer);
-        let is_pending = versions.as_ref().map_or(written.pending, differs);
-        outcomes.push(if is_pending { Pending } else { Applied }.of(path, None));
+        let is_pending = match &versions {
+            Some([adopted, working]) => adopted.pointer(&pointer) != working.pointer(&pointer),
+            None => written.pending,
+        };
+        let outcome = if is_pending { Pending } else { Applied };
+        outcomes.push(outcome.of(path, None));
     }
-    drop(record);
-    repeats.iter().for_each(|repeat| sender.record_repeat(&repeat.target, repeat.value.as_ref()));
+    for repeat in &repeats {
+        sender.record_repeat(&repeat.target, repeat.value.as_ref());
+    }
+
     written.warnings.extend(sender::warning(tx, request));
     sender::store(tx, &uid, sender, first_new);
     tx.report(outcomes, false, &mut written.warnings);
     Ok(written)
+}
+
+/// The terms of both versions on a day, as in a payload. `None` if the policy has no protected version.
+fn adopted_and_working_terms(tx: &Transaction<'_>, uid: &str, day: Date) -> Option<[Value; 2]> {
+    let record = tx.policy(uid);
+    let versions: [&Object; 2] = [record.protected()?, record.working().event.object()];
+    Some(versions.map(|event| {
+        let mut terms = unflatten(&record_of(&amendments::on(event, day), event));
+        terms.insert(STATUS.into(), Status::has_cancellation(event).into());
+        Value::Object(terms)
+    }))
 }

@@ -64,11 +64,13 @@ pub(crate) fn write_back(
     for base in &mut bases {
         base.seen = own.values();
     }
+
     let origin = Origin { salt, bases: bases.each_ref(), values: &Flat::new(), sender };
     let Applied { mut written, outcomes, held, .. } = apply(tx, request, origin)?;
     if own.is_changed(tx, &request.uid()) {
         written.warnings.push(CORRECTED.into());
     }
+
     let is_unexpected = outcomes.iter().any(|outcome| outcome.reason.is_some());
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok((written, held, is_unexpected))
@@ -80,15 +82,17 @@ pub(super) fn apply(
     request: &PolicyEvent,
     Origin { salt, bases: [delivered, held], values, mut sender }: Origin<'_>,
 ) -> Result<Applied, CommandError> {
-    let (uid, first_new) = (request.uid(), tx.log().graph().len());
+    let uid = request.uid();
+    let first_new = tx.log().graph().len();
     let current = tx.event(&uid)?.event.into_object();
-    let run = |tx: &Transaction<'_>, bases, sender: &mut _| {
+    let merge_from = |tx: &Transaction<'_>, bases, sender: &mut _| {
         let history = Earlier::new(tx, request, values);
         merge(salt, bases, request, (&current, tx.calendars().today()), sender, &history)
     };
-    let Merged { write, mut outcomes, after } = run(tx, [delivered, held], &mut sender)?;
+    let Merged { write, mut outcomes, after } = merge_from(tx, [delivered, held], &mut sender)?;
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
     let is_echo = write.is_none() && after == *held && held.matches(delivered);
+
     let mut written = if let Some(changes) = &write {
         let written = events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?;
         let pending = events::still_pending(tx, &changes.publication, &written).unwrap_or_default();
@@ -103,23 +107,32 @@ pub(super) fn apply(
     } else {
         let written =
             events::write(tx, &uid, Change::Fields(FieldEdits::new()), &Condition::Always)?;
-        // The system may have lost the response to its edit.
+
+        // The system may have lost the response to its edit. Merging from the delivered record finds that edit again.
         let is_retry = !is_echo && after == *held;
-        let first = is_retry.then(|| run(tx, [delivered; 2], &mut sender));
-        let (edit, earlier) =
-            first.and_then(Result::ok).map(|first| (first.write, first.outcomes)).unzip();
-        let earlier = earlier.into_iter().flatten();
-        outcomes.extend(earlier.filter(|outcome| outcome.reason.as_deref() == Some(OUTDATED)));
-        match edit.flatten().filter(|_| written.pending) {
-            Some(edit) if !publisher::is_adopted(tx, &uid, Change::WriteBack(&edit)) => written,
-            _ => Written { pending: false, warnings: Vec::new(), ..written },
+        let mut is_still_pending = false;
+        if is_retry && let Ok(first) = merge_from(tx, [delivered; 2], &mut sender) {
+            let earlier = first.outcomes.into_iter();
+            outcomes.extend(earlier.filter(|outcome| outcome.reason.as_deref() == Some(OUTDATED)));
+            if written.pending
+                && let Some(edit) = &first.write
+            {
+                is_still_pending = !publisher::is_adopted(tx, &uid, Change::WriteBack(edit));
+            }
+        }
+        if is_still_pending {
+            written
+        } else {
+            Written { pending: false, warnings: Vec::new(), ..written }
         }
     };
+
     let graph = tx.log().graph();
     let new = (first_new..graph.len()).filter_map(|at| edit_of(graph, at));
     if new.flat_map(|edit| edit.fields).any(|(path, _)| overwrite::is_mark(&path)) {
         written.warnings.push(OVERWROTE.into());
     }
+
     sender::store(tx, &uid, sender, first_new);
     written.warnings.extend_from_slice(&request.warnings);
     written.warnings.extend(sender::warning(tx, request));

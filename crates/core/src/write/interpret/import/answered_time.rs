@@ -39,6 +39,7 @@ pub(crate) fn stamps(
                 || copy.get(path) == Some(&*leaf)
         });
     }
+
     let stamps = responses::stamps(stored, &after, edits, level);
     if !answers_uncertain_time(&after, import) {
         return stamps;
@@ -53,8 +54,11 @@ pub(super) fn repeated_response(
     import: &ImportEdit,
 ) -> Option<(String, Option<Leaf>)> {
     let copy = moved_copy(import).filter(|copy| !Status::has_cancellation(copy))?;
-    let (address, all) = (import.owner.invitee()?, Participant::all(&event::unflatten(meeting)));
-    let (own, response) = (find(&all, address)?, Responses::of(Some(copy), address).series);
+    let address = import.owner.invitee()?;
+    let participants = Participant::all(&event::unflatten(meeting));
+    let own = find(&participants, address)?;
+    let response = Responses::of(Some(copy), address).series;
+
     let is_needed = match own.response() {
         Response::NeedsAction => response != Response::NeedsAction,
         shown => shown == response && answers_uncertain_time(meeting, import),
@@ -70,14 +74,14 @@ pub(super) fn answers_earlier_time(
     current: &Object,
     import: &ImportEdit,
 ) -> bool {
-    let (Some((before, heads)), Some(copy)) = (&import.before, answered_version(current, import))
-    else {
-        return false;
-    };
+    let Some((before, heads)) = &import.before else { return false };
+    let Some(copy) = answered_version(current, import) else { return false };
     if is_external_meeting(current) || is_same_time(current, copy, None) {
         return false;
     }
-    let (graph, uid) = (log.graph(), &import.uid);
+
+    let graph = log.graph();
+    let uid = &import.uid;
     let version_at = |heads: &[Index]| {
         history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, heads))
             .map(|fields| event::unflatten(&fields))
@@ -86,6 +90,7 @@ pub(super) fn answers_earlier_time(
     if version_at(&seen).is_none_or(|synced| is_same_time(current, &synced, None)) {
         return false;
     }
+
     // Only another system can give the copy a newer time than this office knows.
     let edits = history::edits(log, calendars, uid).into_iter();
     let mut later =
@@ -111,12 +116,16 @@ fn answers_uncertain_time(meeting: &Flat, import: &ImportEdit) -> bool {
 
 /// `None` for a deleted copy that another system may have updated first.
 fn answered_version<'a>(meeting: &Object, import: &'a ImportEdit) -> Option<&'a Object> {
-    let last_synced = import.before.as_ref().map(|(before, _)| before);
-    import.event.as_ref().or(last_synced.filter(|_| !is_invited_elsewhere(meeting)))
+    match &import.event {
+        Some(copy) => Some(copy),
+        None if is_invited_elsewhere(meeting) => None,
+        None => import.before.as_ref().map(|(last_synced, _)| last_synced),
+    }
 }
 
 /// The copy, if the time of the whole meeting has changed in it.
 fn moved_copy(import: &ImportEdit) -> Option<&Object> {
-    let ((before, _), copy) = (import.before.as_ref()?, import.event.as_ref()?);
+    let (before, _) = import.before.as_ref()?;
+    let copy = import.event.as_ref()?;
     (!is_same_time(before, copy, None)).then_some(copy)
 }

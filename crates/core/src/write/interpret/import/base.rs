@@ -29,14 +29,18 @@ pub(super) fn heads(
     if observed.calendar.is_none() || *recorded == history::heads(log, calendars, &import.uid) {
         return seen;
     }
+
     let mut edits = history::edits(log, calendars, &import.uid);
     let sealed = observed.sealed_heads.iter().filter_map(|head| graph.index_by_prefix(head));
     seen.extend(sealed.filter(|at| edits.contains(at)));
+
     edits.retain(|at| !graph.is_ancestor(*at, &seen));
     edits.sort_unstable();
     if let Ok(item) = event::flatten(before) {
         seen.extend(imported_elsewhere(log, &edits, &item));
     }
+
+    // An entry's index is higher than its ancestors', so descendants come first here.
     seen.sort_unstable();
     let mut heads = Vec::new();
     for at in seen.into_iter().rev() {
@@ -50,7 +54,9 @@ pub(super) fn heads(
 
 /// Other offices' imports whose values the item has, along with those of all earlier `edits`.
 fn imported_elsewhere(log: &Replica, edits: &[Index], item: &Flat) -> Vec<Index> {
-    let (mut imports, mut differing) = (Vec::new(), BTreeSet::new());
+    let mut imports = Vec::new();
+    // The fields in which the item differs from the edits so far.
+    let mut differing = BTreeSet::new();
     for &at in edits {
         let Some(edit) = edit_of(log.graph(), at) else { break };
         for (path, leaf) in edit.fields {

@@ -48,11 +48,13 @@ pub(super) fn edits(
     import: &ImportEdit,
     address: &str,
 ) -> Result<FieldEdits, CommandError> {
-    let (uid, mut edits) = (target.uid(), FieldEdits::new());
+    let uid = target.uid();
+    let mut edits = FieldEdits::new();
     // A response would change a policy's approved content.
     if target.current().is_some_and(|copy| copy.event.policy().is_some()) {
         return Ok(edits);
     }
+
     // Only the office that holds a private meeting's details knows which copies it has.
     let is_hidden = Privacy::of(current) != Privacy::Public && !calendars.private().contains(uid);
     if is_external_meeting(current) && !is_hidden {
@@ -70,20 +72,23 @@ pub(super) fn edits(
         // Keeping its details would make this edit hide the organizer's meeting again.
         edits = event::replace(target.fields(), &shared);
     }
+
     let fields = event::edited(target.fields().clone(), &edits);
     // A copy that is marked as canceled carries the organizer's decision, not a response.
     let is_called_off = import.event.as_ref().is_some_and(Status::has_cancellation)
         || Status::has_cancellation(&event::unflatten(&fields));
-    if !is_called_off {
-        let before = import.before.as_ref().map(|(copy, _)| Responses::of(Some(copy), address));
-        let after = Responses::of(import.event.as_ref(), address);
-        edits.extend(after.edits(before.as_ref(), &fields, address)?);
-        if import.event.is_none() {
-            // Deleting a series also declines the occurrences that have a response of their own.
-            let fields = event::edited(fields, &edits);
-            for (id, attendee) in Meeting::of(&event::unflatten(&fields)).undeclined(address) {
-                edits.extend(Slot::new(Some(id), attendee.id()).set(&fields, Response::Declined));
-            }
+    if is_called_off {
+        return Ok(edits);
+    }
+
+    let before = import.before.as_ref().map(|(copy, _)| Responses::of(Some(copy), address));
+    let after = Responses::of(import.event.as_ref(), address);
+    edits.extend(after.edits(before.as_ref(), &fields, address)?);
+    if import.event.is_none() {
+        // Deleting a series also declines the occurrences that have a response of their own.
+        let fields = event::edited(fields, &edits);
+        for (id, attendee) in Meeting::of(&event::unflatten(&fields)).undeclined(address) {
+            edits.extend(Slot::new(Some(id), attendee.id()).set(&fields, Response::Declined));
         }
     }
     Ok(edits)
@@ -108,11 +113,13 @@ fn follow(
         None if !others.is_empty() => FieldEdits::new(),
         _ => FieldEdits::from([("status".into(), Some(Leaf::Text(Status::CANCELED.into())))]),
     };
+
     let exists = copy.is_some_and(|copy| !Status::has_cancellation(copy));
     edits.insert(format!("{COPIES}/{}", copy_id(address)), Some(Leaf::Bool(exists)));
     Ok(edits)
 }
 
+/// The changes in an invitee's copy that are taken to be the organizer's. `others` are the other connected copies.
 fn shared_changes(
     current: &Object,
     import: &ImportEdit,
@@ -127,20 +134,24 @@ fn shared_changes(
     changed.retain(|name| !PERSONAL.contains(name) && !name.starts_with("fasti:"));
     let mut edits = event::replace_members(&changed, &before, copy)?;
     edits.retain(|path, _| !is_response(path));
+
     if earlier.is_none() {
         // A copy may hide other attendees, and a room's copy the private flag.
         edits.retain(|path, leaf| {
-            leaf.is_some() || participant_of(path).is_none() && path != Privacy::FIELD
+            let may_be_hidden = participant_of(path).is_some() || path == Privacy::FIELD;
+            leaf.is_some() || !may_be_hidden
         });
     }
     if others.is_empty() {
         return Ok(edits);
     }
+
     if matches!(import.owner, CopyOwner::Room(_)) {
         edits.retain(|path, _| {
             !HIDDEN_FROM_ROOMS.contains(&overrides::field_of(path).unwrap_or(path))
         });
     }
+
     // RFC 5546, section 2.1.4: an organizer's move raises the sequence number. Some apps raise it for local edits too,
     // which can hide the organizer's next move in this copy, so the rule needs another copy to fall back on.
     if earlier.is_some()
@@ -152,9 +163,17 @@ fn shared_changes(
             !time_fields::is_of_series(path) && overrides::recurrence_id(path).is_none()
         });
     }
+
     // The organizer's cancellation of an occurrence raises the sequence number or reaches all copies.
     let is_revision = sequence(current).is_some() && sequence(copy) > sequence(current);
-    let own = Responses::of(Some(copy), address);
+    if !is_revision {
+        drop_declined_occurrences(&Responses::of(Some(copy), address), others, &mut edits);
+    }
+    Ok(edits)
+}
+
+/// Drops the edits of the occurrences that this invitee deleted while another still attends them.
+fn drop_declined_occurrences(own: &Responses, others: &[Responses], edits: &mut FieldEdits) {
     let declined: BTreeSet<String> = edits
         .iter()
         .filter(|(path, leaf)| leaf.is_some() && overrides::field_of(path) == Some("excluded"))
@@ -162,12 +181,7 @@ fn shared_changes(
         .filter(|id| own.declines(id) && !others.iter().all(|other| other.declines(id)))
         .map(str::to_owned)
         .collect();
-    if !is_revision {
-        edits.retain(|path, _| {
-            overrides::recurrence_id(path).is_none_or(|id| !declined.contains(id))
-        });
-    }
-    Ok(edits)
+    edits.retain(|path, _| overrides::recurrence_id(path).is_none_or(|id| !declined.contains(id)));
 }
 
 /// The responses of the other invitees whose copies are connected and still exist.

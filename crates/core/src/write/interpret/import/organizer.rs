@@ -23,30 +23,11 @@ pub(super) fn replace_external(
     copy: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
     let fields = target.fields();
-    let mut edits =
-        FieldEdits::from([("status".into(), Some(Leaf::Text(Status::CANCELED.into())))]);
-    if let Some(copy) = copy {
-        let before = ical::as_read(current);
-        let mut changed = ical::changed(&before, copy);
-        changed.retain(|name| !name.starts_with("fasti:") || *name == ical::KEPT);
-        let mut wanted = event::replace_members(&changed, &before, copy)?;
-        wanted.retain(|path, leaf| leaf.is_some() || !is_response(path));
-        if !copy.contains_key("participants") {
-            wanted.insert(INVITE.into(), None);
-        } else if !current.contains_key("participants") {
-            wanted.insert(INVITE.into(), Some(Leaf::Bool(false)));
-        }
-        remove_participants(fields, &mut wanted);
-        keep_booked(calendars, target.uid(), &mut wanted);
-        edits = event::carried_over(fields, &wanted);
-        // Writing a value again settles its conflict with a concurrent import of another copy.
-        // Writing the privacy makes this office keep all private details, even those that are shared now.
-        for (path, leaf) in event::flatten(copy)? {
-            if fields.get(&path) == Some(&leaf) && !event::is_kept(&path) {
-                edits.entry(path).or_insert(Some(leaf));
-            }
-        }
-    }
+    let mut edits = match copy {
+        Some(copy) => edits_to_match(calendars, target, current, copy)?,
+        None => FieldEdits::from([("status".into(), Some(Leaf::Text(Status::CANCELED.into())))]),
+    };
+
     // A connected copy's response is newer than the organizer's record of it.
     // Writing an unchanged response again could replace a concurrent one.
     for (path, leaf) in fields.iter().filter(|(path, _)| is_response(path)) {
@@ -57,6 +38,7 @@ pub(super) fn replace_external(
             edits.remove(path);
         }
     }
+
     if current.contains_key(UNVERIFIED) {
         edits.insert(ORGANIZER_CONNECTED.into(), Some(Leaf::Bool(true)));
     }
@@ -64,6 +46,39 @@ pub(super) fn replace_external(
         *path == EXTERNAL || path.starts_with(COPIES) || path.starts_with(UNVERIFIED)
     });
     edits.extend(markers.map(|path| (path.clone(), None)));
+    Ok(edits)
+}
+
+/// The edits that give the meeting the content of the organizer's copy. They remove no remaining invitee's response.
+fn edits_to_match(
+    calendars: &CalendarState,
+    target: &Target<'_>,
+    current: &Object,
+    copy: &Object,
+) -> Result<FieldEdits, CommandError> {
+    let fields = target.fields();
+    let before = ical::as_read(current);
+    let mut changed = ical::changed(&before, copy);
+    changed.retain(|name| !name.starts_with("fasti:") || *name == ical::KEPT);
+    let mut wanted = event::replace_members(&changed, &before, copy)?;
+    wanted.retain(|path, leaf| leaf.is_some() || !is_response(path));
+
+    if !copy.contains_key("participants") {
+        wanted.insert(INVITE.into(), None);
+    } else if !current.contains_key("participants") {
+        wanted.insert(INVITE.into(), Some(Leaf::Bool(false)));
+    }
+    remove_participants(fields, &mut wanted);
+    keep_booked(calendars, target.uid(), &mut wanted);
+    let mut edits = event::carried_over(fields, &wanted);
+
+    // Writing a value again settles its conflict with a concurrent import of another copy.
+    // Writing the privacy makes this office keep all private details, even those that are shared now.
+    for (path, leaf) in event::flatten(copy)? {
+        if fields.get(&path) == Some(&leaf) && !event::is_kept(&path) {
+            edits.entry(path).or_insert(Some(leaf));
+        }
+    }
     Ok(edits)
 }
 
@@ -77,6 +92,7 @@ pub(super) fn complete(
     if import.owner == CopyOwner::Organizer {
         keep_booked(calendars, &import.uid, edits);
     }
+
     // Without attendees it is an ordinary event again, which no longer has an organizer's copy.
     let is_ordinary = lost_all_participants(import);
     if is_ordinary {
@@ -85,6 +101,7 @@ pub(super) fn complete(
     if is_ordinary || import.owner == CopyOwner::Organizer {
         remove_participants(fields, edits);
     }
+
     let is_participant = |path: &String| path.starts_with("participants/");
     if import.owner == CopyOwner::Organizer
         && edits.keys().any(is_participant)

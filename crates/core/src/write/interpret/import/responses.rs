@@ -28,6 +28,7 @@ impl Responses {
         };
         let own = |all: &[Participant]| find(all, address).map(Participant::response);
         let series = own(&Participant::all(copy)).unwrap_or(Response::NeedsAction);
+
         let changed = Participant::of_overrides(copy).into_iter();
         let mut occurrences: BTreeMap<String, Response> = changed
             .map(|(id, all)| (id.to_owned(), own(&all).unwrap_or(Response::Declined)))
@@ -52,16 +53,18 @@ impl Responses {
         address: &str,
     ) -> Result<FieldEdits, CommandError> {
         let meeting = event::unflatten(fields);
-        let (all, by_occurrence) =
-            (Participant::all(&meeting), Participant::of_overrides(&meeting));
-        let (invited, mut patch) = (find(&all, address), Object::new());
-        if let Some(participant) = invited
+        let all = Participant::all(&meeting);
+        let by_occurrence = Participant::of_overrides(&meeting);
+
+        let mut patch = Object::new();
+        if let Some(participant) = find(&all, address)
             && self.series != before.map_or(Response::NeedsAction, |before| before.series)
             && self.series != participant.response()
         {
             let status = json!({ participant.id(): { FIELD: self.series.as_str() } });
             patch.insert("participants".into(), status);
         }
+
         let earlier = before.map(|before| &before.occurrences);
         let mut overrides = Object::new();
         for id in self.occurrences.keys().chain(earlier.into_iter().flat_map(BTreeMap::keys)) {
@@ -76,6 +79,7 @@ impl Responses {
                 overrides.insert(id.clone(), override_patch(stored, participant.id(), status));
             }
         }
+
         // A response must not add an occurrence that the meeting does not have.
         let mut probe = meeting;
         probe.insert(OVERRIDES.into(), Value::Object(overrides.clone()));
@@ -84,6 +88,7 @@ impl Responses {
                 overrides.shift_remove(&id);
             }
         }
+
         if !overrides.is_empty() {
             patch.insert(OVERRIDES.into(), Value::Object(overrides));
         }
@@ -98,7 +103,10 @@ pub(super) fn participant_of(path: &str) -> Option<String> {
         let inner = keys.drain(..).skip(2).collect::<Vec<_>>().join("/");
         keys = event::keys(&inner).collect();
     }
-    (keys.first()? == "participants").then(|| keys.get(1).cloned())?
+    match keys.as_slice() {
+        [member, id, ..] if member == "participants" => Some(id.clone()),
+        _ => None,
+    }
 }
 
 pub(super) fn find<'a>(all: &'a [Participant], address: &str) -> Option<&'a Participant> {

@@ -13,6 +13,7 @@ use fasti_replication::log::graph::Index;
 
 use super::{is_held_for, is_in_log, is_private_appointment, json, label, unlink_user, unlisted};
 use crate::model::command::PERSON_EVENTS_AT_ONCE;
+use crate::state::retention::Rules;
 use crate::state::retention::cleanup::{Cleanup, Completion};
 use crate::state::rules::{history, holds};
 use crate::write::handlers::events;
@@ -50,10 +51,22 @@ pub(crate) struct PrivateScan {
     remaining: u64,
 }
 
+/// The results of one batch for the audit log, each as an event's [`label`].
+#[derive(Default)]
+struct Findings {
+    destroyed: BTreeSet<String>,
+    changed: BTreeSet<String>,
+    /// The events that still mention the person.
+    remaining: BTreeSet<String>,
+    /// The destroyed appointments whose shared history still names the person.
+    in_log: BTreeSet<String>,
+}
+
 impl PrivateScan {
     /// A scan for each request that this node has not finished.
     pub(crate) fn open(tx: &Transaction<'_>) -> impl Iterator<Item = Self> {
-        let (log, calendars) = (tx.log(), tx.calendars());
+        let log = tx.log();
+        let calendars = tx.calendars();
         let is_open = |(at, _): &(Index, _)| {
             log.may_write()
                 && log.is_accepted(*at)
@@ -84,6 +97,7 @@ impl PrivateScan {
             }
             return Some(self);
         }
+
         self.release_account(tx);
         let request = tx.log().graph().node(self.request).hash;
         tx.mark_person_erased(&request);
@@ -96,8 +110,8 @@ impl PrivateScan {
     }
 
     fn find_users(&mut self, tx: &Transaction<'_>) {
-        let (office, mut selected) =
-            (tx.log().address_name_of(&tx.log().office()), BTreeMap::new());
+        let office = tx.log().address_name_of(&tx.log().office());
+        let mut selected = BTreeMap::new();
         for account in tx.calendars().people().accounts() {
             let user = address::user(&account, &office);
             let selects = |tag: &Tag| {
@@ -113,14 +127,17 @@ impl PrivateScan {
                 selected.insert(account.id(), (Some(account), user));
             }
         }
-        if selected.is_empty() {
-            let user = unlisted::find(tx, |tag| self.names.contains(&account_term(tag)));
-            self.users.extend(user.clone());
-            self.selected = user.map(|user| (None, user));
-            return;
-        }
-        self.selected =
-            selected.pop_first().map(|(_, found)| found).filter(|_| selected.is_empty());
+
+        self.selected = match selected.len() {
+            0 => {
+                let user = unlisted::find(tx, |tag| self.names.contains(&account_term(tag)));
+                self.users.extend(user.clone());
+                user.map(|user| (None, user))
+            }
+            1 => selected.into_values().next(),
+            // An ambiguous request destroys no user's appointments.
+            _ => None,
+        };
     }
 
     /// Edits the next private events, and writes nothing to the log. Returns false if there were none.
@@ -131,48 +148,13 @@ impl PrivateScan {
         let mut uids = tx.calendars().private().uids_after(&self.after, PERSON_EVENTS_AT_ONCE);
         let rules = holds::rules(tx.log(), tx.calendars());
         let by = history::signature(tx.log(), self.request);
-        let [mut destroyed, mut changed, mut remaining, mut in_log]: [BTreeSet<String>; 4] =
-            Default::default();
+
+        let mut findings = Findings::default();
         for uid in &uids {
-            let mut fields = tx.calendars().local_fields(tx.log().graph(), uid);
-            let search = Search::new(&self.names, &json(&fields));
-            let may_change = |tx: &Transaction<'_>| {
-                tx.calendars()
-                    .private()
-                    .get(uid)
-                    .is_some_and(|overlay| overlay.created() <= by.time)
-                    && holds::on_event(tx.log(), tx.calendars(), &rules, uid).is_empty()
-            };
-            if let Some((account, user)) = &self.selected
-                && is_private_appointment(tx, uid, user)
-                && may_change(tx)
-                && destroy(tx, uid).is_ok()
-            {
-                destroyed.insert(label(tx, uid, &search));
-                self.to_cancel.extend(tx.calendars().private().contains(uid).then(|| uid.clone()));
-                // Only an admin can erase the entries that name the user as their author.
-                let account = account.clone().or_else(|| account_in_history(tx, uid, user));
-                if is_in_log(tx, uid, &self.names, account.as_ref(), &search) {
-                    in_log.insert(label(tx, uid, &search));
-                }
-                continue;
-            }
-            if let Ok(reduced) = search.remove(&fields)
-                && reduced != fields
-                && !search.would_lose(&json(&reduced))
-                && may_change(tx)
-                && tx.reduce_private(uid, &reduced).is_ok()
-            {
-                changed.insert(label(tx, uid, &search));
-                fields = tx.calendars().local_fields(tx.log().graph(), uid);
-            }
-            let is_theirs = self.users.iter().any(|user| {
-                is_private_appointment(tx, uid, user) || is_held_for(tx, &rules, uid, user)
-            }) || self.is_unlisted_users(tx, uid);
-            if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
-                remaining.insert(label(tx, uid, &search));
-            }
+            self.erase_in(tx, uid, &rules, by.time, &mut findings);
         }
+
+        let Findings { destroyed, changed, remaining, in_log } = findings;
         let person = format!("the person of request {:?}", by.entry);
         tx.audit(&format!("destroyed the private appointments of {person}"), &destroyed);
         tx.audit(&format!("erased {person} from private events"), &changed);
@@ -182,20 +164,74 @@ impl PrivateScan {
             &in_log,
         );
         self.remaining += (remaining.len() + in_log.len()) as u64;
-        uids.pop().map(|last| self.after = last).is_some()
+
+        let Some(last) = uids.pop() else { return false };
+        self.after = last;
+        true
+    }
+
+    /// Destroys or edits one private event. One that is held, or was created after the request, is only reported.
+    fn erase_in(
+        &mut self,
+        tx: &mut Transaction<'_>,
+        uid: &str,
+        rules: &Rules,
+        requested_at: i64,
+        findings: &mut Findings,
+    ) {
+        let mut fields = tx.calendars().local_fields(tx.log().graph(), uid);
+        let search = Search::new(&self.names, &json(&fields));
+        let may_change = |tx: &Transaction<'_>| {
+            let overlay = tx.calendars().private().get(uid);
+            overlay.is_some_and(|overlay| overlay.created() <= requested_at)
+                && holds::on_event(tx.log(), tx.calendars(), rules, uid).is_empty()
+        };
+
+        if let Some((account, user)) = &self.selected
+            && is_private_appointment(tx, uid, user)
+            && may_change(tx)
+            && destroy(tx, uid).is_ok()
+        {
+            findings.destroyed.insert(label(tx, uid, &search));
+            if tx.calendars().private().contains(uid) {
+                self.to_cancel.push(uid.to_owned());
+            }
+            // Only an admin can erase the entries that name the user as their author.
+            let account = account.clone().or_else(|| account_in_history(tx, uid, user));
+            if is_in_log(tx, uid, &self.names, account.as_ref(), &search) {
+                findings.in_log.insert(label(tx, uid, &search));
+            }
+            return;
+        }
+
+        if let Ok(reduced) = search.remove(&fields)
+            && reduced != fields
+            && !search.would_lose(&json(&reduced))
+            && may_change(tx)
+            && tx.reduce_private(uid, &reduced).is_ok()
+        {
+            findings.changed.insert(label(tx, uid, &search));
+            fields = tx.calendars().local_fields(tx.log().graph(), uid);
+        }
+
+        let belongs_to =
+            |user| is_private_appointment(tx, uid, user) || is_held_for(tx, rules, uid, user);
+        let is_theirs = self.users.iter().any(belongs_to) || self.is_unlisted_users(tx, uid);
+        if search.is_in(uid) || search.mentions(&json(&fields)) || is_theirs {
+            findings.remaining.insert(label(tx, uid, &search));
+        }
     }
 
     /// Whether it is the appointment of a user with this name or address but no account. Earlier releases kept none after a removal.
     fn is_unlisted_users(&self, tx: &Transaction<'_>, uid: &str) -> bool {
         let people = tx.calendars().people().of(uid);
-        people
-            .author
-            .iter()
-            .chain(&people.owner)
-            .any(|tag| self.names.contains(&account_term(*tag)))
-            && people.owner.is_some_and(|owner| !self.listed.contains(&owner))
-            && people.invited.len() <= 1
-            && people.former.is_empty()
+        let mut tags = people.author.iter().chain(&people.owner);
+        let is_named = tags.any(|tag| self.names.contains(&account_term(*tag)));
+        let has_no_account = people.owner.is_some_and(|owner| !self.listed.contains(&owner));
+        let is_alone = people.invited.len() <= 1 && people.former.is_empty();
+        is_named
+            && has_no_account
+            && is_alone
             && !is_calendar(uid)
             && tx.event(uid).is_ok_and(|copy| !copy.event.is_canceled())
     }
@@ -207,6 +243,7 @@ impl PrivateScan {
         if tx.log().origin_of(self.request) == tx.log().origin() {
             return;
         }
+
         let Some(account) = account else {
             if self.remaining == 0
                 && let Err(error) = unlink_user(tx, user)
@@ -215,6 +252,7 @@ impl PrivateScan {
             }
             return;
         };
+
         let was_searched = |address: &String| {
             let mut requests = tx.calendars().retention().person_requests();
             requests.any(|(at, hashed)| {

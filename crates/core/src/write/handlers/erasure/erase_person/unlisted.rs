@@ -13,13 +13,17 @@ use crate::write::transaction::Transaction;
 /// The user without an account whose address is selected. Returns `None` unless the address and
 /// the name occur only with each other, because earlier releases gave similar names one address.
 pub(super) fn find(tx: &Transaction<'_>, selects: impl Fn(Tag) -> bool) -> Option<User> {
-    let (calendars, office) = (tx.calendars(), tx.log().address_name_of(&tx.log().office()));
+    let calendars = tx.calendars();
+    let office = tx.log().address_name_of(&tx.log().office());
     let mut listed = BTreeSet::new();
     for account in calendars.people().accounts() {
         let user = address::user(&account, &office);
         listed.extend(user.name_tags.into_iter().chain(user.address_tags));
     }
-    let (mut pairs, mut next) = (BTreeSet::new(), Some(String::new()));
+
+    // The creator's address and the owner's name of each private event whose owner has no account.
+    let mut pairs = BTreeSet::new();
+    let mut next = Some(String::new());
     while let Some(after) = next {
         let mut uids = calendars.private().uids_after(&after, PERSON_EVENTS_AT_ONCE);
         for uid in &uids {
@@ -29,6 +33,7 @@ pub(super) fn find(tx: &Transaction<'_>, selects: impl Fn(Tag) -> bool) -> Optio
         }
         next = uids.pop();
     }
+
     let (author, name) = pairs.iter().copied().find(|(author, _)| author.is_some_and(&selects))?;
     let related =
         pairs.iter().filter(|(other, owner)| other.is_some_and(&selects) || *owner == name);

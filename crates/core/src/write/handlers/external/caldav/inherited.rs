@@ -25,7 +25,8 @@ pub(super) fn keep_given(
     client_uid: &str,
     event: &mut Object,
 ) -> Result<(), CommandError> {
-    let (calendars, meeting) = (tx.calendars(), Meeting::of(event));
+    let calendars = tx.calendars();
+    let meeting = Meeting::of(event);
     let Some(user) = meetings::user(tx.log(), tx.actor()) else { return Ok(()) };
     let mut claimed = meeting.responses();
     claimed.retain(|(_, address), response| {
@@ -36,6 +37,7 @@ pub(super) fn keep_given(
     if claimed.is_empty() || is_external {
         return Ok(());
     }
+
     for given in sources(tx, client_uid, event, meeting.organizer()) {
         claimed.retain(|slot @ (_, address), response| {
             given.get(slot).or_else(|| given.get(&(None, address.clone()))) != Some(response)
@@ -52,7 +54,8 @@ fn sources(
     event: &Object,
     organizer: Option<&str>,
 ) -> Vec<Responses> {
-    let (log, calendars) = (tx.log(), tx.calendars());
+    let log = tx.log();
+    let calendars = tx.calendars();
     let source = |uid: &str| {
         meetings::check_visible(log, calendars, tx.actor(), uid).ok()?;
         let old = tx.event(uid).ok()?.event.into_object();
@@ -60,6 +63,7 @@ fn sources(
         let has_same_time = timing::is_same_time(&old, event, None) || timing::resumes(&old, event);
         (meeting.organizer() == organizer && has_same_time).then(|| meeting.responses())
     };
+
     let shortened = tx.recent_halves(CANDIDATES_MAX).into_iter().filter_map(|half| match half {
         (uid, Half::Answered(before)) => source(&uid).map(|_| before),
         _ => None,

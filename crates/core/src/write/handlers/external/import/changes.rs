@@ -37,6 +37,7 @@ pub(super) fn keep_local(tx: &Transaction<'_>, edit: &mut ImportEdit) {
         use_defaults(after, &defaults);
         return;
     };
+
     let has_news = use_defaults(&mut after.clone(), before);
     use_defaults(before, &defaults);
     use_defaults(after, &defaults);
@@ -58,6 +59,7 @@ pub(super) fn keep_label(edit: &mut ImportEdit) {
     }
 }
 
+/// Reduces an edit to the changes that a calendar with this role may make.
 pub(super) fn permitted(
     tx: &Transaction<'_>,
     edit: &ImportEdit,
@@ -69,14 +71,18 @@ pub(super) fn permitted(
         _ => None,
     };
     let keeps_details = reason(Kind::Details).is_none();
+
     // Applying the rest of the edit would publish text that was meant to be private.
-    if let Some(reason) = reason(Kind::Concealment).filter(|_| keeps_details && conceals(tx, edit))
+    if keeps_details
+        && let Some(reason) = reason(Kind::Concealment)
+        && conceals(tx, edit)
     {
         return Ok(Permitted { edit: None, dropped: Some(reason) });
     }
     let Some(reason) = reason(Kind::Cancellation) else {
         return Ok(Permitted { edit: Some(edit.clone()), dropped: None });
     };
+
     let after = edit.event.as_ref().filter(|after| !Status::has_cancellation(after));
     let kept = match (&edit.before, after) {
         (Some((before, _)), Some(after)) if keeps_details => without_removals(before, after)?,
@@ -96,6 +102,7 @@ pub(super) fn permitted(
         }
         (None, _) => return Ok(Permitted { edit: None, dropped: None }),
     };
+
     let dropped = (edit.before.is_some() && is_lost(tx, &kept, edit)).then_some(reason);
     Ok(Permitted { edit: Some(ImportEdit { event: Some(kept), ..edit.clone() }), dropped })
 }
@@ -111,6 +118,7 @@ fn is_lost(tx: &Transaction<'_>, kept: &Object, edit: &ImportEdit) -> bool {
     let current = effective::scheduled(tx.log(), tx.calendars(), &edit.uid).map(Event::into_object);
     let is_canceled = current.as_ref().is_none_or(Status::has_cancellation);
     let Some(after) = &edit.event else { return !is_canceled };
+
     let words = |event: &Object| {
         let text = event.get("description").and_then(Value::as_str).unwrap_or_default();
         text.split_whitespace().collect::<String>()
@@ -121,8 +129,13 @@ fn is_lost(tx: &Transaction<'_>, kept: &Object, edit: &ImportEdit) -> bool {
         _ => name != "status" && says_when(name),
     };
     let is_new = |name: &str| current.as_ref().is_none_or(|own| own.get(name) != after.get(name));
-    ical::changed(kept, after).into_iter().any(|name| is_shown(name) && is_new(name))
-        || ![Status::has_cancellation(kept), is_canceled].contains(&Status::has_cancellation(after))
+    let has_new_detail =
+        ical::changed(kept, after).into_iter().any(|name| is_shown(name) && is_new(name));
+
+    let is_item_canceled = Status::has_cancellation(after);
+    let has_new_status =
+        is_item_canceled != Status::has_cancellation(kept) && is_item_canceled != is_canceled;
+    has_new_detail || has_new_status
 }
 
 /// Whether the item is private, in whole or in part, while its event is public and began elsewhere.
@@ -143,7 +156,8 @@ fn without_removals(before: &Object, after: &Object) -> Result<Object, CommandEr
     }
     filtered(before, after, |path, _| match overrides::recurrence_id(path) {
         Some(id) => !keeps_schedule && !dropped.contains(&id.to_owned()),
-        None => !(event::is_kept(path) || keeps_schedule && time_fields::is_of_series(path)),
+        None if keeps_schedule && time_fields::is_of_series(path) => false,
+        None => !event::is_kept(path),
     })
 }
 

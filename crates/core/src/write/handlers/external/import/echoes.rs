@@ -20,14 +20,20 @@ pub(crate) fn skip_members_write(
         before.clone_from(item);
         return true;
     }
-    let (office, private) = (observed.sealed_by.as_deref(), tx.calendars().private());
+
+    let office = observed.sealed_by.as_deref();
     let is_own = writer(tx, office).is_some_and(|key| tx.log().is_own_key(&key));
     if !is_own && other_writer(tx, office).is_none() {
         return false;
     }
+
     // If two offices have an event's private details, only the calendar carries their changes.
+    let private = tx.calendars().private();
     let is_replicated = |path: &str| {
-        !private.contains(&edit.uid) || is_shared(path) && !private.is_secret(&edit.uid)
+        if !private.contains(&edit.uid) {
+            return true;
+        }
+        is_shared(path) && !private.is_secret(&edit.uid)
     };
     for path in observed.sealed.iter().filter(|path| is_own || is_replicated(path)) {
         match path.split_once('/') {

@@ -20,8 +20,11 @@ pub(crate) fn keep_whole(
     edit: &mut ImportEdit,
     observed: &Observation,
 ) -> Option<&'static str> {
+    if observed.partial.is_empty() {
+        return None;
+    }
+
     let mut fields = observed.partial.clone();
-    fields.first()?;
     let whole = effective::scheduled(tx.log(), tx.calendars(), &edit.uid)?;
     // Fasti's own version of another office's private event has no more details than the item.
     if whole.privacy() != Privacy::Public && !tx.calendars().private().contains(&edit.uid) {
@@ -32,7 +35,9 @@ pub(crate) fn keep_whole(
         CopyField::Period => "this calendar cannot hold the whole event; edit it in Fasti",
         _ => "this calendar cannot hold the whole text; edit it in Fasti",
     };
-    let (whole, is_first) = (ical::as_read(whole.object()), edit.before.is_none());
+
+    let whole = ical::as_read(whole.object());
+    let is_first = edit.before.is_none();
     for version in edit.event.iter_mut().chain(edit.before.iter_mut().map(|(before, _)| before)) {
         for field in &fields {
             complete(version, &whole, *field, is_first);
@@ -44,18 +49,22 @@ pub(crate) fn keep_whole(
 /// `is_first` also adds the changed occurrences that the version lacks, because it is compared with `whole` itself.
 fn complete(version: &mut Object, whole: &Object, field: CopyField, is_first: bool) {
     replace(version, Some(whole), &|member| covers(field, member, member));
+
     let of_occurrence = |member: &str| {
         field != CopyField::Period && covers(field, member, &format!("{OVERRIDES}/-/{member}"))
     };
     let patches = whole.get(OVERRIDES).and_then(Value::as_object);
-    for (id, patch) in patches.into_iter().flatten().filter(|_| is_first) {
-        let mut paths = patch.as_object().into_iter().flat_map(Object::keys);
-        if paths.any(|path| of_occurrence(member_of(path)))
-            && let Value::Object(own) = version.entry(OVERRIDES).or_insert(json!({}))
-        {
-            own.entry(id).or_insert(json!({}));
+    if is_first {
+        for (id, patch) in patches.into_iter().flatten() {
+            let mut paths = patch.as_object().into_iter().flat_map(Object::keys);
+            if paths.any(|path| of_occurrence(member_of(path)))
+                && let Value::Object(own) = version.entry(OVERRIDES).or_insert(json!({}))
+            {
+                own.entry(id).or_insert(json!({}));
+            }
         }
     }
+
     for (id, patch) in
         version.get_mut(OVERRIDES).and_then(Value::as_object_mut).into_iter().flatten()
     {

@@ -20,34 +20,37 @@ pub(crate) fn keep_redactions(
     edit: &mut ImportEdit,
     is_feed: bool,
 ) -> Result<(), CommandError> {
-    let (log, calendars, uid) = (tx.log(), tx.calendars(), &edit.uid);
+    let log = tx.log();
+    let calendars = tx.calendars();
+    let uid = &edit.uid;
     let Some((before, seen)) = &mut edit.before else { return Ok(()) };
+
     let was_erased = history::was_erased(log, calendars, uid);
     // Private details have no history that shows an erasure, and a feed can make them public afterward.
-    let keeps_text =
-        was_erased || edit.owner.invitee().is_none() && calendars.private().contains(uid);
+    let is_private = edit.owner.invitee().is_none() && calendars.private().contains(uid);
+    let keeps_text = was_erased || is_private;
     if !(keeps_text || is_feed) || calendars.event(log, uid).is_none() {
         return Ok(());
     }
     if let Some(first) = history::restart_after(log, calendars, uid, seen) {
         *seen = vec![first];
     }
+
     let Some(after) = &mut edit.event else { return Ok(()) };
-    let (old, mut new) = (event::flatten(before)?, event::flatten(after)?);
+    let old = event::flatten(before)?;
+    let mut new = event::flatten(after)?;
     let stored = calendars.local_fields(log.graph(), uid);
     let removed = &guests(&old) - &guests(&stored);
+    let has_lost_content = was_erased || !removed.is_empty();
     let may_be_erased = |path: &String| {
-        let is_time = path == "updated"
-            || path == "sequence"
-            || says_when(path) && !path.starts_with(OVERRIDES);
         // The original iCalendar lines repeat all participants and text.
-        event::is_kept(path) && (was_erased || !removed.is_empty())
-            || guest_field(path).is_some_and(|(id, _)| removed.contains(&id))
-            || keeps_text
-                && !is_time
-                && !is_response(path)
-                && old.get(path).is_some_and(|leaf| stored.get(path) != Some(leaf))
+        let may_repeat_it = has_lost_content && event::is_kept(path);
+        let is_of_removed_guest = guest_field(path).is_some_and(|(id, _)| removed.contains(&id));
+        let was_edited_here = old.get(path).is_some_and(|leaf| stored.get(path) != Some(leaf));
+        let is_edited_text = keeps_text && was_edited_here && may_have_text(path);
+        may_repeat_it || is_of_removed_guest || is_edited_text
     };
+
     let withheld =
         new.extract_if(.., |path, leaf| old.get(path) != Some(leaf) && may_be_erased(path));
     let mut withheld = Vec::from_iter(withheld.map(|(path, _)| path));
@@ -56,6 +59,7 @@ pub(crate) fn keep_redactions(
     }
     new.extend(old.into_iter().filter(|(path, _)| withheld.binary_search(path).is_ok()));
     *after = event::unflatten(&new);
+
     withheld.retain(|path| !event::is_kept(path));
     if let Some(path) = withheld.first() {
         let member = path.split('/').next().unwrap_or_default();
@@ -64,6 +68,12 @@ pub(crate) fn keep_redactions(
         ));
     }
     Ok(())
+}
+
+/// False for the series' times, its revision and responses, which no erasure removes.
+fn may_have_text(path: &str) -> bool {
+    let is_series_time = says_when(path) && !path.starts_with(OVERRIDES);
+    !is_series_time && !matches!(path, "updated" | "sequence") && !is_response(path)
 }
 
 /// The IDs of the participants that the series or any occurrence names.

@@ -33,10 +33,12 @@ impl Claim {
             let earlier = pasted::claimed_ids(stored.object());
             ids.retain(|id| !earlier.contains(id));
         }
+
         ids.into_iter().find_map(|id| {
             let all = tx.calendars().projection().parts_of(&policy::uid(id));
             let mut originals = Vec::from_iter(all.iter().filter_map(|uid| tx.event(uid).ok()));
             originals.retain(|part| parts::is_required(part.event.object()));
+
             // The note would reveal a draft to staff. One that an erasure left may have been in calendars before.
             let owner = policy::uid(id);
             let is_secret = tx.calendars().projection().is_draft(&owner)
@@ -53,6 +55,7 @@ impl Claim {
                 && !tx.calendars().projection().is_hidden(&part.uid)
                 && pasted::is_plain_copy(copy, &as_in_calendars(tx.log(), tx.calendars(), part))
         };
+
         // Of several series, users look at the one that is running on the copy's day.
         let begun = |part: &&WorkingCopy| {
             anchor(part.event.object()).filter(|start| Some(*start) <= anchor(copy))
@@ -91,6 +94,7 @@ impl Claim {
             self.id
         );
         tx.set_note(uid, Some(&EditNote::new(uid, event.object(), text, tx.time())));
+
         // The row must reveal nothing about a private event.
         if is_new
             && !tx.calendars().private().contains(uid)

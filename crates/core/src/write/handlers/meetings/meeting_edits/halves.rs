@@ -85,8 +85,12 @@ pub(super) fn new_events(
         }
         Action::Shortened(_) | Action::Cut(_) => None,
     };
+
     let mut all = Vec::from_iter(saved_with(tx, saved).into_iter().filter_map(copy));
-    let (log, graph, is_near) = (tx.log(), tx.log().graph(), is_saved_near(tx, saved));
+
+    let log = tx.log();
+    let graph = log.graph();
+    let is_near = is_saved_near(tx, saved);
     for at in (0..graph.len()).rev().take(ENTRIES_MAX) {
         if is_near(graph.node(at).time)
             && tx.is_author_of(at)
