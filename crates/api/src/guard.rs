@@ -6,3 +6,4 @@ pub(crate) mod auth;
 pub(crate) mod browser;
 pub(crate) mod cookie;
 pub(crate) mod private_access;
+pub(crate) mod restored;

@@ -5,6 +5,8 @@ use std::convert::Infallible;
 use std::io;
 use std::ops::Deref;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Instant;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
@@ -148,6 +150,9 @@ pub(crate) struct Shared {
     pub(crate) whole_reports: Arc<Mutex<()>>,
     pub(crate) duties: Duties,
     pub(crate) overdue: OverdueCounts,
+    /// Whether the node was catching up after a restore at the last check.
+    pub(crate) is_catching_up: AtomicBool,
+    pub(crate) started: Instant,
     /// Whether TLS ends here.
     pub(crate) https: bool,
     /// See [`crate::Guard::names`].
@@ -193,6 +198,8 @@ impl ServerState {
             whole_reports: Arc::default(),
             duties: Duties::default(),
             overdue: OverdueCounts::default(),
+            is_catching_up: AtomicBool::new(false),
+            started: Instant::now(),
             node: handle,
             token: Arc::clone(&guard.token),
             https: guard.tls.is_some(),

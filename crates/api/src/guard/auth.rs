@@ -26,7 +26,7 @@ use crate::access::scopes::Scope;
 use crate::access::sessions::{SessionId, Whose};
 use crate::access::tokens::Token;
 use crate::guard::audit::{self, Claimed, Took};
-use crate::guard::{browser, cookie};
+use crate::guard::{browser, cookie, restored};
 use crate::http::body::{self, Doorkeeper};
 use crate::http::problem::Problem;
 use crate::state::ServerState;
@@ -215,7 +215,16 @@ pub(crate) async fn identify(
     headers: &HeaderMap,
     source: Source,
 ) -> Result<Known, Problem> {
-    let known = authenticate(app, method, headers, source).await?;
+    let must_wait = restored::is_write(method) && restored::may_have_revoked_access(app);
+    let mut known = authenticate(app, method, headers, source).await?;
+
+    // A restore replaces the node's own token.
+    let has_node_token = known.caller.name.is_empty();
+    if must_wait && !has_node_token {
+        restored::wait(app).await?;
+        known = Known { is_new: known.is_new, ..authenticate(app, method, headers, source).await? };
+    }
+
     if let Some(token) = &known.token {
         app.tokens.note_use(token);
     }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use fasti_core::access::{AccessId, CheckAccess, SetAccess, Suspension};
@@ -69,6 +70,7 @@ impl Reconciler {
 
     async fn try_reconcile(&mut self, has_changed: bool) -> Result<(), Problem> {
         let status = self.app.handle.ask(CheckAccess).await?;
+        self.app.is_catching_up.store(status.is_catching_up, Ordering::Release);
         let is_settled = self.recorded.is_some() && status.is_set && status.revoked.is_empty();
         if is_settled && !has_changed {
             return Ok(());

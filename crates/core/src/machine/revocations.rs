@@ -16,6 +16,7 @@ use fasti_base::disk::{Pages, Table};
 use fasti_base::error::CommandError;
 use fasti_base::time::Now;
 use fasti_replication::bodies::revocations::{AccessId, REVOCATIONS, REVOKED_MAX, Revocations};
+use fasti_replication::gossip::Gossip;
 use fasti_replication::replica::{Draft, Replica};
 use fasti_replication::statement::Statement;
 use serde::de::DeserializeOwned;
@@ -159,6 +160,7 @@ impl RevocationLog {
     pub(super) fn status(
         &self,
         log: &Replica,
+        gossip: &Gossip,
         pages: &Pages,
         is_catching_up: bool,
         now: Now,
@@ -167,7 +169,15 @@ impl RevocationLog {
             recent(pages, now).into_iter().map(|(_, suspension)| suspension).collect();
         let revoked = self.lost.keys().copied().collect();
         let salt = hex::encode(log.writer().signer.derive_secret("fasti access"));
-        AccessStatus { revoked, suspensions, is_set: self.has_server, is_catching_up, salt }
+        let has_peer = gossip.peers().next().is_some();
+        AccessStatus {
+            revoked,
+            suspensions,
+            is_set: self.has_server,
+            is_catching_up,
+            has_peer,
+            salt,
+        }
     }
 
     /// Whether the server has yet to suspend an item.

@@ -114,6 +114,35 @@ fn a_restore_revives_no_credential() {
 }
 
 #[test]
+fn a_write_waits_for_the_catch_up_unless_the_node_is_alone() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let denver = &cluster.nodes[1];
+    let [kept, removed] =
+        ["kept", "removed"].map(|name| field(denver, &format!("user add {name}"), "password"));
+    let file = back_up(denver);
+    revoke(denver, "user remove removed");
+    cluster.wait_until_equal().unwrap();
+
+    let publish = |node: &Node, name: &str, password: &str, policy: &str| {
+        let body = json!({"type": "policy_start", "payload": {"policy_id": policy, "start_date": "2090-01-01"}});
+        let headers = [("content-type", "application/json")];
+        user(node, name, password)
+            .request("POST", "/v1/publish", &headers, &body.to_string())
+            .unwrap()
+            .status
+    };
+    let [core, denver] = &mut cluster.nodes[..] else { unreachable!() };
+    start_from_backup(denver, &file);
+    assert_eq!(publish(denver, "removed", &removed, "A"), 401);
+    assert_eq!(publish(denver, "kept", &kept, "B"), 201);
+
+    core.stop().unwrap();
+    start_from_backup(denver, &file);
+    assert_eq!(publish(denver, "kept", &kept, "C"), 201);
+    assert_eq!(status(denver)["catching_up"], true);
+}
+
+#[test]
 fn a_restore_delivers_nothing_to_a_former_recipient() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let [kept, former] = [(); 2].map(|()| System::start(0).unwrap());

@@ -9,6 +9,7 @@ use fasti_document::{Connection, Error, Owner, Refusal, Strings, with_read_only_
 use crate::access::attempts::Source;
 use crate::access::feeds::{Feed, UrlKind};
 use crate::document::{Context, Job};
+use crate::guard::restored;
 use crate::state::ServerState;
 
 /// Why a sync cannot start or continue.
@@ -120,6 +121,10 @@ impl Peer {
     ) -> Result<Option<Message>, SyncError> {
         let Access { app, feed, source } = &self.access;
         if message.as_ref().is_some_and(|message| !message.changes.is_empty()) {
+            if restored::may_have_revoked_access(app) {
+                // A revocation of the URL ends the session during this wait.
+                restored::wait(app).await?;
+            }
             app.automerge_clients.note_editor(&owner.user, *source);
         }
         let connection =
